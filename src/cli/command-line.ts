@@ -119,6 +119,16 @@ export class Command extends CommanderCommand {
     return this.commands.filter((one) => one instanceof Command);
   }
 
+  /** The one that runs when none is named. Commander has no public way to ask for it. */
+  defaultSubcommand(): Command | null {
+    return this.subcommands().find((one) => one.name() === Reflect.get(this, "_defaultCommandName")) ?? null;
+  }
+
+  /** As it is typed, such as `kontiki topics list`. */
+  path(): string {
+    return this.parent instanceof Command ? `${this.parent.path()} ${this.name()}` : this.name();
+  }
+
   override createCommand(name?: string): Command {
     return new Command(name);
   }
@@ -147,9 +157,20 @@ export class Command extends CommanderCommand {
   }
 
   override error(message: string, options?: ErrorOptions): never {
+    return super.error(this.#withAdvice(message, options?.code), options);
+  }
+
+  #withAdvice(message: string, code: string | undefined): string {
     const [word = ""] = this.args;
-    const advice = options?.code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
-    return super.error(advice === null ? message : `error: unknown command '${word}': ${advice}`, options);
+    if (code === "commander.unknownOption" && !message.includes("Did you mean"))
+      return `${message}: "${this.path()} --help" lists the options`;
+    const group = this.parent instanceof Command && this.parent.args[0] !== this.name() ? this.parent : null;
+    if (code === "commander.excessArguments" && group?.defaultSubcommand() === this) {
+      const names = group.subcommands().map((one) => one.name());
+      return `error: unknown command '${word}': "${group.path()}" has ${names.join(", ")}`;
+    }
+    const advice = code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
+    return advice === null ? message : `error: unknown command '${word}': ${advice}`;
   }
 
   /** Examples below the help. They begin with `$`, so that scripts do not take them for commands or options. */

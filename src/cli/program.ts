@@ -1,5 +1,5 @@
 /** The command line. Each command loads what it needs when it runs, so that the others start fast. */
-import { exit } from "../platform/host/process/process.js";
+import { commandLine, exit } from "../platform/host/process/process.js";
 import { Command, configureHelp, USAGE } from "./command-line.js";
 import { aclsCommands } from "./commands/acls.js";
 import { applyCommands } from "./commands/apply.js";
@@ -36,6 +36,8 @@ import { transactionsCommands } from "./commands/transactions.js";
 import { usersCommands } from "./commands/users.js";
 import { votersCommands } from "./commands/voters.js";
 import { zookeeperCommand } from "./commands/zookeeper.js";
+import { commandInsteadOf } from "./habits/tools.js";
+import { inOurWords } from "./habits/translate.js";
 import { groupHelp } from "./help-groups.js";
 import { VERSION } from "../client/connection/version.js";
 
@@ -86,7 +88,7 @@ export function makeProgram(): Command {
     .version(VERSION, "-V, --version", "Show the version")
     .helpCommand("help [command]", "Show the help of a command")
     .showSuggestionAfterError()
-    .adviseOnUnknown((word) => (word === "console" ? WHERE_THE_CONSOLE_IS : null))
+    .adviseOnUnknown((word) => (word === "console" ? WHERE_THE_CONSOLE_IS : commandInsteadOf(word)))
     .exitOverride(({ exitCode }) => exit(exitCode === 0 ? 0 : USAGE))
     .examples(
       "kontiki dev",
@@ -101,5 +103,6 @@ export function makeProgram(): Command {
 }
 
 export function run(): Promise<unknown> {
-  return makeProgram().parseAsync();
+  const program = makeProgram();
+  return program.parseAsync(inOurWords(program, commandLine()), { from: "user" });
 }

@@ -1,0 +1,216 @@
+/**
+ * The options of Kafka's scripts and of kcat, by our command. One is translated only where it means the same. Where ours
+ * would do more, above all delete more, the error names ours. docs/start/kafka-tools.md describes this for users.
+ */
+import { ARGUMENT, byValue, each, IMPLIED, type Instead, instead, renamed, type Rule } from "./rules.js";
+
+type Rules = Readonly<Record<string, Rule>>;
+
+/** Options by which Kafka's scripts choose what to do, and our subcommands for them. */
+export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string | Instead>>>> = {
+  "": {
+    "-C": "consume",
+    "-P": "produce",
+    "-L": instead('use "kontiki brokers list", "kontiki topics list" or "kontiki topics describe TOPIC"'),
+    "-Q": instead('"kontiki topics describe TOPIC" shows start and end offsets'),
+  },
+  topics: {
+    "--list": "list",
+    "--create": "create",
+    "--describe": "describe",
+    "--alter": "alter",
+    "--delete": "delete",
+  },
+  groups: {
+    "--list": "list",
+    "--describe": "describe",
+    "--alter": "alter",
+    "--reset-offsets": "reset",
+    "--delete": "delete",
+    "--delete-offsets": instead(
+      '"kontiki groups delete GROUP" deletes all offsets of a group, but not those of one topic',
+    ),
+  },
+  brokers: { "--list": "list", "--describe": "config", "--alter": "alter" },
+  acls: {
+    "--list": "list",
+    "--add": "add",
+    "--remove": instead('use "kontiki acls delete", where an option that is left out matches every operation or host'),
+  },
+};
+
+/** For all commands that connect to a cluster. */
+export const CONNECTION: Rules = {
+  ...each(["-b", "--broker-list", "--brokers"], renamed("--bootstrap")),
+  ...each(["-F", "--producer.config", "--consumer.config"], renamed("--command-config")),
+  ...each(
+    ["-X", "--command-property", "--producer-property", "--consumer-property", "--producer-props"],
+    instead("put the settings for login and TLS into a file, and give --command-config FILE"),
+  ),
+  ...each(["--zookeeper", "--bootstrap-controller"], instead("give a broker, as in --bootstrap localhost:9092")),
+};
+
+const TOPIC: Rules = each(["-t", "--topic"], ARGUMENT);
+const GROUP: Rules = { "--group": ARGUMENT };
+const REPLICAS: Rules = each(["-r", "--replication-factor"], renamed("--replicas"));
+
+/** Of kafka-configs.sh, which separates settings by commas, and puts a value that has commas into brackets. */
+const settingsOf = (entities: string): Rules => ({
+  "--entity-type": byValue({ [entities]: [] }, `this command is for ${entities}; see "kontiki help" for the others`),
+  "--add-config": {
+    valued: (list) => list.split(/,(?![^[\]]*\])/).flatMap((one) => ["--config", one.replace(/=\[([^]*)\]$/, "=$1")]),
+  },
+  "--delete-config": { valued: (list) => list.split(",").flatMap((name) => ["--remove-config", name]) },
+  "--add-config-file": instead('give each setting with --config NAME=VALUE, or use "kontiki apply"'),
+});
+
+/** kafka-acls.sh has a host for those who are allowed and one for those who are denied, and we have one for both. */
+const hostUnless = (...others: readonly string[]): Rule => ({
+  valued: (host, line) =>
+    line.some((word) => others.includes(word.split("=")[0] ?? ""))
+      ? instead("--host holds for --allow and --deny alike, so run one command for each")
+      : ["--host", host],
+});
+
+const ACL: Rules = {
+  "--allow-principal": renamed("--allow"),
+  "--deny-principal": renamed("--deny"),
+  "--allow-host": hostUnless("--deny-principal", "--deny"),
+  "--deny-host": hostUnless("--allow-principal", "--allow"),
+  "--resource-pattern-type": byValue(
+    { literal: [], prefixed: ["--prefixed"] },
+    "give --prefixed for ACLs on a prefix, and leave it out for the others",
+  ),
+};
+
+/** kcat's `-o`. */
+function startOf(where: string): readonly string[] | Instead {
+  if (where === "stored") return [];
+  if (where.startsWith("e@")) return instead("there is no end by time; --no-follow or --max COUNT end the output");
+  return ["--from", where === "end" ? "latest" : where.replace(/^s@/, "@")];
+}
+
+/** The console producer reads keys only with `parse.key=true`, and then up to a tab unless `key.separator` is given. */
+function readerProperty(property: string, line: readonly string[]): readonly string[] | Instead {
+  const has = (pattern: RegExp) => line.some((word) => pattern.test(word));
+  const [, name, value = ""] = /^([^=]*)=([^]*)$/.exec(property) ?? [];
+  const parsesKey = has(/(^|=)parse\.key=true$/i);
+  if (name === "parse.key") return parsesKey && !has(/(^|=)key\.separator=/) ? ["--key-separator", "\t"] : [];
+  if (name === "key.separator") return parsesKey ? ["--key-separator", value] : [];
+  if (name === "null.marker") return ["--null-marker", value];
+  return instead("give --key-separator for keys, and --header NAME=VALUE or --input-format json for headers");
+}
+
+/** The console consumer prints keys only with `print.key=true`, with the same separator. */
+function formatterProperty(property: string, line: readonly string[]): readonly string[] | Instead {
+  const printsKey = line.some((word) => /(^|=)print\.key=true$/i.test(word));
+  const separator = line.flatMap((word) => /(?:^|=)key\.separator=([^]+)$/.exec(word)?.[1] ?? []).at(-1) ?? "\t";
+  if (/^(print\.key|key\.separator)=/.test(property)) return printsKey ? ["--key-separator", separator] : [];
+  if (/^print\.value=true$/i.test(property)) return [];
+  if (property.startsWith("null.literal=")) return ["--null-marker", property.slice("null.literal=".length)];
+  return instead(
+    "give --format, as in --format '%T %p %o %h %k %s\\n' for time, partition, offset, headers, key and value",
+  );
+}
+
+const UNHEALTHY = instead('"kontiki status" lists the partitions that are not healthy');
+
+export const OPTIONS: Readonly<Record<string, Rules>> = {
+  "topics list": { "--exclude-internal": IMPLIED, "--topic": instead('use "kontiki topics describe TOPIC"') },
+  "topics create": {
+    "-p": renamed("--partitions"),
+    "-c": renamed("--config"),
+    ...TOPIC,
+    ...REPLICAS,
+    "--replica-assignment": instead('create the topic, and then place it with "kontiki topics move TOPIC --to 1,2,3"'),
+  },
+  "topics describe": {
+    ...TOPIC,
+    "--exclude-internal": IMPLIED,
+    ...each(["--under-replicated-partitions", "--unavailable-partitions"], UNHEALTHY),
+    ...each(["--under-min-isr-partitions", "--at-min-isr-partitions"], UNHEALTHY),
+    "--topics-with-overrides": instead('"kontiki export" prints all topics with their own settings'),
+    "--entity-type": byValue({ topics: [] }, 'this command is for topics; see "kontiki help" for the others'),
+    "--entity-name": ARGUMENT,
+  },
+  "topics alter": {
+    ...TOPIC,
+    ...settingsOf("topics"),
+    "--entity-name": ARGUMENT,
+    ...each(
+      ["--replication-factor", "--replicas", "--replica-assignment"],
+      instead('use "kontiki topics move TOPIC --to 1,2,3 --replicas 3"'),
+    ),
+  },
+  "topics delete": TOPIC,
+  "topics empty": {
+    ...TOPIC,
+    "--offset-json-file": instead("give the topic, with --partition and --before, once for each partition"),
+  },
+  "topics move": {
+    ...TOPIC,
+    ...REPLICAS,
+    "--broker-list": renamed("--to"),
+    "--reassignment-json-file": instead("give the topic and its brokers, as in --partition 0 --to 1,2,3"),
+  },
+  produce: {
+    ...TOPIC,
+    ...each(["-P", "-q", "--sync"], IMPLIED),
+    "--compression-codec": { valued: (codec) => ["--compression", codec], usual: "gzip" },
+    ...each(["--property", "--reader-property"], { valued: readerProperty }),
+    "--request-required-acks": byValue({ all: [], "-1": [] }, "every record is written with acks=all"),
+    "-l": instead('give the file as standard input, as in "kontiki produce TOPIC < FILE"'),
+    "-D": instead("each line is a record; give --file for a record of several lines"),
+  },
+  consume: {
+    ...TOPIC,
+    ...each(["-C", "-q", "-u"], IMPLIED),
+    "-G": renamed("--group"),
+    "-p": renamed("--partition"),
+    "-c": renamed("--max"),
+    "-o": { valued: startOf },
+    "-e": { flag: ["--no-follow"] },
+    "-Z": { flag: ["--null-marker", "NULL"] },
+    "-J": instead("give --json, whose lines have other keys than kcat's"),
+    ...each(["-D", "-O", "--formatter"], instead("give --format, as in --format '%o %k %s\\n'")),
+    ...each(["--property", "--formatter-property"], { valued: formatterProperty }),
+    ...each(["--include", "--whitelist"], instead('name the topics, as in "kontiki consume orders refunds"')),
+    "--timeout-ms": instead("--no-follow stops at the end of the topic"),
+  },
+  copy: { "--to": renamed("--bootstrap"), "--topics": renamed("--topic"), ...REPLICAS },
+  "groups describe": {
+    ...GROUP,
+    ...each(["--offsets", "--members", "--state", "--verbose"], IMPLIED),
+    "--all-groups": instead('"kontiki groups list" shows all groups'),
+  },
+  "groups alter": { ...GROUP, ...settingsOf("groups"), "--entity-name": ARGUMENT },
+  "groups reset": {
+    ...GROUP,
+    "--all-groups": instead("run the command for each group"),
+    ...each(["--export", "--to-current"], instead("the output of --dry-run is a file that --from-file reads")),
+  },
+  "groups delete": { ...GROUP, "--all-groups": instead('name the groups, as in "kontiki groups delete a b"') },
+  "brokers config": {
+    "--entity-type": byValue({ brokers: [] }, 'this command is for brokers; see "kontiki help" for the others'),
+    ...each(["--entity-name", "--broker"], ARGUMENT),
+  },
+  "brokers alter": { ...settingsOf("brokers"), "--entity-name": renamed("--broker"), "--entity-default": IMPLIED },
+  "brokers unregister": { "--id": ARGUMENT },
+  "acls list": ACL,
+  "acls add": ACL,
+  "acls delete": {
+    ...ACL,
+    "--force": instead("give --yes; an option that is left out matches every operation or host"),
+  },
+  "quotas set": {
+    "--client": renamed("--client-id"),
+    "--add-config": instead("give --produce 10MiB or --fetch 10MiB"),
+  },
+  "transactions describe": { "--transactional-id": ARGUMENT },
+  "voters remove": { "--controller-id": ARGUMENT },
+  perf: {
+    ...each(["--num-records", "--messages"], renamed("--records")),
+    "--record-size": renamed("--size"),
+    "--throughput": { valued: (rate) => (rate === "-1" ? [] : ["--rate", rate]) },
+  },
+};

@@ -1,0 +1,95 @@
+/**
+ * Command lines as users of Kafka's scripts and of kcat type them, put into our words before they are parsed.
+ * An option that the command has itself is never touched, so a line in our own words comes back unchanged.
+ */
+import type { Command } from "../command-line.js";
+import { ACTIONS, CONNECTION, OPTIONS } from "./options.js";
+import type { Instead, Rule } from "./rules.js";
+
+/** Kafka's scripts take these in front of their subcommand. */
+const LEADING = /^(-b|--bootstrap|--bootstrap-server|--command-config)(=|$)/;
+
+/** @param words what follows `kontiki`. A known option that means something else here is an error of the command. */
+export function inOurWords(program: Command, words: readonly string[]): readonly string[] {
+  let [command, rest] = [program, words];
+  const path: string[] = [];
+  const typed: string[] = [];
+  while (command.subcommands().length > 0) {
+    const step = subcommandIn(command, path.join(" "), rest);
+    if (step === null) return [...typed, ...rest];
+    [command, rest] = [step.command, step.rest];
+    path.push(command.name());
+    if (!step.isDefault) typed.push(command.name());
+  }
+  const connects = command.options.some(({ long }) => long === "--bootstrap");
+  return [...typed, ...translated(command, { ...(connects && CONNECTION), ...OPTIONS[path.join(" ")] }, rest)];
+}
+
+interface Step {
+  readonly command: Command;
+  readonly rest: readonly string[];
+  readonly isDefault?: true;
+}
+
+/** The subcommand that a word names, or an option such as `--create`, or else the default one. */
+function subcommandIn(group: Command, path: string, words: readonly string[]): Step | null {
+  const named = (name: string | undefined) => group.subcommands().find((one) => one.name() === name);
+  const without = (at: number) => words.filter((_, i) => i !== at);
+  let first = 0;
+  while (LEADING.test(words[first] ?? "")) first += words[first]?.includes("=") ? 1 : 2;
+  const typed = named(words[first]);
+  if (typed !== undefined) return { command: typed, rest: without(first) };
+  if (!(words[first] ?? "-").startsWith("-")) return null;
+
+  const actions = new Map(Object.entries(ACTIONS[path] ?? {}));
+  const [flag, other] = words.filter((word) => actions.has(word));
+  if (other !== undefined) group.error(`error: ${flag} and ${other} are two commands: give one`);
+  if (flag === undefined) {
+    const command = group.defaultSubcommand();
+    return command === null ? null : { command, rest: words, isDefault: true };
+  }
+  const action = actions.get(flag);
+  if (typeof action === "object") return refuse(group, flag, action);
+  const command = named(action);
+  return command === undefined ? null : { command, rest: without(words.indexOf(flag)) };
+}
+
+function translated(command: Command, rules: Readonly<Record<string, Rule>>, given: readonly string[]): string[] {
+  const words: string[] = [];
+  const operands: string[] = [];
+  const rest = [...given];
+  for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
+    if (word === "--") return [...words, "--", ...operands, ...rest];
+    const [flag, attached] = splitOption(word);
+    const own = command.options.find(({ long, short }) => long === flag || short === flag);
+    const rule = own === undefined && flag.startsWith("-") ? rules[flag] : undefined;
+    if (rule === undefined) {
+      words.push(word, ...(own?.required === true && attached === null ? rest.splice(0, 1) : []));
+    } else if ("instead" in rule) {
+      refuse(command, flag, rule);
+    } else if ("flag" in rule) {
+      if (attached !== null && flag.startsWith("--")) command.error(`error: option '${flag}' takes no value`);
+      if (attached !== null) rest.unshift(`-${attached}`); // Letters may be joined, as in kcat's -Ceq.
+      words.push(...rule.flag);
+    } else {
+      const isLeftOut = "valued" in rule && rule.usual !== undefined && (rest[0] ?? "-").startsWith("-");
+      const value = attached ?? (isLeftOut ? rule.usual : rest.shift());
+      if (value === undefined) command.error(`error: option '${flag}' argument missing`);
+      const ours = "valued" in rule ? rule.valued(value, given) : null;
+      if (ours === null) operands.push(value);
+      else if ("instead" in ours) refuse(command, flag, ours);
+      else words.push(...ours);
+    }
+  }
+  return operands.length === 0 ? words : [...words, "--", ...operands];
+}
+
+/** `--name=value` and `-nvalue`. */
+function splitOption(word: string): readonly [flag: string, attached: string | null] {
+  const [, flag, attached] = /^(--[^=]+)=([^]*)$/.exec(word) ?? /^(-[a-zA-Z])([^]+)$/.exec(word) ?? [];
+  return [flag ?? word, attached ?? null];
+}
+
+function refuse(command: Command, flag: string, { instead }: Instead): never {
+  return command.error(`error: unknown option '${flag}': ${instead}`);
+}
