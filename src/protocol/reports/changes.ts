@@ -60,6 +60,24 @@ export interface RedriveLetters {
   readonly max: string;
 }
 
+/** A key, a value, or the value of a header. `same`: as in the form's `source`. A key of empty text is null. */
+export interface TypedBytes {
+  readonly as: "text" | "hex" | "null" | "same";
+  readonly text: string;
+}
+
+export interface ProduceRecord {
+  readonly topic: string;
+  /** Empty: by the key, or any one. */
+  readonly partition: string;
+  readonly key: TypedBytes;
+  readonly value: TypedBytes;
+  /** Null: those of `source`. */
+  readonly headers: readonly { readonly name: string; readonly value: TypedBytes }[] | null;
+  /** The record that the form was filled from. */
+  readonly source: { readonly topic: string; readonly partition: number; readonly offset: number } | null;
+}
+
 /** By the names of their routes. */
 export interface Changes {
   readonly "create-topic": CreateTopic;
@@ -70,6 +88,7 @@ export interface Changes {
   readonly "empty-topic": EmptyTopic;
   readonly "delete-topic": DeleteTopic;
   readonly "redrive-letters": RedriveLetters;
+  readonly "produce-record": ProduceRecord;
 }
 
 export interface Preview {

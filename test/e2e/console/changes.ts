@@ -114,6 +114,41 @@ export function changeTests(stage: Stage): void {
     await expect.poll(() => stage.admin.listTopics(), SOON).not.toContain("scratch");
   });
 
+  test("a record is produced from text and hex, and a shown one again, byte for byte", async () => {
+    const large = Buffer.from(Array.from({ length: 700_000 }, (_, i) => (i * 31) % 256));
+    const headers = { many: ["1", "2"], raw: Buffer.from([0xff, 0]) };
+    await create("typed", [
+      { key: "large", value: large, headers: { long: "h".repeat(3_000) } },
+      { key: Buffer.alloc(0), value: `\ufeff${"line\r\n".repeat(4_000)}`, headers },
+    ]);
+    const page = await stage.open("#/topics/typed/records");
+    const dialog = dialogOf(page);
+    await button(page, "Produce").click();
+    await page.keyboard.type("it's");
+    await dialog.getByLabel("Value as", { exact: true }).selectOption("hex");
+    await dialog.getByLabel("Value", { exact: true }).fill("0x00 FF a");
+    await button(dialog, "Add a header").click();
+    await page.keyboard.type("trace");
+    await dialog.getByLabel("Its value as").selectOption("null");
+    await preview(page, /value: .*hex/);
+    await stage.checkAccess(page);
+    await dialog.getByLabel("Value", { exact: true }).fill("0x00 FF 2a");
+    await preview(page, /kontiki produce typed/);
+    await confirm(page, "Produce");
+    await textOf(page.locator(".record-key").first()).toMatch(/it's/);
+
+    for (const index of [2, 1]) {
+      const shown = page.locator(".records li").nth(index);
+      await shown.locator("summary").click();
+      await button(shown, "Produce again").click();
+      await preview(page, /Save command\.sh/);
+      await confirm(page, "Produce");
+    }
+    const [first, second, typed, ...again] = await recordsOf("typed");
+    expect(typed).toEqual({ key: "it's", value: { base64: "AP8q" }, headers: [{ key: "trace", value: null }] });
+    expect(again).toEqual([first, second]);
+  });
+
   test("dead letters are listed and put back", async () => {
     await create("parcels", [{ value: "lost" }]);
     const configEntries = [{ name: "errors.deadletterqueue.group.enable", value: "true" }];
@@ -146,10 +181,16 @@ export function changeTests(stage: Stage): void {
     await work;
   });
 
+  const text = (typed: string) => ({ as: "text", text: typed }) as const;
+  const NASTY = `it's "$HOME" \`id\` \\n %s !! -- --bootstrap\n\u001b\u007fé`;
   /** A form for each change. */
   const formsOf = (topic: string): Partial<Changes> => ({
     "configure-topic": { topic, name: "retention.bytes", value: "1 GiB" },
     "add-partitions": { topic, partitions: "2" },
+    "produce-record": {
+      ...{ topic, partition: "0", key: text(NASTY), value: { as: "null", text: "" }, source: null },
+      headers: [{ name: NASTY, value: { as: "hex", text: "ff00" } }],
+    },
     "empty-topic": { topic, partitions: "0", before: "1" },
     "delete-topic": { topic },
   });
@@ -178,8 +219,11 @@ export function changeTests(stage: Stage): void {
       // Without a terminal, emptying needs --yes in place of its question.
       make("-by-command", (_name, _form, { command }) => paste(command.replace("topics empty", "$& --yes"))),
     ]);
-    expect(byPage).toEqual(["1073741824", ["1-2", "0-0"], [expect.objectContaining({ value: "b" })]]);
+    const produced = { key: NASTY, value: null, headers: [{ key: NASTY, value: { base64: "/wA=" } }] };
+    expect(byPage).toEqual(["1073741824", ["1-3", "0-0"], [expect.objectContaining({ value: "b" }), produced]]);
     expect(byCommand).toEqual(byPage);
+    expect(JSON.stringify(server.log)).toMatch(/produce-record/);
+    expect(JSON.stringify(server.log)).not.toMatch(/HOME|ff00/);
   });
 
   test("a user who may only read is refused each change, with the right that it needs", async () => {

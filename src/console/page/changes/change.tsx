@@ -10,6 +10,9 @@ import { useSession } from "../kit/session.js";
 import { Table } from "../kit/table.js";
 import { save } from "../records/download.js";
 
+/** Characters of a command that is shown. */
+const COMMAND_MAX = 1_000;
+
 export const AS_TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
 
 interface OpenerProps {
@@ -53,6 +56,8 @@ interface ChangeProps<Forms, Name extends keyof Forms> {
   danger?: boolean;
   /** In place of the last step. */
   onApplied?: () => void;
+  /** Beside the last step. */
+  onDone?: (() => void) | undefined;
   onClose: () => void;
   /** The fields of the form. Without any, the dialog begins with the preview. */
   children?: ComponentChildren;
@@ -83,6 +88,7 @@ export function ChangeOf<Forms, Name extends keyof Forms & string>(props: Change
     const done = await post<Applied>(name, { ...previewed.form, plan: previewed.preview.plan });
     if (onApplied === undefined) setApplied(done);
     onApplied?.();
+    props.onDone?.();
     return onApplied !== undefined;
   };
   const step = applied !== null ? "applied" : previewed !== null ? "preview" : "form";
@@ -155,7 +161,16 @@ function Plan({ preview, back, onBack }: { preview: Preview; back: string; onBac
       )}
       {notes.length > 0 && <Notice tone="warn">{notes.join("\n")}</Notice>}
       <small class="muted">The same as a command:</small>
-      <Command text={command} />
+      {command.length <= COMMAND_MAX ? (
+        <Command text={command} />
+      ) : (
+        <p>
+          It is too long to show.{" "}
+          <button type="button" onClick={() => save("command.sh", [`${command}\n`])}>
+            Save command.sh
+          </button>
+        </p>
+      )}
     </>
   );
 }

@@ -1,10 +1,12 @@
 /** Records on a line each, which opens. */
 import { useEffect, useState } from "preact/hooks";
 import type { ShownRecord } from "../../../protocol/reports/records.js";
+import { ProduceAgain } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { count, dateTime, plural } from "../kit/format.js";
 import { Facts, Notice } from "../kit/parts.js";
 import { topicHref } from "../kit/route.js";
+import { useSession } from "../kit/session.js";
 import { bytesOf } from "./bytes.js";
 import { Brief, Content, DRAWN, Text } from "./content.js";
 import { save, wholeOf } from "./download.js";
@@ -78,6 +80,7 @@ function Record({ topic, record, onOpen }: { topic: string; record: ShownRecord;
 
 function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
   const [record, setRecord] = useState(listed);
+  const { allowsChanges } = useSession();
   const [error, setError] = useState<string | null>(null);
   const { partition, offset, key, value, headers, headerCount } = record;
   const withWhole = (use: (whole: ShownRecord) => void) => {
@@ -129,6 +132,11 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
               </div>
             ))}
           </dl>
+        </div>
+      )}
+      {allowsChanges && (
+        <div class="row">
+          <ProduceAgain topic={topic} record={record} />
         </div>
       )}
       {record === listed && record.isCut && !isSmall && (

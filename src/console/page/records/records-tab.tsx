@@ -2,6 +2,7 @@
 import type { Ref } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Direction, RecordsStep, ShownRecord } from "../../../protocol/reports/records.js";
+import { Produce } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
 import { count, plural } from "../kit/format.js";
 import { Card, Command, Empty, Notice } from "../kit/parts.js";
@@ -73,6 +74,7 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
             {follows ? "Pause" : isPaused ? "Resume" : "Follow live"}
           </button>
           <Download topic={topic} records={isNewestFirst ? records.toReversed() : records} />
+          <Produce topic={topic} onProduced={() => isAtTop && !follows && turn(null)} />
         </>
       }
     >

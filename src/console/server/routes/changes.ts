@@ -9,11 +9,13 @@ import { applyCreate, previewCreate } from "../../../tools/overview/changes/crea
 import { applyDelete, previewDelete } from "../../../tools/overview/changes/delete-topic.js";
 import { applyEmpty, previewEmpty } from "../../../tools/overview/changes/empty-topic.js";
 import { applyMove, moveTargets, previewMove } from "../../../tools/overview/changes/move-replicas.js";
+import { applyProduce, previewProduce } from "../../../tools/overview/changes/produce-record.js";
 import { applyRedrive, deadLettersView, previewRedrive } from "../../../tools/overview/changes/redrive-letters.js";
 import { applyReset, previewReset } from "../../../tools/overview/changes/reset-offsets.js";
 import { required, text, texts } from "../body.js";
 import { changeRoutes } from "../change-routes.js";
 import type { Routes } from "../route.js";
+import { produceFormOf } from "./produce-form.js";
 
 export const CHANGE_ROUTES: Routes = {
   ...changeRoutes("create-topic", {
@@ -44,6 +46,12 @@ export const CHANGE_ROUTES: Routes = {
     formOf: (body) => ({ topic: required(body, "topic") }),
     preview: previewDelete,
     apply: applyDelete,
+  }),
+  ...changeRoutes("produce-record", {
+    formOf: produceFormOf,
+    preview: previewProduce,
+    apply: applyProduce,
+    logged: ["topic", "partition"],
   }),
   "move-targets": { get: ({ client }) => moveTargets(client) },
   ...changeRoutes("move-replicas", {

@@ -1,0 +1,37 @@
+/** A shown record as the fields of a form, from which the server gets the same bytes back. Pure. */
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
+import { bytesOf, hex } from "../records/bytes.js";
+
+type Parts = Pick<ProduceRecord, "key" | "value" | "headers">;
+
+/** With these the form fits into one request, also in hex. */
+const EDITED_MAX = { keyBytes: 16 << 10, valueBytes: 128 << 10, headers: 32, headerBytes: 2 << 10 };
+
+const EMPTY: TypedBytes = { as: "text", text: "" };
+export const NEW_RECORD: Parts = { key: EMPTY, value: EMPTY, headers: [] };
+
+export function typedRecord({ key, value, headers, headerCount }: ShownRecord): Parts {
+  const typed = headers.map((one) => ({ name: one.key, value: typedBytes(one.value, EDITED_MAX.headerBytes) }));
+  const isEditable =
+    headerCount === headers.length &&
+    headerCount <= EDITED_MAX.headers &&
+    typed.every(
+      (one) => one.value.as !== "same" && one.name.length <= EDITED_MAX.headerBytes && !/\p{Cc}/u.test(one.name),
+    );
+  return {
+    key: key?.bytes === 0 ? { as: "hex", text: "" } : typedBytes(key, EDITED_MAX.keyBytes), // an empty text means no key
+    value: typedBytes(value, EDITED_MAX.valueBytes, /[^\P{Cc}\t\n]/u),
+    headers: isEditable ? typed : null,
+  };
+}
+
+/** @param lost finds what its field would drop or change at the first key that is typed, such as the CR of a CRLF */
+function typedBytes(part: ShownBytes | null, maxBytes: number, lost = /\p{Cc}/u): TypedBytes {
+  if (part === null) return { as: "null", text: "" };
+  if (part.isCut || part.bytes > maxBytes) return { as: "same", text: "" };
+  const { data } = part;
+  return typeof data === "string" && !lost.test(data)
+    ? { as: "text", text: data }
+    : { as: "hex", text: hex(bytesOf(part)) };
+}

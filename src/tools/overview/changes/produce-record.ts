@@ -1,0 +1,88 @@
+/** Writes one record, as `kontiki produce` does. */
+import { counted } from "../../../platform/base/counted.js";
+import { quoted } from "../../../platform/format/shell.js";
+import { sizeText } from "../../../platform/format/sizes.js";
+import type { Applied, Preview, ProduceRecord } from "../../../protocol/reports/changes.js";
+import { partitionOfKey } from "../../../protocol/wire/hashes.js";
+import { UsageError, UserError } from "../../../client/cluster/errors.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
+import { topicLimits, violationOf } from "../../../client/producer/limits.js";
+import { writeRecord } from "../../../client/producer/write-record.js";
+import { wholeNumber } from "../../common/input-values.js";
+import { textOrBase64 } from "../../records/consume.js";
+import { typed } from "../forms.js";
+import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
+import { permittedTopic } from "./topic-rights.js";
+import { recordOf, type RecordParts } from "./typed-record.js";
+
+export async function previewProduce(client: KafkaClient, form: ProduceRecord): Promise<Preview> {
+  const { topic, record, partition, ofKey, isCompacted, line, plan } = await planOf(client, form);
+  const { key, value, headers } = record;
+  const isTombstone = isCompacted && value === null;
+  const notes = [
+    isCompacted && `The topic is compacted: this ${isTombstone ? "deletes its key" : "replaces the value of its key"}.`,
+    ofKey !== null &&
+      partition !== ofKey &&
+      `Producers with Kafka's default partitioner write this key to partition ${ofKey}.`,
+  ];
+  const size = (bytes: Uint8Array | null) => (bytes === null ? "null" : sizeText(bytes.length));
+  const command = commandText("produce", topic, [
+    ["--input-format", "json"],
+    ["--partition", partition],
+  ]);
+  return {
+    summary: `One record is going to be written to ${partition === null ? "a partition" : `partition ${partition}`} of ${topic}. Its timestamp will be the current time.`,
+    columns: ["Key", "Value", "Headers"],
+    ...firstRows([[size(key), size(value), headers.length === 0 ? "none" : counted(headers.length, "header")]]),
+    notes: notes.filter((one) => one !== false),
+    command: `printf '%s\\n' ${quoted(line)} | ${command}`,
+    plan: digestOf(plan),
+    ...(isTombstone && { confirm: topic }),
+  };
+}
+
+export async function applyProduce(client: KafkaClient, form: ProduceRecord, previewed: string): Promise<Applied> {
+  const { topic, record, partition, plan } = await planOf(client, form);
+  checkPreviewed(plan, previewed, `topic ${topic} has`);
+  const written = await writeRecord(client, topic, { ...record, partition: partition ?? undefined });
+  return {
+    summary: `The record was written to partition ${written.partition} of ${topic}, at offset ${written.offset}.`,
+  };
+}
+
+async function planOf(client: KafkaClient, form: ProduceRecord) {
+  const topic = form.topic.trim();
+  const { id, partitions, isInternal } = await permittedTopic(client, topic, "write", "write to");
+  if (isInternal) throw new UserError(`cannot write to topic ${topic}: the cluster keeps its own state there`);
+  const chosen = typed("partition", form.partition, (text) => wholeNumber(text, [0, partitions.length - 1]));
+  const record = await recordOf(client, form);
+  const limits = await limitsOf(client, topic);
+  if (limits.needsKeys && record.key === null)
+    throw new UsageError(`key: must be given, because topic ${topic} is compacted`);
+  const violation = violationOf({ ...record, timestamp: 0 }, limits);
+  if (violation !== null) throw new UserError(`the record ${violation}`);
+  const ofKey = record.key === null ? null : partitionOfKey(record.key, partitions.length);
+  const [partition, line, isCompacted] = [chosen ?? ofKey, jsonOf(record), limits.needsKeys];
+  return { topic, record, partition, ofKey, isCompacted, line, plan: [id, partition, isCompacted, line] };
+}
+
+async function limitsOf(client: KafkaClient, topic: string) {
+  const leaders = new TopicLeaders(client, topic, "Produce");
+  try {
+    await leaders.refresh();
+    return await topicLimits(client, leaders);
+  } finally {
+    leaders.close();
+  }
+}
+
+/** As `kontiki consume --json` writes it, in ASCII: a shell then needs plain quotes only, and no character hides or reorders others. */
+function jsonOf({ key, value, headers }: RecordParts): string {
+  const fields = {
+    ...{ key: textOrBase64(key), value: textOrBase64(value) },
+    ...(headers.length > 0 && { headers: headers.map((one) => ({ key: one.key, value: textOrBase64(one.value) })) }),
+  };
+  const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return JSON.stringify(fields).replaceAll(/[^ -~]/g, escaped);
+}
