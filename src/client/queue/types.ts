@@ -81,7 +81,7 @@ export interface SendOptions {
   /** By name, or as a list like `job.headers`, where a name may repeat. */
   readonly headers?:
     { readonly [name: string]: Bytes } | readonly { readonly key: string; readonly value: Bytes }[] | undefined;
-  /** Default: by the key; without one, the partitions take turns. */
+  /** The partition to write to. Default: by the key; without one, the partitions take turns. */
   readonly partition?: number | undefined;
   /** Milliseconds since 1970. It does not delay the job. Default: now. */
   readonly timestamp?: number | undefined;
