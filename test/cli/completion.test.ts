@@ -35,7 +35,7 @@ test.each([
 ])("after <%s>", (line, words) => expect(offered(line)).toEqual(words));
 
 test("both long names of an option are offered, and nothing that is hidden", () => {
-  expect(offered("consume orders ")).toEqual(expect.arrayContaining(["--offset", "--from", "--no-follow", "--help"]));
+  expect(offered("consume orders -")).toEqual(expect.arrayContaining(["--offset", "--from", "--no-follow", "--help"]));
   expect(offered("consume -")).not.toContain("--from-beginning");
   expect(offered("")).not.toContain("__complete");
 });

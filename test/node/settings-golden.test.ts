@@ -153,8 +153,24 @@ function agrees(answer: Answer): boolean {
   );
 }
 
+const WEEK: Readonly<Record<string, number>> = {
+  ms: 604_800_000,
+  millis: 604_800_000,
+  seconds: 604_800,
+  minutes: 10_080,
+  hours: 168,
+};
+
+/** Kafka refuses these two amounts. A node's file takes them on purpose, and they must come to the right number. */
+function isReadAsAmount(answer: Answer): boolean {
+  if (answer.scope !== "node" || answer.ok) return false;
+  const [text] = Object.values(answer.set);
+  const amount = text === "1e3" ? 1_000 : text === "7d" ? WEEK[answer.name.split(".").at(-1) ?? ""] : undefined;
+  return amount !== undefined && ours(answer).value === amount;
+}
+
 test("every answer of Kafka's configuration code, but for the deliberate differences", () => {
-  const others = ANSWERS.filter((answer) => !agrees(answer));
+  const others = ANSWERS.filter((answer) => !agrees(answer) && !isReadAsAmount(answer));
   expect(ANSWERS.length).toBeGreaterThan(100);
   expect(others.filter((answer) => reasonFor(answer) === undefined)).toEqual([]);
   const needed = new Set(others.map(reasonFor));
