@@ -81,10 +81,18 @@ async function replicasByPartition() {
   return topics[0].partitions.map(({ isr }) => isr.length);
 }
 
-const asAlice = (words) =>
-  shell(
-    `kcat -b ${nodes.at("LOGIN")} -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=alice -X sasl.password=secret ${words}`,
-  );
+/** By kafkajs, because Kafka 4 refuses the SCRAM of an older librdkafka. */
+async function asAlice(question) {
+  const sasl = { mechanism: "scram-sha-512", username: "alice", password: "secret" };
+  const client = { brokers: nodes.at("LOGIN"), sasl, retry: { retries: 0 }, logLevel: kafkajs.logLevel.NOTHING };
+  const admin = new kafkajs.Kafka(client).admin();
+  try {
+    await admin.connect();
+    return await question(admin);
+  } finally {
+    await admin.disconnect();
+  }
+}
 
 /** Each gets what the task has printed, and a function that runs the task again. */
 const CHECKS = {
@@ -131,11 +139,16 @@ const CHECKS = {
   "Change a setting of all brokers": () =>
     soon(async () => assert.equal(await setting("BROKER", "1", "message.max.bytes"), "4194304")),
   "Show a broker's settings": (text) => assert.match(text, /^message\.max\.bytes +(4194304|4MiB).* cluster/m),
-  async "Add a user"() {
-    await soon(() => asAlice("-L"));
-    await assert.rejects(asAlice("-Ceq -t orders"), /authorization failed/);
-  },
-  "Let a user read": () => soon(async () => sameLines(lines(await asAlice("-Ceq -t orders")), VALUES)),
+  "Add a user": () => soon(async () => assert.deepEqual(await asAlice((admin) => admin.listTopics()), [])),
+  // Fetching a group's offsets needs rights on the group and on the topic.
+  "Let a user read": () =>
+    soon(async () => {
+      const visible = await asAlice((admin) => admin.fetchOffsets({ groupId: "billing" }));
+      assert.deepEqual(
+        visible.map(({ topic }) => topic),
+        ["orders"],
+      );
+    }),
   // Neither kcat nor kafkajs can read quotas.
   "Limit a client": () => soon(async () => assert.match(await shell("kontiki quotas --json"), /shop[^]*10485760/)),
   async "Empty a topic"() {

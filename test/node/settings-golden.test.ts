@@ -157,6 +157,7 @@ const WEEK: Readonly<Record<string, number>> = {
   ms: 604_800_000,
   millis: 604_800_000,
   seconds: 604_800,
+  secs: 604_800,
   minutes: 10_080,
   hours: 168,
 };
