@@ -342,7 +342,7 @@ function checkSpoken(code) {
       checkCommand([...scripts[name].replace(/^node dist\/main\.js /, "").split(" "), ...words.slice(cut + 1)]);
   } else if (code.startsWith("kontiki ") && words.length > 1) checkCommand(words.slice(1));
   else if (code.startsWith("node dist/main.js ")) checkCommand(words.slice(2));
-  else if (/^--[\w-]+/.test(code)) {
+  else if (/^--\w/.test(code)) {
     const commands = [...helpOf([]).commands].filter((name) => name !== "help");
     const everywhere = commands.flatMap((name) => [[name], ...[...helpOf([name]).commands].map((sub) => [name, sub])]);
     if (!everywhere.some((path) => helpOf(path).options.has(words[0])))
