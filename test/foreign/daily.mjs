@@ -84,7 +84,7 @@ async function replicasByPartition() {
 /** By kafkajs, because Kafka 4 refuses the SCRAM of an older librdkafka. */
 async function asAlice(question) {
   const sasl = { mechanism: "scram-sha-512", username: "alice", password: "secret" };
-  const client = { brokers: nodes.at("LOGIN"), sasl, retry: { retries: 0 }, logLevel: kafkajs.logLevel.NOTHING };
+  const client = { brokers: nodes.at("LOGIN"), sasl, retry: { retries: 2 }, logLevel: kafkajs.logLevel.NOTHING };
   const admin = new kafkajs.Kafka(client).admin();
   try {
     await admin.connect();
