@@ -16,6 +16,8 @@ vi.mock("../../src/platform/host/process/process.js", async (original) => ({
   pause: (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
   uptimeMs: () => Date.now(),
 }));
+// These processes never run, so they must leave no folders in the clone.
+vi.mock("../../src/platform/host/disk/hide-from-git.js", () => ({ hideFromGit: () => undefined }));
 vi.mock("../../src/platform/host/process/child.js", () => ({
   startNodeProcess: () => {
     let [ready, end]: [() => void, Parameters<Child["onExit"]>[0]] = [() => undefined, () => undefined];
