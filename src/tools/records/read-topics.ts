@@ -6,6 +6,7 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { timeOf, timeText } from "../../platform/format/times.js";
 import type { StartAt } from "../common/input-values.js";
 
@@ -17,6 +18,10 @@ export type Start = "beginning" | "latest" | number | { readonly sinceMs: number
 export class ReadTopics {
   readonly cluster: ClusterClient;
   readonly #topics: readonly TopicLeaders[];
+  /** By name, the newest last. A broker that is behind may report an earlier one again. */
+  readonly #ids = new Map<string, Uuid[]>();
+  /** How many partitions each topic had at the start. */
+  readonly #firstCounts = new Map<string, number>();
 
   /** @param only the one partition to read of each topic */
   constructor(
@@ -42,9 +47,22 @@ export class ReadTopics {
     for (const leaders of this.#topics) {
       await leaders.refresh();
       const { length } = leaders.partitions;
+      const ids = this.#ids.get(leaders.topic) ?? [];
+      if (ids.length === 0) this.#firstCounts.set(leaders.topic, length);
+      if (!ids.includes(leaders.topicId)) this.#ids.set(leaders.topic, [...ids, leaders.topicId]);
       if ((this.only ?? 0) >= length)
         throw new UserError(`${leaders.topic} has no partition ${this.only ?? 0}: it has ${length}, numbered from 0`);
     }
+  }
+
+  /** Of the newest topic of this name. */
+  idOf(topic: string): Uuid {
+    return this.#ids.get(topic)?.at(-1) ?? this.cluster.topicId(topic);
+  }
+
+  /** Whether it was added since the start, or its topic was made anew. */
+  isNew({ topic, partition }: TopicPartition): boolean {
+    return (this.#ids.get(topic)?.length ?? 0) > 1 || partition >= (this.#firstCounts.get(topic) ?? 0);
   }
 
   /** `partition 0, 2`, with the topic where there are several. */

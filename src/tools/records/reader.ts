@@ -4,8 +4,9 @@ import type { LedPartition } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
-import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { timeText } from "../../platform/format/times.js";
 import { type Consumed, type Fetched, fetchRecords } from "./fetch-records.js";
 import { lastOfPartition } from "./last-records.js";
@@ -41,6 +42,9 @@ export interface Position extends TopicPartition {
 
 export class Reader {
   readonly #positions = new Map<string, Position>();
+  /** Offsets mean other records in a new topic of the same name. */
+  readonly #topicIds = new Map<string, Uuid>();
+  readonly #resume: Map<string, number>;
   #wanted: readonly LedPartition[] = [];
   #isStopped = false;
   #leaderless = "";
@@ -59,7 +63,9 @@ export class Reader {
     private readonly topics: ReadTopics,
     private readonly plan: ReadPlan,
     private readonly printer: Printer,
-  ) {}
+  ) {
+    this.#resume = new Map(plan.resume);
+  }
 
   /** Of the partitions whose start is known. Each record before a position was printed, or lies before the start. */
   get positions(): readonly Readonly<Position>[] {
@@ -91,6 +97,7 @@ export class Reader {
 
   /** Reads from each leader until metadata has to be refreshed. */
   async #round(): Promise<void> {
+    for (const topic of this.topics.names) this.#checkIdentity(topic);
     this.#wanted = this.topics.partitions.filter((one) => this.plan.assigned?.has(partitionKey(one)) ?? true);
     const byLeader = groupBy(this.#wanted, ({ leader }) => Math.max(leader, -1));
     const leaderless = this.topics.named(byLeader.get(-1) ?? []);
@@ -102,6 +109,18 @@ export class Reader {
     this.#untilMs = this.#nowMs() + (leaderless === "" ? REFRESH_MS : LEADERLESS_MS);
     await Promise.all(Array.from(byLeader, ([leader, led]) => this.#readFrom(leader, led)));
     this.#checkFault();
+  }
+
+  /** Forgets the offsets of a topic that was made anew. @throws UserError with --no-follow */
+  #checkIdentity(topic: string): void {
+    const [before, id] = [this.#topicIds.get(topic), this.topics.idOf(topic)];
+    this.#topicIds.set(topic, id);
+    if (before === undefined || before === id) return;
+    const text = `topic ${topic} was deleted and created again`;
+    if (!this.plan.follow) throw new UserError(`could not read everything: ${text}`);
+    this.#note(`${text}: reading the new one`);
+    for (const offsets of [this.#positions, this.#resume])
+      for (const key of offsets.keys()) if (partitionOf(key).topic === topic) offsets.delete(key);
   }
 
   /** Notes an error that lasts. @throws UserError with --no-follow after a while */
@@ -140,7 +159,7 @@ export class Reader {
 
   /** Finds the first offset, or the next one where the log no longer has the last position. */
   async #locate(client: KafkaClient, topic: string, partitions: readonly number[]): Promise<void> {
-    const { start: from, follow, committed, resume, isAtEnd = false } = this.plan;
+    const { start: from, follow, committed, isAtEnd = false } = this.plan;
     const list = (spec: OffsetSpec, options = {}) => listTopicOffsets(client, topic, partitions, spec, options);
     const starts = await list("earliest");
     const ends = await list("latest", { committed });
@@ -150,15 +169,17 @@ export class Reader {
       const [key, name] = [partitionKey({ topic, partition }), this.topics.named([{ topic, partition }])];
       const [start = 0, end = 0, watermark = 0] = [starts, ends, watermarks].map((all) => all.get(partition));
       const first = async (): Promise<number> => {
+        if (typeof from === "object" && "sinceMs" in from)
+          return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? end;
+        if (this.topics.isNew({ topic, partition })) return start; // all its records came after the command began
         if (typeof from !== "object") return from === "beginning" ? start : from === "latest" ? end : from;
-        if ("sinceMs" in from) return [since?.get(partition) ?? -1].find((offset) => offset >= 0) ?? end;
         const range = { topic, topicId: this.topics.cluster.topicId(topic), partition, from: start, end };
         return (
           (await lastOfPartition(client, range, { count: from.fromEnd, committed }, (one) => one.offset))[0] ?? end
         );
       };
       const before = this.#positions.get(key);
-      const known = before?.offset ?? resume?.get(key);
+      const known = before?.offset ?? this.#resume.get(key);
       // A commit beyond the end is from an earlier life of the log: going to the end would skip records unseen.
       const isUsable = known !== undefined && (before !== undefined || known <= watermark);
       const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, end);
@@ -194,8 +215,7 @@ export class Reader {
   }
 
   async #fetch(client: KafkaClient, open: readonly Position[]): Promise<void> {
-    const { cluster } = this.topics;
-    const ranges = open.map((one) => ({ ...one, topicId: cluster.topicId(one.topic), from: one.offset }));
+    const ranges = open.map((one) => ({ ...one, topicId: this.topics.idOf(one.topic), from: one.offset }));
     const fetched = await fetchRecords(client, ranges, this.plan.committed);
     for (const one of fetched) await this.#print(one);
     for (const { range, error } of this.#isOver ? [] : fetched) {

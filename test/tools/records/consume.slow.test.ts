@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { fetchOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { describeGroup } from "../../../src/client/admin/groups.js";
-import { createPartitions } from "../../../src/client/admin/topics.js";
+import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { consume, type Consumed, type ConsumeOptions } from "../../../src/tools/records/consume.js";
 import { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
@@ -182,6 +182,29 @@ test("members that come and go while records are printed print each once, also o
   await cluster.until("all is printed", () => first.records.length + second.records.length >= 2_001);
   await second.stop();
   expect(printed().sort()).toEqual(valuesOf(await read("shared")).sort());
+});
+
+test("a member skips no record of a topic that is made anew, or of a partition that is added after latest", async () => {
+  await stage.create("anew", 1);
+  await put("anew", 0, ["old"]);
+  let pause = Promise.resolve();
+  let resume: () => void = () => undefined;
+  const run = start("anew", { group: "renewed", from: "latest" }, () => pause);
+  await cluster.sim.sleep(8_000);
+  await createPartitions(stage.client, [{ name: "anew", partitions: 2 }]);
+  await stage.settle();
+  await put("anew", 1, ["added"]);
+  await cluster.until("the added partition is printed", () => run.records.length === 1);
+  pause = new Promise((resolve) => (resume = resolve));
+  await put("anew", 0, ["held"]);
+  await cluster.sim.sleep(1_000);
+  await deleteTopics(stage.client, ["anew"]);
+  await stage.create("anew", 2);
+  await put("anew", 0, numbered("", 4));
+  resume();
+  await cluster.until("the last is printed", () => valuesOf(run.records).includes("3"));
+  await run.stop();
+  expect(valuesOf(run.records)).toEqual(["added", "held", ...numbered("", 4)]);
 });
 
 test("a member that is stopped while it joins leaves at once", async () => {
