@@ -18,7 +18,7 @@ import { note } from "./output/note.js";
 import type { CommandResult } from "../tools/common/result.js";
 import type { ClusterOptions, QuorumNeed } from "./run-command.js";
 
-export { InvalidArgumentError, Option };
+export { Option };
 export type { Argument } from "commander";
 
 /** The exit code for a wrong command line, which scripts can distinguish from an error of the cluster. */

@@ -81,6 +81,15 @@ describe("with records", () => {
     await expect.poll(topics).toEqual([]);
   });
 
+  test("topics empty needs --yes from a script, and leaves what produce has written with its options", async () => {
+    const write = (options: string) => `echo v | kontiki produce orders -p 2 ${options}`;
+    const written = `${write("")} && ${write("-H a=b=c -H n --timestamp @1700000000 -z gzip")}`;
+    const refused = await typed(`${written} && kontiki topics empty orders`, kafka);
+    expect(refused).toEqual({ code: 1, said: expect.stringContaining("add --yes") as string });
+    const rest = "kontiki topics empty orders --before 1 --yes && kontiki consume orders -e -f '%p %o %T %h;'";
+    expect((await typed(rest, kafka)).said).toMatch(/deleted 1 record of orders\n2 1 1700000000000 a=b=c,n=NULL;$/);
+  });
+
   test("a misspelled name is not asked about, and a partition without a leader is not counted as empty", async () => {
     const asked: string[] = [];
     await expect(connected((one) => deleteAfterAsking(one, "ordres", refusing(asked)))).rejects.toThrow("mean orders?");

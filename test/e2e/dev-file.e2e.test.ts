@@ -11,6 +11,8 @@ const MAIN = join(__dirname, "../../dist/main.js");
 const folder = mkdtempSync(join(tmpdir(), "kontiki-dev-file-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
+writeFileSync(join(folder, "more.yaml"), "topics:\n  more: {partitions: 2}");
+
 async function dev(text: string, mode: string) {
   writeFileSync(join(folder, "cluster.yaml"), text);
   const port = await freeRow(1);
@@ -25,13 +27,14 @@ async function dev(text: string, mode: string) {
 }
 
 test.each(["--ephemeral", "--control 0"])("dev %s starts with the file applied", async (mode) => {
-  const { port, said } = await dev(SAMPLE, mode);
+  const { port, said } = await dev(SAMPLE, `${mode} -f more.yaml`);
   await until(60_000, "it is ready", () => said().includes("kontiki is ready"));
-  expect(said()).toContain("users and ACLs of cluster.yaml are left out");
+  expect(said()).toContain("users and ACLs of cluster.yaml with 1 other are left out");
   const { stdout } = spawnSync(process.execPath, [MAIN, "export", "--bootstrap", `127.0.0.1:${port}`], {
     encoding: "utf8",
   });
   expect(stdout).toContain("orders: {partitions: 12, replicas: 1, config: {retention.ms: 7d}}");
+  expect(stdout).toContain("more: {partitions: 2");
   expect(stdout).toContain("{user: shop, producer_byte_rate: 10MiB}");
 });
 

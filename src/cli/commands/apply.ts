@@ -1,15 +1,8 @@
 /** `kontiki apply` and `kontiki export`. */
 import type { ApplyGiven } from "../runs/apply.js";
-import { type Command, count, InvalidArgumentError, throttleOption, timeOption } from "../command-line.js";
+import { type Command, count, throttleOption, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { note } from "../output/note.js";
-
-/** The last of several would hide the others. */
-export function oneFile(path: string, before: string | undefined): string {
-  if (before !== undefined)
-    throw new InvalidArgumentError("only one path can be given: put several files into a folder");
-  return path;
-}
 
 export function applyCommands(program: Command): void {
   program

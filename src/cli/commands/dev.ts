@@ -1,13 +1,12 @@
 /** `kontiki dev`. */
 import { environment, printError } from "../../platform/host/process/process.js";
-import { type Command, count, integerBetween, offering, Option, parsed } from "../command-line.js";
+import { type Command, count, integerBetween, offering, Option, parsed, repeatable } from "../command-line.js";
 import type { ControlledOptions } from "../dev/controlled.js";
 import type { DevOptions } from "../dev/dev.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { intendedCommand } from "../dev/npm-start.js";
 import { duration } from "../options.js";
 import { oneOf } from "../../tools/common/input-values.js";
-import { oneFile } from "./apply.js";
 
 export function devCommand(program: Command): void {
   const dev = program.command("dev");
@@ -28,7 +27,11 @@ export function devCommand(program: Command): void {
       integerBetween(0, 65_535),
       9092,
     )
-    .option("-f, --file <path>", "Create the topics, quotas and settings of this file, as kontiki apply does", oneFile)
+    .option(
+      "-f, --file <path>",
+      "Create the topics, quotas and settings of this file or folder, as kontiki apply does; repeatable",
+      repeatable,
+    )
     .option("--data <folder>", "Data directory", "./data")
     .option("--ephemeral", "Use a temporary data directory, and delete it at the end")
     .addOption(

@@ -6,7 +6,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { AlterGroupOptions } from "../../tools/groups/alter.js";
 import { readPlan, type TopicChoice, topicChoice } from "../../tools/groups/reset-plan.js";
 import { readFileOf } from "../../tools/common/input-file.js";
-import { javaDuration } from "../options.js";
+import { javaDuration, place } from "../options.js";
 import { startAt, type StartAt } from "../../tools/common/input-values.js";
 import { typedYes } from "../output/confirm.js";
 import { note } from "../output/note.js";
@@ -77,8 +77,8 @@ export function groupsCommands(program: Command): void {
     )
     .option(
       "--to <where>",
-      "earliest, latest, an offset, or a time such as -1h or 2026-12-31T23:59:59Z",
-      offering(["earliest", "latest"], parsed(startAt)),
+      "earliest, latest, an offset, or a time such as -1h, 14:05 or 2026-12-31T23:59:59Z",
+      offering(["earliest", "latest"], parsed(place)),
     )
     .option("--shift-by <count>", "Forward by this many records, or back, as in -100", parsed(shift))
     .option("--from-file <file>", "To the offsets in the output of a reset or dry run, or in an export of Kafka's tool")

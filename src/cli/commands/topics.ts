@@ -3,10 +3,11 @@ import type { AlterOptions } from "../../tools/cluster/topics.js";
 import { type Command, count, parsed, repeatable, repeated, replicaCount, throttleOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { numberRanges } from "../../platform/format/lists.js";
-import type { Moment } from "../../platform/format/times.js";
+import { type Moment, withDay } from "../../platform/format/times.js";
+import { wallMs } from "../../platform/host/disk/input-file.js";
 import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-plan.js";
 import { nodeIds } from "../../tools/common/input-values.js";
-import { confirmationOnTerminal } from "../output/confirm.js";
+import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { giveUpCommand } from "./give-up.js";
 
@@ -26,7 +27,7 @@ const partitionList = parsed((text) => {
   return numbers;
 });
 
-const offsetOrTime = parsed(readOffsetOrTime);
+const offsetOrTime = parsed((text) => readOffsetOrTime(withDay(text, wallMs())));
 
 export function topicsCommands(program: Command): void {
   const topics = program
@@ -87,7 +88,7 @@ export function topicsCommands(program: Command): void {
     .command("empty <name>")
     .summary("Delete the records of a topic, and keep the topic")
     .description(
-      "Delete the records of a topic, or those before an offset or a time. The topic keeps its settings, and its offsets go on. On a terminal it shows how many records go, and asks first.",
+      "Delete the records of a topic, or those before an offset or a time. The topic keeps its settings, and its offsets go on. It shows how many records go, and asks first; without a terminal it needs --yes.",
     )
     .option("--partition <numbers>", "Only these partitions, such as 0,3-5 (default: all)", partitionList)
     .option(
@@ -103,9 +104,9 @@ export function topicsCommands(program: Command): void {
       "kontiki topics empty orders --partition 2 --before 1500 --yes",
     )
     .onCluster("leaders", async (client, name: string, given: EmptyGiven) => {
-      const { partition: partitions = null, before = null } = given;
+      const { partition: partitions = null, before = null, dryRun = false, yes } = given;
       const { emptyAfterAsking } = await import("../../tools/cluster/empty.js");
-      return emptyAfterAsking(client, name, { partitions, before }, cautionOf(given));
+      return emptyAfterAsking(client, name, { partitions, before }, { dryRun, ask: confirmation(yes) });
     });
 
   topics

@@ -32,7 +32,7 @@ export interface DevOptions {
   readonly data: string;
   readonly ephemeral?: boolean;
   /** Applied before the cluster is reported as ready. */
-  readonly file?: string;
+  readonly file?: readonly string[];
   readonly coordination: Coordinator;
   /** `zookeeper.connect` of a running ensemble; left out: a server is started if the nodes need one. */
   readonly zookeeper?: string;
