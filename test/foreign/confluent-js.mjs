@@ -1,35 +1,15 @@
 /** Confluent's client for JavaScript: librdkafka behind the interface of kafkajs. One line a check. */
 import { createRequire } from "node:module";
+import { checksOf, equal, numbers } from "./client-checks.mjs";
 
 const { KafkaJS } = createRequire(`${process.env.CONFLUENT_JS}/`)("@confluentinc/kafka-javascript");
-const PATIENCE_MS = 30_000;
+const check = checksOf("confluent-js");
 const kafka = new KafkaJS.Kafka({
   "bootstrap.servers": process.env.KONTIKI_BOOTSTRAP,
   kafkaJS: { logLevel: KafkaJS.logLevel.NOTHING },
 });
 const admin = kafka.admin();
 const topic = (name) => `confluent-js-${name}`;
-
-async function check(what, body) {
-  const began = Date.now();
-  let timer;
-  const late = new Promise((_, fail) => {
-    timer = setTimeout(() => fail(new Error(`not within ${PATIENCE_MS} ms`)), PATIENCE_MS);
-  });
-  try {
-    await Promise.race([body(), late]);
-    console.log(`ok: confluent-js: ${what} (${Date.now() - began} ms)`);
-  } catch (error) {
-    console.error(error);
-    console.log(`FAILED: confluent-js: ${what}: ${String(error).replace(/\s+/g, " ").slice(0, 300)}`);
-  }
-  clearTimeout(timer);
-}
-
-function equal(got, want) {
-  const [one, other] = [got, want].map((value) => JSON.stringify(value));
-  if (one !== other) throw new Error(`wanted ${other.slice(0, 200)}, got ${one.slice(0, 200)}`);
-}
 
 async function producing(settings, body) {
   const producer = kafka.producer(settings);
@@ -55,7 +35,6 @@ async function read(from, group, count, settings = {}) {
   return values.sort();
 }
 
-const numbers = (from, to) => Array.from({ length: to - from }, (_, i) => String(from + i).padStart(3, "0"));
 const records = (values) => values.map((value) => ({ key: value, value, headers: { of: "js" } }));
 
 await admin.connect();

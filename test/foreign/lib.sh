@@ -87,6 +87,20 @@ find_confluent_js() {
   return 1
 }
 
+# find_platformatic: exports PLATFORMATIC, a folder that has @platformatic/kafka 2.x, and sets $node to a Node that it supports. Fails with $why.
+find_platformatic() {
+  local version=2.15.0
+  export PLATFORMATIC="$KONTIKI_FOREIGN_CACHE/platformatic-$version"
+  node=$(bash ../../.ci/newest-node)
+  [ "$("$node" -p 'parseInt(process.versions.node)')" -ge 24 ] || { why="there is no Node 24 and npm has none"; return 1; }
+  [ -f "$PLATFORMATIC/package-lock.json" ] && return 0
+  mkdir -p "$PLATFORMATIC"
+  echo '{"private":true}' >"$PLATFORMATIC/package.json"
+  npm install --prefix "$PLATFORMATIC" --ignore-scripts --no-audit --no-fund --loglevel=error "@platformatic/kafka@$version" >&2 && return 0
+  why="npm cannot install it"
+  return 1
+}
+
 # build_go: the copy jobs of go/, as programs in the cache. Fails with $why.
 build_go() {
   have go golang-go || { why="there is no Go and none can be installed"; return 1; }

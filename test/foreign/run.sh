@@ -3,7 +3,7 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3
+#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
 #                                       image-compose image-clients image-testcontainers: see image.sh
@@ -23,7 +23,7 @@ cd "$(dirname "$0")/../.."
 here=test/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3)
+  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
