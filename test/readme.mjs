@@ -53,6 +53,7 @@ function withoutComment(line) {
 function kindOf({ language, lines }) {
   const body = lines.join("\n");
   if (language === "ts") return "program";
+  if (lines[0] === "// node mail.mjs") return "queue";
   if (language === "js") return "followed"; // by test/testing/kit/manual.cluster.test.ts
   if (["sh", "text", "python", "java", "go", "yaml"].includes(language)) return "shown";
   if (language === "properties" && lines[0].startsWith("# ")) return "followed"; // by docs/runbook.mjs
@@ -217,6 +218,15 @@ async function firstLines([start, write, read], count) {
   await stop(reader);
 }
 
+/** The README's queue, after the command that stands before it. */
+async function queue(lines) {
+  run(spoken.find((code) => code.startsWith("node dist/main.js topics create mails")));
+  writeFileSync(join(clone, "mail.mjs"), lines.join("\n").replace("localhost:9092", `localhost:${port}`));
+  const worker = launch("node mail.mjs");
+  await ready(worker, "mail to ada@example.org\n");
+  await stop(worker);
+}
+
 /** The settings block as a file, with folders and ports of this run: the node becomes ready, and says so where the README says it does. */
 async function node(lines) {
   const ports = new Map();
@@ -364,7 +374,7 @@ async function main() {
       await check(`block <${block.lines[0]}>`, () =>
         Promise.reject(new Error("this kind of block is not known: teach test/readme.mjs to run it")),
       );
-  for (const kind of ["first lines", "start", "started", "test", "session", "program", "settings"])
+  for (const kind of ["first lines", "start", "started", "test", "session", "program", "settings", "queue"])
     if (the(kind) === undefined) await check(`a block of kind ${kind}`, () => Promise.reject(new Error("it is gone")));
 
   execFileSync("git", ["clone", "--quiet", "--depth", "1", `file://${REPOSITORY}`, clone]);
@@ -395,6 +405,7 @@ async function main() {
   for (const [i, { lines }] of blocks.filter((block) => kindOf(block) === "first lines").entries())
     await check(`write and read after <${lines[0]}>`, () => firstLines(lines, i + 1));
   for (const block of blocks) if (kindOf(block) === "session") await session(block.lines);
+  await check("its queue sends a job and does it", () => queue(the("queue").lines));
   const kcat = cluster.output.split("\n").find((line) => line.startsWith("  kcat "));
   if (spawnSync("sh", ["-c", "command -v kcat"]).status !== 0) skip("the line to paste for kcat", "kcat is not here");
   else
