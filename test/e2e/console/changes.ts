@@ -105,11 +105,6 @@ export function changeTests(stage: Stage): void {
     expect(await button(dialog, "Delete").isDisabled()).toBe(true);
     await send("scratch", [{ value: "late" }]);
     await page.keyboard.type("h\n");
-    await textOf(dialog.getByRole("alert")).toMatch(/nothing was deleted/);
-    await press("Shift+Tab", "Shift+Tab", "Enter");
-    await focusOf(page).toMatch(/with 2 records\./);
-    await press("Tab", "Tab", "Tab");
-    await page.keyboard.type("scratch\n");
     await page.getByRole("heading", { name: "Topics", level: 1 }).waitFor();
     await expect.poll(() => stage.admin.listTopics(), SOON).not.toContain("scratch");
   });
@@ -118,7 +113,7 @@ export function changeTests(stage: Stage): void {
     const large = Buffer.from(Array.from({ length: 700_000 }, (_, i) => (i * 31) % 256));
     const headers = { many: ["1", "2"], raw: Buffer.from([0xff, 0]) };
     await create("typed", [
-      { key: "large", value: large, headers: { long: "h".repeat(3_000) } },
+      { key: Buffer.from("Köln", "latin1"), value: large, headers: { long: "h".repeat(3_000) } },
       { key: Buffer.alloc(0), value: `\ufeff${"line\r\n".repeat(4_000)}`, headers },
     ]);
     const page = await stage.open("#/topics/typed/records");

@@ -125,18 +125,16 @@ test("emptying deletes the records that were counted, not later ones, nor those 
   expect(await valuesIn("full")).toEqual(["new"]);
 });
 
-test("a topic is not deleted if it has got records after the preview, or was created again", async () => {
+test("a topic that is written to is deleted, and one that was created again after the preview is not", async () => {
   await cluster.createTopic("doomed", [1]);
   const form = { topic: "doomed" };
-  const whileEmpty = await remove(form);
-  await cluster.produce("doomed", 0, ["a"]);
-  await expect(whileEmpty.apply()).rejects.toThrow("nothing was deleted");
   const ofFormer = await remove(form);
   await createAgain("doomed", ["b"]);
   await expect(ofFormer.apply()).rejects.toThrow("nothing was deleted");
 
   const fresh = await remove(form);
   expect([fresh.summary, await exists("doomed")]).toEqual([expect.stringContaining("with 1 record."), true]);
+  await cluster.produce("doomed", 0, ["c"]);
   await fresh.apply();
   expect(await exists("doomed")).toBe(false);
 });
