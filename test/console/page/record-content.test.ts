@@ -2,7 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { hexDump, schemaOf, textOf } from "../../../src/console/page/records/bytes.js";
-import { layOutJson } from "../../../src/console/page/records/json-layout.js";
+import { blocksOf, layOutJson } from "../../../src/console/page/records/json-layout.js";
+import { likelyNumberOf, numbersOf } from "../../../src/console/page/records/numbers.js";
 
 const laidOut = (text: string) =>
   layOutJson(text)
@@ -27,7 +28,33 @@ test("deep nesting stays on one line, and what is no JSON or has too many parts 
   const deep = (depth: number) => `${"[".repeat(depth)}1${"]".repeat(depth)}`;
   expect(laidOut(deep(10_000))?.split("\n")).toHaveLength(33);
   expect(laidOut(deep(10_000))?.replace(/\s/g, "")).toBe(deep(10_000));
-  for (const text of [deep(100_000), '{"a":1', "{a:1}", "12", ""]) expect(laidOut(text)).toBeNull();
+  for (const text of [deep(500_000), '{"a":1', "{a:1}", "12", ""]) expect(laidOut(text)).toBeNull();
+});
+
+test("large JSON is laid out in blocks of whole lines", () => {
+  const value = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `item\u2028${id}`, sold: true }));
+  const blocks = blocksOf(layOutJson(JSON.stringify(value)) ?? []);
+  expect(blocks).toHaveLength(501);
+  expect(blocks.join("")).toBe(JSON.stringify(value, null, 2));
+});
+
+test.each([
+  ["ff", "int8 -1, uint8 255"],
+  ["012c", "int16 300"],
+  ["0000002a", "int32 42"],
+  ["3dcccccd", "int32 1036831949, float32 0.1"],
+  ["7fffffffffffffff", "int64 9223372036854775807"],
+  ["fffffffffffffffe", "int64 -2, uint64 18446744073709551614"],
+  ["40091eb851eb851f", "int64 4614253070214989087, float64 3.14"],
+  ["00002a", ""],
+])("0x%s as a number is %j", (digits, expected) => {
+  const readings = numbersOf(Buffer.from(digits, "hex"));
+  expect(readings.map((one) => `${one.type} ${one.digits}`).join(", ")).toBe(expected);
+});
+
+test("a list shows an id as its number, and a hash or a flag in hex", () => {
+  const likely = ["0020000000000001", "ffffffff", "9b7c3a1f", "0001"].map((one) => Buffer.from(one, "hex"));
+  expect(likely.map((one) => likelyNumberOf(one)?.digits)).toEqual(["9007199254740993", "-1", undefined, undefined]);
 });
 
 test("small numbers in binary are no text, though they are valid UTF-8", () => {

@@ -1,11 +1,14 @@
 /** Groups: which lags most and why, members, rebalances, and what a share group holds. */
 import { Kafka, logLevel } from "kafkajs";
+import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { openQueue } from "../../../src/queue.js";
 import { focusOf, link, row, rowsOf, sentenceOf, textOf } from "./seen.js";
 import type { Stage } from "./stage.js";
 
 const ODD = 'a/b c?d=1#e%2F <b id="markup">bold</b>';
+/** A name with control characters, and how the page shows them. */
+const [RAW, MARKED] = ["\x1b[1m\u202e", "U+001B[1mU+202E"];
 
 export function groupTests(stage: Stage): void {
   const fill = async (topic: string, count: number) => {
@@ -47,6 +50,14 @@ export function groupTests(stage: Stage): void {
     await page.goto(`${stage.url()}/#/groups/__proto__`);
     await rowsOf(page, "Partitions").toEqual([row("invoices-0", "1,490")]);
     expect(await page.locator("#markup").count()).toBe(0);
+
+    await commit(RAW, 1_499);
+    await link(page, "Groups").click();
+    await page.getByRole("link", { name: "U+001B" }).click();
+    await sentenceOf(page).toMatch(/no member/);
+    await textOf(page.locator("h1")).toBe(MARKED);
+    await showsNoControls(page);
+    await stage.admin.deleteGroups([RAW]);
   });
 
   test("a group shows what its members hold, whom its rebalance waits for, and what caused it", async () => {
@@ -64,13 +75,14 @@ export function groupTests(stage: Stage): void {
       await consumer.subscribe({ topic: "invoices", fromBeginning: true });
       await consumer.run({ eachBatch: () => (busy.resolve(), mayGoOn.promise) });
     };
-    await join(ODD);
+    await join(ODD + RAW);
     await busy.promise; // kafkajs neither sends heartbeats nor rejoins while it is in a handler
     const page = await stage.open("#/groups/billing");
-    await rowsOf(page, "Members").toEqual([row(expect.stringContaining(ODD), "invoices 0")]);
+    await rowsOf(page, "Members").toEqual([row(expect.stringContaining(ODD + MARKED), "invoices 0")]);
 
     const second = join("second");
-    await textOf(page.locator(".notice")).toMatch(/waits for a\/b c.*<\/b> .* to rejoin/);
+    await textOf(page.locator(".notice")).toMatch(/waits for a\/b c.*<\/b>U\+001B\[1mU\+202E .* to rejoin/);
+    await showsNoControls(page);
     await stage.checkAccess(page);
     mayGoOn.resolve();
     await second;
@@ -79,6 +91,7 @@ export function groupTests(stage: Stage): void {
       row(expect.stringMatching(/^second .*joined.*waited for a\/b c/), "2"),
       row(expect.stringMatching(/^a\/b c.*joined/), "1"),
     ]);
+    await showsNoControls(page);
     await stage.checkAccess(page);
     expect(await page.locator("#markup").count()).toBe(0);
   });
@@ -98,6 +111,11 @@ export function groupTests(stage: Stage): void {
     ]);
     await stage.checkAccess(page);
   });
+}
+
+async function showsNoControls(page: Page): Promise<void> {
+  const shown = await page.locator("main").textContent();
+  expect(shown?.match(/.{0,40}[^\P{C}\n]/gu)).toBeNull();
 }
 
 function deferred() {

@@ -72,6 +72,39 @@ export function recordsTests(stage: Stage): void {
     expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-follow"));
   });
 
+  test("Latin-1 and FIX are text, bytes can be a number, and large JSON is laid out", async () => {
+    const long = Buffer.from("0020000000000001", "hex");
+    const items = Array.from({ length: 19_000 }, (_, id) => ({ id, name: `item ${id}`, ok: true }));
+    await create("forms", 1, [
+      { value: JSON.stringify(items) },
+      { value: "8=FIX.4.4\x019=5\x0135=0\x01" },
+      { key: long, value: Buffer.from("Grüße aus Köln", "latin1"), headers: { tries: Buffer.from([0, 3]) } },
+    ]);
+    const page = await stage.open("#/topics/forms/records");
+    await rowsOf(page).nth(2).waitFor();
+    await rowsOf(page).nth(2).click();
+    expect((await valuesOf(page)).slice(0, 2)).toEqual(["Grüße aus Köln", "8=FIX.4.4U+00019=5U+000135=0U+0001"]);
+    await page.locator(".json-block", { hasText: '"name": "item 18999",' }).waitFor({ state: "attached" });
+    await rowsOf(page).nth(2).click();
+
+    await rowsOf(page).first().click();
+    const as = async (part: string, form: string) => {
+      const group = page.getByRole("group", { name: part, exact: true });
+      await button(group, form).click();
+      return group.locator("pre, dd").textContent();
+    };
+    expect(await page.locator(".record-key").first().textContent()).toBe("key 9007199254740993 int64");
+    expect([await as("Key", "Text"), await as("Key", "Number"), await as("Value", "Hex")]).toEqual([
+      expect.stringMatching(/^U\+0000 U\+0000/),
+      "int64    9007199254740993",
+      expect.stringContaining("47 72 fc df 65"),
+    ]);
+    expect([await as("Headers", "Number"), await as("Headers", "Hex")]).toEqual(["int16 3", "00 03"]);
+
+    await page.goto(`${stage.url()}/#/topics/forms/records?key=9007199254740993&text=KÖLN`);
+    await expect.poll(() => valuesOf(page), PATIENT).toEqual(["Grüße aus Köln"]);
+  });
+
   test("the last record of a key is found in any partition; pages turn; new records arrive", async () => {
     const startMs = Date.now() - 60_000;
     const messages = Array.from({ length: 120 }, (_, i) => {

@@ -3,6 +3,7 @@ import { Filter, Search, useList } from "../kit/list.js";
 import { Badge, Empty } from "../kit/parts.js";
 import { href, setParams, useParam } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 import { AddAclsDialog, RemoveAclsDialog } from "./acl-dialogs.js";
 import { Action, RestrictedList, useDialog, useMayChange } from "./restricted.js";
@@ -12,9 +13,9 @@ const COLUMNS: readonly Column<AclRow>[] = [
     title: "Principal",
     cell: ({ principal, host, resource }) => (
       <>
-        <strong class="text">{principal}</strong>
+        <strong class="text">{marked(principal)}</strong>
         {host !== "*" && <span class="below">from {host}</span>}
-        <div class="narrow text">{resource}</div>
+        <div class="narrow text">{marked(resource)}</div>
       </>
     ),
   },
@@ -26,7 +27,7 @@ const COLUMNS: readonly Column<AclRow>[] = [
       </span>
     ),
   },
-  { title: "Resource", wide: true, cell: ({ resource }) => <span class="text">{resource}</span> },
+  { title: "Resource", wide: true, cell: ({ resource }) => <span class="text">{marked(resource)}</span> },
 ];
 
 export function Acls() {

@@ -3,6 +3,7 @@ import { useForm } from "../changes/change.js";
 import { Filter, useList } from "../kit/list.js";
 import { Empty, Field } from "../kit/parts.js";
 import { type Column, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted.js";
 
@@ -31,7 +32,7 @@ const NAMES = [
 ] as const;
 
 const COLUMNS: readonly Column<QuotaRow>[] = [
-  { title: "For", cell: ({ text }) => <strong class="text">{text}</strong> },
+  { title: "For", cell: ({ text }) => <strong class="text">{marked(text)}</strong> },
   {
     title: "Quotas",
     cell: ({ limits }) => (

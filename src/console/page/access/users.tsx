@@ -5,6 +5,7 @@ import { Badge, Empty, Field } from "../kit/parts.js";
 import { href } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { type Column, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 import { AccessChange, Action, RestrictedList, useDialog, useMayChange } from "./restricted.js";
 
@@ -31,7 +32,7 @@ export function Users() {
       title: "User",
       cell: ({ name }) => (
         <>
-          <strong class="text">{name}</strong> {name === user && <Badge tone="accent">you</Badge>}
+          <strong class="text">{marked(name)}</strong> {name === user && <Badge tone="accent">you</Badge>}
         </>
       ),
     },

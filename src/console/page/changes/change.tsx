@@ -8,6 +8,7 @@ import { count } from "../kit/format.js";
 import { Command, Field, Notice } from "../kit/parts.js";
 import { useSession } from "../kit/session.js";
 import { Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { save } from "../records/download.js";
 
 /** Characters of a command that is shown. */
@@ -143,7 +144,7 @@ function Plan({ preview, back, onBack }: { preview: Preview; back: string; onBac
   return (
     <>
       <p>
-        <strong>{summary}</strong>{" "}
+        <strong>{marked(summary)}</strong>{" "}
         <button type="button" class="quiet" onClick={onBack}>
           {back}
         </button>
@@ -154,7 +155,7 @@ function Plan({ preview, back, onBack }: { preview: Preview; back: string; onBac
             label="Changes"
             rows={rows}
             rowKey={(row) => row.join()}
-            columns={columns.map((title, i) => ({ title, cell: (row: readonly string[]) => row[i] }))}
+            columns={columns.map((title, i) => ({ title, cell: (row: readonly string[]) => marked(row[i]) }))}
           />
           {moreRows > 0 && <p class="muted">and {count(moreRows)} more</p>}
         </div>

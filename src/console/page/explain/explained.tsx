@@ -2,6 +2,7 @@
 import type { Explanation, Finding, TimelineEntry } from "../../../protocol/reports/explanation.js";
 import { ago } from "../kit/format.js";
 import { Card, Command, Empty, Time, type Tone, Verdict } from "../kit/parts.js";
+import { marked } from "../kit/text.js";
 import { capitalized, Gaps } from "../kit/words.js";
 
 /** An explanation asks every node. */
@@ -32,7 +33,7 @@ function FindingBox(finding: Finding) {
       {evidence.length > 0 && (
         <ul>
           {evidence.map((line) => (
-            <li>{line}</li>
+            <li>{marked(line)}</li>
           ))}
         </ul>
       )}
@@ -41,7 +42,7 @@ function FindingBox(finding: Finding) {
           <h2>What to do</h2>
           {remedies.map(({ text, command }) => (
             <div>
-              <p class="text">{capitalized(text)}</p>
+              <p class="text">{marked(capitalized(text))}</p>
               {command !== null && <Command text={command} />}
             </div>
           ))}
@@ -53,7 +54,7 @@ function FindingBox(finding: Finding) {
 
 function Timeline({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs: number }) {
   if (entries.length === 0)
-    return <Empty title="Nothing that the nodes remember">They keep events in memory, since they started.</Empty>;
+    return <Empty title="Nothing that the nodes remember">They keep events only in memory, from their start on.</Empty>;
   const seen = new Map<string, number>();
   const keyOf = ({ atMs, event }: TimelineEntry) => {
     const name = `${atMs} ${event}`;
@@ -66,7 +67,7 @@ function Timeline({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs
         .map((entry) => (
           <li key={keyOf(entry)}>
             <Time atMs={entry.atMs} />
-            <span class="text">{entry.text}</span>
+            <span class="text">{marked(entry.text)}</span>
             <small class="muted wide">{ago(nowMs - entry.atMs)}</small>
           </li>
         ))

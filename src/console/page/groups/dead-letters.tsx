@@ -6,9 +6,9 @@ import { count } from "../kit/format.js";
 import { Card, Command, Empty, Loaded, Time } from "../kit/parts.js";
 import { topicHref } from "../kit/route.js";
 import { type Column, Table } from "../kit/table.js";
+import { Text } from "../kit/text.js";
 import { useView } from "../kit/use-view.js";
 import { Amount, None, TopicLink } from "../kit/words.js";
-import { Text } from "../records/content.js";
 
 const COLUMNS: readonly Column<LetterRow>[] = [
   { title: "Given up", wide: true, cell: ({ timestamp }) => <Time atMs={timestamp} /> },

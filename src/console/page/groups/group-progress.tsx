@@ -7,6 +7,7 @@ import { Filter, Pager } from "../kit/list.js";
 import { Badge, Card, Empty } from "../kit/parts.js";
 import { useParam } from "../kit/route.js";
 import { type Column, type Order, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { Amount, None, PartitionLink } from "../kit/words.js";
 
 export function Offsets({ view: { group, partitions }, order }: { view: GroupView; order: Order }) {
@@ -25,7 +26,7 @@ export function Offsets({ view: { group, partitions }, order }: { view: GroupVie
       title: "Member",
       sort: "member",
       wide: true,
-      cell: ({ members }) => (members.length === 0 ? <None /> : <span class="text">{members.join(", ")}</span>),
+      cell: ({ members }) => (members.length === 0 ? <None /> : <span class="text">{marked(members.join(", "))}</span>),
     },
     {
       title: group.type === "share" ? "Start offset" : "Committed",
@@ -59,7 +60,7 @@ const COLUMNS: readonly Column<DeliveryRange>[] = [
     cell: ({ failures, deliveryLimit }) =>
       failures === 0 ? <None /> : <Badge tone="warn">{`${failures} of ${deliveryLimit}`}</Badge>,
   },
-  { title: "Member", wide: true, cell: ({ member }) => <span class="text">{member ?? <None />}</span> },
+  { title: "Member", wide: true, cell: ({ member }) => <span class="text">{marked(member) ?? <None />}</span> },
   { title: "Held for", number: true, wide: true, cell: ({ heldMs }) => <Amount of={heldMs} as={duration} /> },
   { title: "Lock ends in", number: true, wide: true, cell: (range) => <Amount of={range.lockLeftMs} as={duration} /> },
 ];

@@ -5,6 +5,7 @@ import { count } from "../kit/format.js";
 import { Badge } from "../kit/parts.js";
 import { groupHref } from "../kit/route.js";
 import { type Column, type Order, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { Amount, GroupLink, groupName } from "../kit/words.js";
 
 const COLUMNS: readonly Column<GroupRow>[] = [
@@ -54,7 +55,7 @@ export function GroupTable({ lagging = [], ...props }: GroupTableProps) {
 export function Why({ name, reason }: Pick<LaggingGroup, "name" | "reason">) {
   return (
     <span class="text">
-      {reason !== null && `${reason}. `}
+      {reason !== null && marked(`${reason}. `)}
       <a href={groupHref(name, "why")} aria-label={`Explain ${groupName(name)}`}>
         Explain
       </a>

@@ -4,6 +4,7 @@ import { recordRate } from "../cluster/traffic.js";
 import { ago, count, duration } from "../kit/format.js";
 import { Badge, Card, Empty, Notice } from "../kit/parts.js";
 import { type Column, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { Amount, None, ranges, TopicLink } from "../kit/words.js";
 
 const AWAITED: { readonly [what in Awaited]: string } = {
@@ -37,7 +38,7 @@ export function Members({ group, members, rebalances }: GroupView & { rebalances
       cell: ({ id, name }) => (
         <>
           <strong class="text" title={id}>
-            {name}
+            {marked(name)}
           </strong>{" "}
           {activities.get(id)?.awaited && <Badge tone="warn">awaited</Badge>}
         </>

@@ -2,6 +2,7 @@ import type { Rebalance, Rebalances } from "../../../protocol/reports/rebalances
 import { count, duration } from "../kit/format.js";
 import { Badge, Card, Empty, Time } from "../kit/parts.js";
 import { type Column, Table } from "../kit/table.js";
+import { marked } from "../kit/text.js";
 import { AwaitedMembers } from "./members.js";
 
 const COLUMNS: readonly Column<Rebalance>[] = [
@@ -45,12 +46,12 @@ export function RebalanceList({ of }: { of: Rebalances | null }) {
 function Causes({ causes: [first, ...later], causesLeftOut, waitedFor }: Rebalance) {
   return (
     <>
-      <span class="text">{first?.text}</span>
+      <span class="text">{marked(first?.text)}</span>
       {causesLeftOut > 0 && <span class="below">then {count(causesLeftOut)} more</span>}
       {later.map(({ text }) => (
-        <span class="below">then {text}</span>
+        <span class="below">then {marked(text)}</span>
       ))}
-      {waitedFor !== null && <span class="below">waited for {waitedFor}</span>}
+      {waitedFor !== null && <span class="below">waited for {marked(waitedFor)}</span>}
     </>
   );
 }

@@ -2,6 +2,7 @@ import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { messageOf } from "./api.js";
 import { Notice } from "./parts.js";
+import { marked } from "./text.js";
 
 interface ConfirmProps {
   title: string;
@@ -53,7 +54,7 @@ export function Confirm(props: ConfirmProps) {
           void submit();
         }}
       >
-        <h2 id={id}>{title}</h2>
+        <h2 id={id}>{marked(title)}</h2>
         {children}
         {error !== null && <Notice tone="bad">{error}</Notice>}
         <div class="row end">

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState, useEffect } from "preact/hooks";
 import { clock, dateTime, day, isDate } from "./format.js";
+import { marked, spelledOut } from "./text.js";
 import type { View } from "./use-view.js";
 
 export type Tone = "good" | "warn" | "bad" | "plain" | "accent";
@@ -16,7 +17,7 @@ interface PageProps {
 }
 
 export function Page({ title, crumbs = [], actions, lead, children }: PageProps) {
-  useLayoutEffect(() => void (document.title = `${title} · Kontiki`), [title]);
+  useLayoutEffect(() => void (document.title = `${spelledOut(title)} · Kontiki`), [title]);
   return (
     <>
       <div class="page-head">
@@ -28,7 +29,7 @@ export function Page({ title, crumbs = [], actions, lead, children }: PageProps)
               ))}
             </nav>
           )}
-          <h1 tabIndex={-1}>{title}</h1>
+          <h1 tabIndex={-1}>{marked(title)}</h1>
           {lead && <div class="lead">{lead}</div>}
         </div>
         {actions && <div class="row">{actions}</div>}
@@ -89,7 +90,7 @@ export function Notice({ tone = "plain", children }: { tone?: Tone; children: Co
   return (
     <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>
       <Sign tone={tone} />
-      <div>{children}</div>
+      <div>{marked(children, { hasLines: true })}</div>
     </div>
   );
 }
@@ -98,7 +99,7 @@ export function Notice({ tone = "plain", children }: { tone?: Tone; children: Co
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return (
     <div class="empty">
-      <strong>{title}</strong>
+      <strong>{marked(title)}</strong>
       {children && <div>{children}</div>}
     </div>
   );
@@ -200,13 +201,13 @@ export function Verdict({ tone, sentence, children }: { tone: Tone; sentence: st
   const isFirst = useRef(true);
   const [news, setNews] = useState("");
   useEffect(() => {
-    if (!isFirst.current) setNews(sentence);
+    if (!isFirst.current) setNews(spelledOut(sentence));
     isFirst.current = false;
   }, [words]);
   return (
     <div class={`verdict ${tone}`}>
       <Sign tone={tone} />
-      <p class="sentence">{sentence}</p>
+      <p class="sentence">{marked(sentence)}</p>
       {children}
       <p class="unseen" role="status">
         {news}

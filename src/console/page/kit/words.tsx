@@ -4,6 +4,7 @@ import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import { count } from "./format.js";
 import { Command, Notice, type Tone } from "./parts.js";
 import { groupHref, partitionHref, topicHref } from "./route.js";
+import { marked } from "./text.js";
 
 export const HEALTH_TONES: { readonly [health in PartitionHealth]: Tone } = {
   healthy: "good",
@@ -15,7 +16,7 @@ export const HEALTH_TONES: { readonly [health in PartitionHealth]: Tone } = {
 /** Anything can be a group's name: nothing at all, or only spaces. */
 export const groupName = (name: string) => (name.trim() === "" ? `“${name}”` : name);
 
-export const GroupLink = ({ name }: { name: string }) => <a href={groupHref(name)}>{groupName(name)}</a>;
+export const GroupLink = ({ name }: { name: string }) => <a href={groupHref(name)}>{marked(groupName(name))}</a>;
 export const TopicLink = ({ name }: { name: string }) => <a href={topicHref(name)}>{name}</a>;
 
 export const PartitionLink = ({ topic, partition }: { topic: string; partition: number }) => (
@@ -50,7 +51,7 @@ export function Advice({ text }: { text: string }) {
     <div class="advice">
       {capitalized(text)
         .split(/"(kontiki [^"]*)"/)
-        .map((part, i) => (i % 2 === 1 ? <Command text={part} /> : part))}
+        .map((part, i) => (i % 2 === 1 ? <Command text={part} /> : marked(part, { hasLines: true })))}
     </div>
   );
 }

@@ -1,4 +1,5 @@
 /** What the bytes of a key or a value are. Pure. */
+import { isFix, latin1, latin1TextOf } from "../../../platform/format/latin1.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 
 const LINE_BYTES = 16;
@@ -6,8 +7,9 @@ const LINE_BYTES = 16;
 const CONTROLS_SHARE = 0.1;
 const SCHEMA_PREFIX_BYTES = 5;
 const SCHEMA_ID_MAX = 1 << 24;
+const UTF8_LETTER = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/g;
 
-export function bytesOf({ data }: ShownBytes): Uint8Array<ArrayBuffer> {
+export function bytesOf({ data }: Pick<ShownBytes, "data">): Uint8Array<ArrayBuffer> {
   if (typeof data === "string") return new TextEncoder().encode(data);
   const binary = atob(data.base64);
   return new Uint8Array(binary.length).map((_, i) => binary.charCodeAt(i));
@@ -15,10 +17,23 @@ export function bytesOf({ data }: ShownBytes): Uint8Array<ArrayBuffer> {
 
 /** Null for bytes that are no text. A small number in binary is valid UTF-8, too. */
 export function textOf({ data }: Pick<ShownBytes, "data">): string | null {
-  if (typeof data !== "string" || data.includes("\0")) return null;
+  if (typeof data !== "string") return latin1TextOf(bytesOf({ data }));
+  if (isFix(data)) return data;
+  if (data.includes("\0")) return null;
   const controls = data.length - data.replace(/[^\P{Cc}\t\n\r]/gu, "").length;
   return controls > Math.max(1, data.length * CONTROLS_SHARE) || (controls > 0 && data.length <= 4) ? null : data;
 }
+
+/** Any bytes as text: in UTF-8 where they are that, and the others in Latin-1. */
+export function anyTextOf(bytes: Uint8Array): string {
+  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  return latin1(bytes).replace(UTF8_LETTER, (some) =>
+    decoder.decode(Uint8Array.from(some, (one) => one.charCodeAt(0))),
+  );
+}
+
+/** No half of a letter is left at the end. */
+export const first = (text: string, most: number) => text.slice(0, most).replace(/[\ud800-\udbff]$/, "");
 
 /** Serializers of a schema registry write a zero and the schema's id first. Eight bytes are rather a number. */
 export function schemaOf(bytes: Uint8Array): { readonly id: number; readonly text: string | null } | null {

@@ -1,35 +1,18 @@
-/** A key or a value. Text stays text, and characters that would act or hide are shown by their number. */
+/** A key, a value or the headers of a record. Text stays text, and the user can choose another form. */
 import { useMemo, useState } from "preact/hooks";
-import type { ShownBytes } from "../../../protocol/reports/records.js";
-import { bytes as sizeText } from "../kit/format.js";
-import { bytesOf, hex, hexDump, schemaOf, textOf } from "./bytes.js";
-import { layOutJson } from "./json-layout.js";
+import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
+import { count, bytes as sizeText } from "../kit/format.js";
+import { Text } from "../kit/text.js";
+import { anyTextOf, bytesOf, first, hex, schemaOf, textOf } from "./bytes.js";
+import { formsOf } from "./forms.js";
+import { likelyNumberOf, numbersOf } from "./numbers.js";
 
 const BRIEF = { letters: 240, bytes: 24 };
-/** More makes a browser slow; the download has all. */
-export const DRAWN = { letters: 256 << 10, bytes: 4 << 10 };
-
-/** Controls, and formatting such as bidi overrides. The two joiners belong to emoji and scripts. */
-const UNSEEN = /((?:(?![\u200c\u200d])[\p{C}\p{Zl}\p{Zp}](?<!\p{Cn}))+)/u;
-const UNSEEN_IN_LINES = /((?:(?![\u200c\u200d\t\n])[\p{C}\p{Zl}\p{Zp}](?<!\p{Cn}))+)/u;
-const ESCAPES: { readonly [letter: string]: string } = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
-
-const markOf = (letter: string) =>
-  ESCAPES[letter] ?? `U+${(letter.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0")}`;
-
-export function Text({ text, hasLines = false }: { text: string; hasLines?: boolean }) {
-  const parts = text.split(hasLines ? UNSEEN_IN_LINES : UNSEEN);
-  return (
-    <bdi dir="ltr">
-      {parts.map((part, i) => (i % 2 === 0 ? part : <span class="mark">{Array.from(part, markOf).join(" ")}</span>))}
-    </bdi>
-  );
-}
+const HEADERS_DRAWN = 500;
+const HEADER_LETTERS = 4_000;
+const HEADER_FORMS: readonly string[] = ["Auto", "Text", "Hex", "Number"];
 
 const Word = ({ text }: { text: string }) => <i class="muted">{text}</i>;
-
-/** No half of a letter is left at the end. */
-const first = (text: string, most: number) => text.slice(0, most).replace(/[\ud800-\udbff]$/, "");
 
 /** On one line. @param absent the word for null */
 export function Brief(props: { part: ShownBytes | null; absent?: string; hasLines?: boolean; most?: number }) {
@@ -39,11 +22,11 @@ export function Brief(props: { part: ShownBytes | null; absent?: string; hasLine
   if (text !== null)
     return <Text text={first(text, most) + (part.isCut || text.length > most ? "…" : "")} hasLines={hasLines} />;
   const bytes = bytesOf(part);
-  const schema = schemaOf(bytes);
+  const [schema, number] = [schemaOf(bytes), likelyNumberOf(bytes)];
   if (schema === null && part.bytes <= BRIEF.bytes)
     return (
       <>
-        0x{hex(bytes, "")} <Word text={`binary, ${sizeText(part.bytes)}`} />
+        {number?.digits ?? `0x${hex(bytes, "")}`} <Word text={number?.type ?? `binary, ${sizeText(part.bytes)}`} />
       </>
     );
   const shown = bytes.subarray(0, Math.max(BRIEF.bytes, most / 10));
@@ -55,11 +38,24 @@ export function Brief(props: { part: ShownBytes | null; absent?: string; hasLine
   );
 }
 
+function Choice(props: { names: readonly string[]; chosen: string | undefined; onChoose: (name: string) => void }) {
+  return (
+    <>
+      {props.names.map((name) => (
+        <button type="button" class="quiet" aria-pressed={name === props.chosen} onClick={() => props.onChoose(name)}>
+          {name}
+        </button>
+      ))}
+    </>
+  );
+}
+
 export function Content(props: { title: string; part: ShownBytes | null; absent: string; onSave: () => void }) {
   const { title, part, absent, onSave } = props;
   const [chosen, choose] = useState<string | null>(null);
   const forms = useMemo(() => (part === null || part.bytes === 0 ? null : formsOf(part)), [part]);
   const form = forms?.all.find(({ name }) => name === chosen) ?? forms?.all[0];
+  const drawn = useMemo(() => form?.draw(), [form]); // the page is drawn again at each poll
   return (
     <div class="record-part" role="group" aria-label={title}>
       <div class="row">
@@ -70,12 +66,7 @@ export function Content(props: { title: string; part: ShownBytes | null; absent:
         </span>
         {forms !== null && (
           <span class="row record-forms">
-            {forms.all.length > 1 &&
-              forms.all.map(({ name }) => (
-                <button type="button" class="quiet" aria-pressed={name === form?.name} onClick={() => choose(name)}>
-                  {name}
-                </button>
-              ))}
+            <Choice names={forms.all.map(({ name }) => name)} chosen={form?.name} onChoose={choose} />
             <button type="button" class="quiet" onClick={onSave}>
               Save<span class="unseen"> the {title.toLowerCase()}</span>
             </button>
@@ -84,40 +75,50 @@ export function Content(props: { title: string; part: ShownBytes | null; absent:
       </div>
       {form !== undefined && (
         <pre class={form.name === "Hex" ? "hex" : ""} tabIndex={0}>
-          {form.draw()}
+          {drawn}
         </pre>
       )}
     </div>
   );
 }
 
-/** The ways to show it, the best one first. */
-function formsOf(part: ShownBytes) {
-  const [bytes, own] = [bytesOf(part), textOf(part)];
-  const schema = own === null ? schemaOf(bytes) : null;
-  const text = own ?? schema?.text ?? null;
-  const isLong = part.isCut || (text?.length ?? 0) > DRAWN.letters;
-  const tokens = text === null || isLong ? null : layOutJson(text);
-  const json = () =>
-    tokens?.map(({ kind, text: one }) =>
-      kind === "layout" ? (
-        one
-      ) : (
-        <span class={`json-${kind}`}>
-          <Text text={one} />
+export function Headers({ headers, headerCount }: Pick<ShownRecord, "headers" | "headerCount">) {
+  const [form, choose] = useState("Auto");
+  const drawn = headers.slice(0, HEADERS_DRAWN);
+  return (
+    <div class="record-part" role="group" aria-label="Headers">
+      <div class="row">
+        <strong>Headers</strong>
+        {headerCount > drawn.length && (
+          <span class="muted">
+            {count(drawn.length)} of {count(headerCount)}
+          </span>
+        )}
+        <span class="row record-forms">
+          <Choice names={HEADER_FORMS} chosen={form} onChoose={choose} />
         </span>
-      ),
-    );
-  const all = [
-    tokens !== null && { name: "JSON", isPart: false, draw: json },
-    text !== null && { name: "Text", isPart: isLong, draw: () => <Text text={first(text, DRAWN.letters)} hasLines /> },
-    {
-      name: "Hex",
-      isPart: part.isCut || part.bytes > DRAWN.bytes,
-      draw: () => hexDump(bytes.subarray(0, DRAWN.bytes)),
-    },
-  ];
-  const what =
-    schema !== null ? `, begins like schema ${schema.id} of a schema registry` : own === null ? ", no text" : "";
-  return { what, all: all.filter((one) => one !== false) };
+      </div>
+      <dl class="record-headers mono">
+        {drawn.map(({ key, value }) => (
+          <div>
+            <dt>
+              <Text text={key.slice(0, HEADER_LETTERS)} />
+            </dt>
+            <dd>{headerAs(form, value) ?? <Brief part={value} most={HEADER_LETTERS} />}</dd>
+          </div>
+        ))}
+      </dl>
+    </div>
+  );
+}
+
+/** Null where the value has no such form. */
+function headerAs(form: string, part: ShownBytes | null) {
+  if (form === "Auto" || part === null || part.bytes === 0) return null;
+  const bytes = bytesOf(part).subarray(0, HEADER_LETTERS);
+  const rest = bytes.length < part.bytes ? "…" : "";
+  if (form === "Hex") return hex(bytes) + rest;
+  if (form === "Text") return textOf(part) === null ? <Text text={anyTextOf(bytes) + rest} /> : null;
+  const numbers = numbersOf(bytes).map(({ type, digits }) => `${type} ${digits}`);
+  return numbers.join(", ") || null;
 }

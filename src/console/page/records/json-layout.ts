@@ -7,7 +7,8 @@ export interface Token {
 
 /** What is nested deeper stays on one line. */
 const DEPTH_MAX = 16;
-const TOKENS_MAX = 30_000;
+const TOKENS_MAX = 1_000_000;
+const BLOCK_LINES = 200;
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/g;
 
 /** Null for anything but an object or an array, and for one with too many parts. */
@@ -32,6 +33,12 @@ export function layOutJson(text: string): readonly Token[] | null {
     if (part === ":") return { kind: "layout", text: ": " };
     return { kind: !part.startsWith('"') ? "literal" : parts[i + 1] === ":" ? "name" : "string", text: part };
   });
+}
+
+/** The text in blocks of whole lines. */
+export function blocksOf(tokens: readonly Token[]): readonly string[] {
+  const whole = tokens.map(({ text }) => text).join("");
+  return whole.match(new RegExp(`(?:[^\\n]+\\n?){1,${BLOCK_LINES}}`, "g")) ?? [];
 }
 
 function isJson(text: string): boolean {

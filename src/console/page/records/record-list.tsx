@@ -3,17 +3,15 @@ import { useEffect, useState } from "preact/hooks";
 import type { ShownRecord } from "../../../protocol/reports/records.js";
 import { ProduceAgain } from "../changes/produce-record.js";
 import { messageOf } from "../kit/api.js";
-import { count, dateTime, plural } from "../kit/format.js";
+import { dateTime, plural } from "../kit/format.js";
 import { Facts, Notice } from "../kit/parts.js";
 import { topicHref } from "../kit/route.js";
 import { useSession } from "../kit/session.js";
 import { bytesOf } from "./bytes.js";
-import { Brief, Content, DRAWN, Text } from "./content.js";
+import { Brief, Content, Headers } from "./content.js";
 import { save, wholeOf } from "./download.js";
+import { DRAWN } from "./forms.js";
 import type { Row } from "./use-live.js";
-
-const HEADERS_DRAWN = 500;
-const HEADER_LETTERS = 4_000;
 
 export const timeOf = ({ timestamp }: ShownRecord) => (timestamp === -1 ? "no time" : dateTime(timestamp));
 
@@ -87,7 +85,7 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
     setError(null);
     wholeOf(topic, record).then(use, (failure: unknown) => setError(messageOf(failure)));
   };
-  const isSmall = (key?.bytes ?? 0) + (value?.bytes ?? 0) <= DRAWN.letters;
+  const isSmall = (key?.bytes ?? 0) + (value?.bytes ?? 0) <= DRAWN.json;
   useEffect(() => (isSmall ? withWhole(setRecord) : undefined), []);
   const savePart = (name: "key" | "value") =>
     withWhole(({ [name]: part }) => part !== null && save(`${topic}-${partition}-${offset}.${name}`, [bytesOf(part)]));
@@ -110,30 +108,7 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
         absent={key === null ? "null" : "null: a tombstone, which deletes its key from a compacted topic"}
         onSave={() => savePart("value")}
       />
-      {headerCount > 0 && (
-        <div class="record-part" role="group" aria-label="Headers">
-          <div class="row">
-            <strong>Headers</strong>
-            {headerCount > Math.min(headers.length, HEADERS_DRAWN) && (
-              <span class="muted">
-                {count(Math.min(headers.length, HEADERS_DRAWN))} of {count(headerCount)}
-              </span>
-            )}
-          </div>
-          <dl class="record-headers mono">
-            {headers.slice(0, HEADERS_DRAWN).map((one) => (
-              <div>
-                <dt>
-                  <Text text={one.key.slice(0, HEADER_LETTERS)} />
-                </dt>
-                <dd>
-                  <Brief part={one.value} most={HEADER_LETTERS} />
-                </dd>
-              </div>
-            ))}
-          </dl>
-        </div>
-      )}
+      {headerCount > 0 && <Headers headers={headers} headerCount={headerCount} />}
       {allowsChanges && (
         <div class="row">
           <ProduceAgain topic={topic} record={record} />

@@ -7,7 +7,7 @@ import { messageOf } from "../kit/api.js";
 import { count, plural } from "../kit/format.js";
 import { Card, Command, Empty, Notice } from "../kit/parts.js";
 import { setParams, useRoute } from "../kit/route.js";
-import { Text } from "./content.js";
+import { Text } from "../kit/text.js";
 import { saveRecords } from "./download.js";
 import { RecordList, timeOf } from "./record-list.js";
 import { type Search, SearchForm } from "./search-form.js";

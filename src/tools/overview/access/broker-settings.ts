@@ -10,7 +10,7 @@ import { HIDDEN, scrubbed } from "../../bundle/secrets.js";
 import { alterBrokers, type BrokerChange, planBrokerChange } from "../../cluster/broker-alter.js";
 import { readBrokerSettings, sourceText } from "../../cluster/broker-config.js";
 import { INT32_MOST, wholeNumber } from "../../common/input-values.js";
-import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
+import { checkPreviewed, commandText, digestOf, firstRows, sentence } from "../changes/preview.js";
 import { typed } from "../forms.js";
 import { checkMayChange, CONFIG_RIGHTS, restricted } from "./restricted.js";
 
@@ -53,7 +53,7 @@ export async function previewConfigureBrokers(client: KafkaClient, form: Configu
     ...firstRows(
       changes.map(({ from, to }) => [from ?? "unknown", to === null ? "not set here" : valueWithAmount(name, to)]),
     ),
-    notes: [...losses, ...notes, ...(OF_CONNECTIONS.test(name) ? [lockOut] : [])],
+    notes: [...[...losses, ...notes].map(sentence), ...(OF_CONNECTIONS.test(name) ? [lockOut] : [])],
     command: commandText("brokers", "alter", [
       ["--broker", broker],
       value === null ? ["--remove-config", name] : ["--config", `${name}=${value}`],

@@ -1,4 +1,5 @@
 /** Which records a search finds. */
+import { latin1TextOf } from "../../../platform/format/latin1.js";
 import type { RecordCursor } from "../../../protocol/records/record.js";
 import { asBuffer } from "../../../protocol/records/batch.js";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
@@ -19,18 +20,44 @@ export function searchOf({ key, text }: Pick<RecordsQuery, "key" | "text">): Mat
   return tests.length === 0 ? null : (record) => tests.every((test) => test(record));
 }
 
-/** A key may be the text `0x2a` as well as that byte. */
+/** A key is found as the page shows it: as text in UTF-8 or Latin-1, in hex, or as the number of an integer or a long. */
 function hasKey(key: string): Matches {
   const hex = HEX.exec(key)?.[1];
-  const forms = [Buffer.from(key), ...(hex === undefined ? [] : [Buffer.from(hex, "hex")])];
+  const inLatin1 = Buffer.from(key, "latin1");
+  const forms = [
+    Buffer.from(key),
+    ...(latin1TextOf(inLatin1) === key ? [inLatin1] : []),
+    ...(hex === undefined ? [] : [Buffer.from(hex, "hex")]),
+    ...numberForms(key),
+  ];
   return ({ section, keyAt, keyBytes }) =>
     forms.some((form) => form.length === keyBytes && form.every((byte, i) => byte === section[keyAt + i]));
 }
 
+function numberForms(key: string): readonly Buffer[] {
+  if (!/^(0|-?[1-9]\d{0,18})$/.test(key)) return [];
+  const number = BigInt(key);
+  return [32, 64]
+    .filter((bits) => BigInt.asIntN(bits, number) === number)
+    .map((bits) =>
+      Buffer.from(
+        BigInt.asUintN(bits, number)
+          .toString(16)
+          .padStart(bits / 4, "0"),
+        "hex",
+      ),
+    );
+}
+
 function hasText(text: string): Matches {
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "iu");
-  const isIn = (bytes: Uint8Array, at = 0, length = bytes.length) =>
-    length > 0 && pattern.test(asBuffer(bytes).toString("utf8", at, at + length));
+  const isAscii = /^\p{ASCII}*$/u.test(text); // then it has the same bytes in Latin-1
+  const isIn = (bytes: Uint8Array, at = 0, length = bytes.length) => {
+    if (length <= 0) return false;
+    const inUtf8 = asBuffer(bytes).toString("utf8", at, at + length);
+    if (pattern.test(inUtf8)) return true;
+    return !isAscii && inUtf8.includes("\ufffd") && pattern.test(latin1TextOf(bytes.subarray(at, at + length)) ?? "");
+  };
   return (record) =>
     isIn(record.section, record.valueAt, record.valueBytes) ||
     isIn(record.section, record.keyAt, record.keyBytes) ||

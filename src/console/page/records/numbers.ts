@@ -1,0 +1,39 @@
+/** Bytes as the numbers that Kafka's serializers write: big-endian, of 1, 2, 4 or 8 bytes. Pure. */
+
+/** Outside this range a float is rather a whole number's bits. */
+const FLOAT = { least: 1e-12, most: 1e18 };
+const FLOAT32_DIGITS: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9];
+
+export interface Reading {
+  /** Such as `int64`. */
+  readonly type: string;
+  readonly digits: string;
+}
+
+/** The signed number comes first. None for bytes of another length. */
+export function numbersOf(bytes: Uint8Array): readonly Reading[] {
+  if (![1, 2, 4, 8].includes(bytes.length)) return [];
+  const bits = 8 * bytes.length;
+  const unsigned = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
+  const [signed, float] = [BigInt.asIntN(bits, unsigned), floatOf(bytes)];
+  const fits = Math.abs(float) >= FLOAT.least && Math.abs(float) <= FLOAT.most;
+  return [
+    { type: `int${bits}`, digits: `${signed}` },
+    ...(signed === unsigned ? [] : [{ type: `uint${bits}`, digits: `${unsigned}` }]),
+    ...(fits ? [{ type: `float${bits}`, digits: `${float}` }] : []),
+  ];
+}
+
+/** An integer or a long that leaves its first byte unused, as ids, counts and timestamps do. */
+export function likelyNumberOf(bytes: Uint8Array): Reading | null {
+  return bytes.length >= 4 && (bytes[0] === 0 || bytes[0] === 0xff) ? (numbersOf(bytes)[0] ?? null) : null;
+}
+
+/** With the fewest digits that give the same bits. */
+function floatOf(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  if (bytes.length !== 4) return bytes.length === 8 ? view.getFloat64(0) : NaN;
+  const exact = view.getFloat32(0);
+  const rounded = FLOAT32_DIGITS.map((digits) => Number(exact.toPrecision(digits)));
+  return rounded.find((one) => Math.fround(one) === exact) ?? exact;
+}
