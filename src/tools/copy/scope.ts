@@ -3,12 +3,16 @@
  * A new topic that cannot be copied does not end the others: it is named once, tried again at each look, and keeps the copy from being complete.
  */
 import { counted } from "../../platform/base/counted.js";
-import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
+import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { answered, isRefusedWith, Retriable, UserError } from "../../client/cluster/errors.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { addPartitions } from "./create.js";
 import { PartitionCopy, type Sides } from "./partition.js";
 import type { TopicSelection } from "./selection.js";
 import { type Chosen, type CopiedTopic, listChosen, otherCount, planTopic, prepareTopics } from "./topics.js";
+
+/** A broker that is behind may not know a topic yet, so it counts as deleted after so many looks. */
+const GONE_AFTER_LOOKS = 3;
 
 export interface ScopeOptions {
   readonly selection: TopicSelection;
@@ -24,6 +28,8 @@ export class CopyScope {
   /** Of topics that are left out: all that was said about them. */
   readonly #said = new Map<string, Set<string>>();
   #lookedMs: number;
+  /** When a side first lacked one of the topics, if it still does. */
+  readonly #absentMs = new Map<ClusterClient, number>();
 
   constructor(
     readonly sides: Sides,
@@ -60,7 +66,7 @@ export class CopyScope {
     const { source, target } = this.sides;
     if (this.options.follow && this.options.selection.isOpen) await this.#dropDeleted();
     const names = this.topics.map(({ name }) => name);
-    await Promise.all([source.refresh(names, 0), target.refresh(names, 0)]);
+    await Promise.all([this.#refreshSide(source, names), this.#refreshSide(target, names)]);
     for (const { name, sourceId, targetId } of this.topics) {
       if (source.topicId(name) !== sourceId)
         throw new UserError(`topic ${name} was deleted during the copy`).inCluster("source");
@@ -84,6 +90,25 @@ export class CopyScope {
       this.#lookedMs = clock.nowMs();
     }
     return this.partitions.filter((one) => !before.has(one));
+  }
+
+  async #refreshSide(side: ClusterClient, names: readonly string[]): Promise<void> {
+    try {
+      await side.refresh(names, 0);
+      this.#absentMs.delete(side);
+    } catch (error) {
+      if (!isRefusedWith(error, "UNKNOWN_TOPIC_OR_PARTITION")) throw error;
+      const firstMs = this.#absentMs.get(side) ?? side.clock.nowMs();
+      this.#absentMs.set(side, firstMs);
+      if (side.clock.nowMs() - firstMs < GONE_AFTER_LOOKS * this.options.lookEveryMs) throw error;
+      const gone = (await side.lookUp(names, 0)).find(
+        ({ errorCode }) => errorName(errorCode) === "UNKNOWN_TOPIC_OR_PARTITION",
+      );
+      if (gone === undefined) throw error;
+      throw new UserError(`topic ${gone.name} was deleted during the copy`).inCluster(
+        side === this.sides.source ? "source" : "target",
+      );
+    }
   }
 
   #of(topic: CopiedTopic): readonly PartitionCopy[] {

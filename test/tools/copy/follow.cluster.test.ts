@@ -1,9 +1,11 @@
 /** A copy of topics that match, while the source changes. */
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { commitOffsets } from "../../../src/client/admin/committed-offsets.js";
 import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
+import { Retriable } from "../../../src/client/cluster/errors.js";
+import { PartitionCopy } from "../../../src/tools/copy/partition.js";
 import type { CopyOptions } from "../../../src/tools/copy/copy.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { withClient } from "../../broker/server/client.js";
@@ -83,4 +85,24 @@ test("a batch from before the limit was lowered arrives, and the target ends wit
   });
   expect(await expectEqual(both)).toHaveLength(1);
   await until(async () => expect(await both.target.settings("orders")).toMatchObject({ "max.message.bytes": "1000" }));
+});
+
+test("a named topic that is deleted ends the copy", async () => {
+  const both = { source: await cluster(), target: await cluster({ topics: {} }) };
+  await send(both.source, "orders");
+  const { says } = following(both, {});
+  await until(async () => expect(await expectEqual(both)).toHaveLength(1));
+  await withClient(both.source, (one) => deleteTopics(one, ["orders"]));
+  await says("ended: source: topic orders was deleted during the copy");
+});
+
+test("a target's topic that cannot be verified for now gets no partitions", async () => {
+  const both = { source: await cluster(), target: await cluster() };
+  await send(both.target, "orders", 0, "foreign");
+  await send(both.source, "orders");
+  await grow(both.source, "orders", 2);
+  const locating = vi.spyOn(PartitionCopy.prototype, "locate").mockRejectedValueOnce(new Retriable("no leader"));
+  onTestFinished(() => locating.mockRestore());
+  await expect(copied(both, { follow: true })).rejects.toThrow("was not copied from this source");
+  expect(await bounds(both.target)).toEqual([{ start: 0, end: 1 }]);
 });
