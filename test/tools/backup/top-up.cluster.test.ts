@@ -88,6 +88,33 @@ test("without --standby nothing is deleted; a transaction that was left out and 
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 
+test("retention takes neither the records that only the older backup had, nor any of a standby", async () => {
+  const config = { "retention.ms": 3_600_000, "retention.bytes": 2 ** 20 };
+  const { source, store, producer } = await stage({ topics: { orders: { config } } });
+  const [target, standby] = [await emptyCluster(), await emptyCluster()];
+  const put = (value: string, agoMs: number) =>
+    producer.send({ topic: "orders", messages: [{ value, timestamp: String(Date.now() - agoMs) }] });
+  const large = "x".repeat(700_000);
+  await put(large, 3_000_000);
+  await backedUp(source, store);
+  await restored(target, store);
+  await restored(standby, store, { standby: true });
+  await standby.advance("3h");
+  expect(await valuesOf(standby)).toHaveLength(1);
+
+  await cutAt(source, 1);
+  await put(large, 0);
+  await backedUp(source, store);
+  expect((await restored(target, store)).text).toContain("stay here: orders-0 (offsets 0 to 0)");
+  const raised = { "retention.ms": "7200000", "retention.bytes": String(2 * 2 ** 20) };
+  await until(async () => expect(await target.settings("orders")).toMatchObject(raised));
+  expect((await restored(standby, store, { standby: true })).text).toMatch(
+    /retention is off in orders.*"kontiki restore/,
+  );
+  await restored(standby, store);
+  await until(async () => expect(await standby.settings("orders")).toMatchObject({ "retention.ms": "3600000" }));
+});
+
 test.each([1, 2, 3])("a standby ends up like a restore into an empty cluster, seed %i", async (seed) => {
   let state = seed;
   const below = (n: number) => (state = (state * 48_271) % 2_147_483_647) % n;
@@ -185,3 +212,50 @@ test("a key whose tombstone is in no backup is refused, and --replace mends it",
   await restored(target, store, { replace: true });
   expect(await valuesOf(target)).toEqual(["late"]);
 });
+
+test.each([1, 2, 3, 4])(
+  "under compaction a standby has the keys of the source, or is refused for one, seed %i",
+  async (seed) => {
+    let state = seed * 7_919;
+    const below = (n: number) => (state = (state * 48_271) % 2_147_483_647) % n;
+    const config = {
+      "cleanup.policy": "compact",
+      "segment.ms": 1_000,
+      "min.cleanable.dirty.ratio": 0,
+      "delete.retention.ms": 0,
+    };
+    const { source, store, producer } = await stage({ topics: { orders: { config } } });
+    const standby = await emptyCluster();
+    const till = (
+      await producerOf(client(source), { transactionalId: "till", idempotent: true, transactionTimeout: 900_000 })
+    ).producer;
+    const keysIn = async (kafka: TestCluster) => {
+      const last = new Map((await kafka.records("orders")).map(({ key, value }) => [String(key), value]));
+      return new Map([...last].filter(([, value]) => value !== null));
+    };
+    let open: Awaited<ReturnType<typeof till.transaction>> | null = null;
+    for (let round = 0; round < 4; round++) {
+      for (let step = 0; step < 8; step++) {
+        const kind = below(8);
+        const timestamp = String(Date.now() - 600_000 + 2_000 * (8 * round + step));
+        const messages = [{ key: `k${below(4)}`, value: below(3) === 0 ? null : `${round}.${step}`, timestamp }];
+        if (kind < 3) await producer.send({ topic: "orders", messages });
+        else if (kind < 5) await (open ??= await till.transaction()).send({ topic: "orders", messages });
+        else {
+          await (below(3) === 0 ? open?.abort() : open?.commit());
+          open = null;
+        }
+      }
+      for (const kafka of [source, standby]) if (below(3) > 0) await kafka.advance("1m");
+      await backedUp(source, store, { chunkBytes: 1 + below(400), full: below(4) === 0 });
+      const cut = restored(standby, counting(store, below(6)).store, { standby: true });
+      await cut.catch((error: Error) => expect(error.message).toMatch(/^cut$|that the source has deleted/));
+      const { data } = await restored(standby, store, { standby: true }).catch(async (error: Error) => {
+        expect(error.message).toContain("that the source has deleted");
+        return restored(standby, store, { standby: true, replace: true });
+      });
+      expect(data.problems).toEqual([]);
+      await until(async () => expect(await keysIn(standby)).toEqual(await keysIn(source)));
+    }
+  },
+);

@@ -7,16 +7,16 @@ import { answered } from "../../../client/cluster/errors.js";
 import type { TargetLog } from "../../copy/target-log.js";
 import { readCatalog, readManifest } from "../catalog.js";
 import { type Batch, loadChunk } from "../chunk.js";
-import type { Chunk, Header, Manifest, StoredLog, StoredTopic } from "../manifest.js";
+import { type Chunk, type Header, type Manifest, settingOf, type StoredLog, type StoredTopic } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import type { Cut } from "./committed.js";
 import { epochOfMark, lastEpochOf, markOfBackup } from "./marks.js";
 import { KEYS_MAX, mayMissTombstone, missedCommit, type Seam, staleKeys } from "./missed.js";
-import { hasRecordsIn, type Tail, tailOf } from "./target.js";
+import { type Older, olderRecords, type Tail, tailOf } from "./target.js";
 
 export type Continuation =
-  /** hasExpired: it has records below the start of the backup's log. */
-  | { readonly do: "continue"; readonly tail: Tail; readonly hasExpired: boolean }
+  /** older: its records below the start of the backup's log. */
+  | { readonly do: "continue"; readonly tail: Tail; readonly older: Older | null }
   | { readonly do: "refuse"; readonly tail: Tail; readonly why: string };
 
 export class Continuations {
@@ -34,13 +34,18 @@ export class Continuations {
     const refuse = (why: string): Continuation => ({ do: "refuse", tail, why });
     if (tail.start === tail.end)
       return tail.end <= Math.min(log.start, end)
-        ? { do: "continue", tail, hasExpired: false }
+        ? { do: "continue", tail, older: null }
         : refuse(`is empty up to offset ${tail.end}, so nothing shows where its records were from`);
     if (tail.mark === null) return refuse("ends with records that no restore has written");
     const isSameRestore = tail.mark === target.origin && tail.end <= end;
     const why = isSameRestore ? null : await this.#obstacle(target, topic, cut, { ...tail, mark: tail.mark });
     if (why !== null) return refuse(why);
-    return { do: "continue", tail, hasExpired: await hasRecordsIn(target, tail.start, Math.min(log.start, tail.end)) };
+    const count = Number(settingOf(topic, "retention.bytes")) > 0 ? "all" : "first";
+    return {
+      do: "continue",
+      tail,
+      older: await olderRecords(target, tail.start, Math.min(log.start, tail.end), count),
+    };
   }
 
   async #obstacle(target: TargetLog, topic: StoredTopic, cut: Cut, tail: Tail & { readonly mark: number }) {
@@ -61,7 +66,7 @@ export class Continuations {
     if (!mayMissTombstone(topic, log, tail.end, this.header.pointMs)) return null;
     const stale = await staleKeys(this.store, seam);
     if (stale === null)
-      return `may have keys whose tombstones are in no backup, and more than ${thousands(KEYS_MAX)} keys are not compared`;
+      return `may have keys whose tombstones are in no backup, and more than ${thousands(KEYS_MAX)} changed keys are not compared`;
     return stale === 0
       ? null
       : `has ${counted(stale, "key")} that the source has deleted, and this backup has no tombstone: restore more often than delete.retention.ms`;

@@ -87,23 +87,38 @@ export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number,
   return gaps.some(({ from, gapsSeenMs }) => from < at && gapsSeenMs >= goneMs);
 }
 
-/** Reads both logs whole. @returns how many keys have a value in the restored log and no record in the backup; null: it has more than `KEYS_MAX` */
+/**
+ * Walks both logs by offset, and holds only the keys of restored records that the backup lacks. So a restore of the same backup goes on with any number of keys.
+ *
+ * @returns how many keys have a value in the restored log, and neither it nor a later record in the backup; null: more than `KEYS_MAX` had to be held
+ */
 export async function staleKeys(store: Store, { log, target, start, at }: Seam): Promise<number | null> {
   const digest = (key: Uint8Array) => createHash("sha256").update(key).digest().toString("latin1", 0, 12);
   const keys = new Set<string>();
+  const stored = storedRecords(store, log);
+  let next = await stored.next();
+  /** @returns whether the backup has a record at that offset */
+  const passTo = async (offset: number) => {
+    let last = -1;
+    for (; next.done !== true && next.value.offset <= offset; next = await stored.next()) {
+      last = next.value.offset;
+      if (keys.size > 0 && next.value.key !== null) keys.delete(digest(next.value.key));
+    }
+    return last === offset;
+  };
   for await (const { bytes } of recordBatches(target, Math.max(start, log.start), at)) {
     for (const { key, value, offset } of eachRecord(bytes)) {
-      if (key === null || offset < log.start) continue;
+      if (key === null || offset < log.start || (await passTo(offset))) continue;
       if (value === null) keys.delete(digest(key));
       else keys.add(digest(key));
     }
     if (keys.size > KEYS_MAX) return null;
   }
-  for await (const { batches } of committedBatches(store, { log, untilMs: Infinity, end: log.end }, log.start)) {
-    for (const { bytes } of batches)
-      for (const { key, offset } of eachRecord(bytes))
-        if (key !== null && offset >= log.start) keys.delete(digest(key));
-    if (keys.size === 0) break;
-  }
+  while (keys.size > 0 && next.done !== true) await passTo(next.value.offset);
   return keys.size;
+}
+
+async function* storedRecords(store: Store, log: StoredLog) {
+  for await (const { batches } of committedBatches(store, { log, untilMs: Infinity, end: log.end }, log.start))
+    for (const { bytes } of batches) yield* eachRecord(bytes);
 }

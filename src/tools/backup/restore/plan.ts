@@ -172,8 +172,8 @@ async function planTopics(
     const action = existing === null ? "create" : actionFor(found, stored.partitions - count, options);
     const cuts = all.map((cut, i) => {
       const one = found[i];
-      const { tail = null, hasExpired = false } = action !== "replace" && one?.do === "continue" ? one : {};
-      return { ...cut, tail, hasExpired, from: Math.max(cut.log.start, tail?.end ?? 0) };
+      const { tail = null, older = null } = action !== "replace" && one?.do === "continue" ? one : {};
+      return { ...cut, tail, older, hasExpired: older !== null, from: Math.max(cut.log.start, tail?.end ?? 0) };
     });
     const obstacles = found.some(({ tail }) => tail.mark !== null)
       ? found.flatMap((one, partition) => (one.do === "refuse" ? `${name}-${partition} ${one.why}` : []))

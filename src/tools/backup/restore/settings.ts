@@ -20,6 +20,8 @@ export interface TopicSettings {
   readonly after: Values;
   /** After them: by retention under pressure. */
   readonly isDeletedEarly: boolean;
+  /** It has a retention, which stays off: a standby deletes only what the source has deleted. */
+  readonly isRetentionOff: boolean;
   readonly leftOut: readonly string[];
   /** Own settings of the topic in the target that the backup does not have. */
   readonly removed: readonly string[];
@@ -65,15 +67,21 @@ export function settingsOf(
   const after = new Map([...lifted.keys()].map((name) => [name, own.get(name) ?? null]));
 
   const retention = retentionOf(inForce);
-  const ageMs = most(chunks.map(({ oldestMs }) => target.nowMs - (oldestMs ?? Infinity)));
+  const isRetentionOff =
+    target.isStandby && !target.sameRetention && Math.min(retention.ms, retention.bytes) < Infinity;
+  if (isRetentionOff) for (const name of ["retention.ms", "retention.bytes"]) after.delete(name);
+  // The records of an older backup stay, and may be the only copy.
+  const staying = ({ older }: PlannedCut) => (target.isStandby ? null : older);
+  const times = [...chunks.map(({ oldestMs }) => oldestMs), ...cuts.map((cut) => staying(cut)?.firstMs)];
+  const ageMs = most(times.map((ms) => (ms == null || ms < 0 ? 0 : target.nowMs - ms)));
   const neededMs = ageMs + Math.min(DAY_MS, retention.ms / 2);
-  const bytes = most(cuts.map((cut) => sum(chunksOf(cut), (one) => one.bytes)));
+  const bytes = most(cuts.map((cut) => sum(chunksOf(cut), (one) => one.bytes) + (staying(cut)?.bytes ?? 0)));
   const limits = [
     ["retention.ms", retention.ms, neededMs, HOUR_MS, `records up to ${durationText(ageMs)} old`],
     ["retention.bytes", retention.bytes, bytes, 2 ** 20, `up to ${sizeText(bytes)} in a partition`],
   ] as const;
   const tooShort = limits.flatMap(([name, limit, needed, step, why]) => {
-    if (needed <= limit) return [];
+    if (needed <= limit || isRetentionOff) return [];
     if (!target.sameRetention) after.set(name, String(Math.ceil(needed / step) * step));
     return [{ name, was: String(limit), why }];
   });
@@ -82,6 +90,7 @@ export function settingsOf(
   return {
     during,
     after,
+    isRetentionOff,
     isDeletedEarly: isDeletedEarly(inForce),
     // An earlier run may have left the lifted ones.
     removed: cuts.some(({ tail }) => (tail?.end ?? 0) > 0) ? removed.filter((name) => !lifted.has(name)) : removed,

@@ -4,7 +4,7 @@ import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { topicSettings } from "../cluster-state.js";
-import { alterTopic } from "./advice.js";
+import { alterTopic, restoreAgain } from "./advice.js";
 import type { Placed, TopicPlan } from "./types.js";
 import type { Plan } from "./plan.js";
 import { settingsOf, type TopicSettings } from "./settings.js";
@@ -49,6 +49,11 @@ export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
   if (fewer.length > 0 && options.replicas === undefined)
     notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, because no more brokers are up`);
+  const unlimited = shaped.filter(({ settings }) => settings.isRetentionOff).map(({ name }) => name);
+  if (unlimited.length > 0)
+    notes.push(
+      `with --standby retention is off in ${someNames(unlimited)}; before clients use this cluster, ${restoreAgain(options, { standby: false, replace: false, dryRun: false })} sets it`,
+    );
   for (const { name, settings } of shaped) {
     if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
     if (settings.removed.length > 0)

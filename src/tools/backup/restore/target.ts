@@ -42,6 +42,23 @@ export async function* recordBatches(target: TargetLog, from: number, to: number
   }
 }
 
+/** Records that retention has to leave. Segments go from the front, so the time of the first batch decides. */
+export interface Older {
+  readonly firstMs: number;
+  /** Of the first batch alone, unless they were all counted. */
+  readonly bytes: number;
+}
+
+/** @returns null if there are no records below that offset */
+export async function olderRecords(target: TargetLog, from: number, to: number, count: "all" | "first") {
+  let older = null as Older | null;
+  for await (const { header, bytes } of recordBatches(target, from, to)) {
+    older = { firstMs: older?.firstMs ?? header.maxTimestamp, bytes: (older?.bytes ?? 0) + bytes.length };
+    if (count === "first") break;
+  }
+  return older;
+}
+
 export async function hasRecordsIn(target: TargetLog, from: number, to: number): Promise<boolean> {
   return (await recordBatches(target, from, to).next()).done !== true;
 }

@@ -1,6 +1,6 @@
 /** What a restore is asked for, and what it plans for each topic. */
 import type { Cut } from "./committed.js";
-import type { Tail } from "./target.js";
+import type { Older, Tail } from "./target.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Ask } from "../../common/operator.js";
 import type { StoredTopic } from "../manifest.js";
@@ -46,6 +46,8 @@ export interface PlannedCut extends Cut {
   readonly tail: Tail | null;
   /** It has records of an older backup below the start of this one's log. */
   readonly hasExpired: boolean;
+  /** Those records. */
+  readonly older: Older | null;
 }
 
 export interface TopicPlan {
