@@ -47,6 +47,23 @@ test("an error says whether the job may be written, and later jobs go on", async
     .toEqual(['k {"a":1}', "null doubt", "null next"]);
 });
 
+test("an error after the append doubles no job, and a leader that has forgotten the sender gets a new epoch", async () => {
+  const kafka = await cluster({ settings: QUICK });
+  const { topic } = await jobs(kafka, []);
+  const queue = queueOf(kafka, "g");
+  const late = kafka.fail({ api: "Produce", topic, handled: true, error: "NOT_LEADER_OR_FOLLOWER", times: 1 });
+  const first = queue.send(topic, "0");
+  await late.whenStruck();
+  await Promise.all([first, queue.send(topic, "1")]);
+  expect(queue.warnings).toEqual([]);
+  for (const error of ["OUT_OF_ORDER_SEQUENCE_NUMBER", "UNKNOWN_PRODUCER_ID"]) {
+    kafka.fail({ api: "Produce", topic, error, times: 1 });
+    await Promise.all([queue.send(topic, "a"), queue.send(topic, "b")]);
+  }
+  expect((await kafka.records(topic)).map(({ value }) => value).join("")).toBe("01abab");
+  expect(queue.warnings.map(({ code }) => code)).toEqual(["unconfirmed", "unconfirmed"]);
+});
+
 test("a sender follows a topic that is made anew, and a worker without from warns of skipped jobs", async () => {
   const kafka = await cluster({ settings: QUICK });
   const { topic, take, worker } = await jobs(kafka, ["old"]);
