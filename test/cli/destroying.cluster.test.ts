@@ -90,6 +90,13 @@ describe("with records", () => {
     expect((await typed(rest, kafka)).said).toMatch(/deleted 1 record of orders\n2 1 1700000000000 a=b=c,n=NULL;$/);
   });
 
+  test("brokers alter needs --yes from a script for a retention that deletes records", async () => {
+    await fill();
+    const refused = await typed("kontiki brokers alter --config log.retention.ms=1", kafka);
+    expect(refused).toEqual({ code: 1, said: expect.stringContaining("add --yes") as string });
+    expect(await typed("kontiki brokers alter --config log.retention.ms=3d", kafka)).toMatchObject({ code: 0 });
+  });
+
   test("a misspelled name is not asked about, and a partition without a leader is not counted as empty", async () => {
     const asked: string[] = [];
     await expect(connected((one) => deleteAfterAsking(one, "ordres", refusing(asked)))).rejects.toThrow("mean orders?");

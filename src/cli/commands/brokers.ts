@@ -5,10 +5,11 @@ import { type Command, numberFromZero, parsed, repeatable, runOnCluster, throttl
 import type { ClusterOptions } from "../run-command.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
+import { confirmation } from "../output/confirm.js";
 import { note } from "../output/note.js";
 import type { BalanceOptions } from "../../tools/reassign/balance.js";
 import type { DrainOptions } from "../../tools/reassign/drain.js";
-import { type CautionGiven, cautionOf, settings } from "./topics.js";
+import { type CautionGiven, settings } from "./topics.js";
 
 const brokerId = parsed((text) => {
   if (/^\d{1,9}$/.test(text.trim())) return Number(text);
@@ -56,7 +57,10 @@ export function brokersCommands(program: Command): void {
       "kontiki brokers alter --broker 2 --config log.segment.bytes=256MiB",
     )
     .onCluster("write", async (client, given: BrokerChange & CautionGiven) =>
-      (await import("../../tools/cluster/broker-alter.js")).alterBrokersAfterAsking(client, given, cautionOf(given)),
+      (await import("../../tools/cluster/broker-alter.js")).alterBrokersAfterAsking(client, given, {
+        dryRun: given.dryRun ?? false,
+        ask: confirmation(given.yes),
+      }),
     );
 
   brokers
