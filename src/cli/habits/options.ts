@@ -39,13 +39,16 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string | I
   },
 };
 
+const CLIENT_SETTING =
+  "settings for login and TLS go into a file for --command-config FILE, and --help lists the options that replace others";
+
 /** For all commands that connect to a cluster. */
 export const CONNECTION: Rules = {
   ...each(["-b", "--broker-list", "--brokers"], renamed("--bootstrap")),
   ...each(["-F", "--producer.config", "--consumer.config"], renamed("--command-config")),
   ...each(
     ["-X", "--command-property", "--producer-property", "--consumer-property", "--producer-props"],
-    instead("put the settings for login and TLS into a file, and give --command-config FILE"),
+    instead(CLIENT_SETTING),
   ),
   ...each(["--zookeeper", "--bootstrap-controller"], instead("give a broker, as in --bootstrap localhost:9092")),
 };
@@ -158,6 +161,10 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
     ...each(["-P", "-q", "--sync"], IMPLIED),
     "--compression-codec": { valued: (codec) => ["--compression", codec], usual: "gzip" },
     ...each(["--property", "--reader-property"], { valued: readerProperty }),
+    ...each(
+      ["-X", "--command-property", "--producer-property"],
+      byValue({ "acks=all": [], "acks=-1": [], "enable.idempotence=true": [] }, CLIENT_SETTING),
+    ),
     "--request-required-acks": byValue({ all: [], "-1": [] }, "every record is written with acks=all"),
     "-l": instead('give the file as standard input, as in "kontiki produce TOPIC < FILE"'),
     "-D": instead("each line is a record; give --file for a record of several lines"),
@@ -165,6 +172,10 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
   consume: {
     ...TOPIC,
     ...each(["-C", "-q", "-u"], IMPLIED),
+    ...each(["-X", "--command-property", "--consumer-property"], {
+      valued: (setting) =>
+        setting.startsWith("isolation.level=") ? [`--${setting.replace(".", "-")}`] : instead(CLIENT_SETTING),
+    }),
     "-G": renamed("--group"),
     "-p": renamed("--partition"),
     "-c": renamed("--max"),

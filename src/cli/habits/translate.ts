@@ -45,6 +45,10 @@ function subcommandIn(group: Command, path: string, words: readonly string[]): S
   const [flag, other] = words.filter((word) => actions.has(word));
   if (other !== undefined) group.error(`error: ${flag} and ${other} are two commands: give one`);
   if (flag === undefined) {
+    // kcat needs no -C beside -G, and otherwise guesses the direction from its input.
+    const consumer = path === "" && words.includes("-G") ? named("consume") : undefined;
+    if (consumer !== undefined) return { command: consumer, rest: words };
+    if (path === "" && words.includes("-t")) group.error("error: -t needs -C to consume, or -P to produce");
     const command = group.defaultSubcommand();
     return command === null ? null : { command, rest: words, isDefault: true };
   }

@@ -46,6 +46,12 @@ export async function produceFromInput(
       "--input-format json reads keys, values and nulls from the lines of standard input: leave out --key-separator, --null-values, --null-marker and --file",
     );
   const timestamp = timestampOf(words.timestamp, client.reach.clock.wallMs());
+  // Node has replaced such bytes before the program sees its arguments.
+  const texts = [key, ...(words.header ?? []).map(({ value }) => value && Buffer.from(value).toString())];
+  if (texts.some((text) => text?.includes("\ufffd")))
+    note(
+      'bytes in --key and --header that are not UTF-8 are stored as U+FFFD: --input-format json takes {"base64": "…"}',
+    );
   const input = files === undefined ? openInput() : null;
   if (words.create === true) await createIfMissing(client, topic);
   const typed = input?.kind === "typed";

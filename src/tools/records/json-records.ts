@@ -20,6 +20,8 @@ export function recordOfJson(line: Uint8Array): RecordToWrite | null {
   if (text.trim() === "") return null;
   const fields = objectOf(text);
   if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
+  if ("tstype" in fields && "payload" in fields)
+    throw new BadLine('is from kcat -J, whose fields differ: save the records with "kontiki consume --json"');
   const other = Object.keys(fields).find((name) => !FIELDS.includes(name));
   if (other !== undefined || fields["value"] === undefined)
     throw new BadLine(

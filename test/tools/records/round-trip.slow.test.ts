@@ -154,6 +154,7 @@ test("a wrong line ends the input after the lines before it", async () => {
   const wrong = {
     '{"value": "a"': "is not a JSON object",
     '{"to": "ada"}': 'has the unknown field "to"',
+    '{"tstype": "create", "payload": "a"}': "is from kcat -J",
     '{"key": "a"}': 'has no "value"',
     '{"value": {"a": 1}}': "has a value that is not a string",
     '{"value": {"base64": "a!b"}}': "has a value that is not valid base64",
