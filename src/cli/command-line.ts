@@ -169,6 +169,10 @@ export class Command extends CommanderCommand {
       const names = group.subcommands().map((one) => one.name());
       return `error: unknown command '${word}': "${group.path()}" has ${names.join(", ")}`;
     }
+    if (code === "commander.excessArguments" || code === "commander.missingArgument") {
+      const examples = this.#examples.slice(0, 2).map((line) => `\n  ${line}`);
+      return `${message.replace(/\.$/, "")}. "${this.path()} --help" has examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;
+    }
     const advice = code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
     return advice === null ? message : `error: unknown command '${word}': ${advice}`;
   }

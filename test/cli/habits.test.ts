@@ -86,6 +86,11 @@ test.each([
   ["produce --topic t --request-required-acks 0", "acks=all"],
   ["kafka-delete-records.sh", 'use "kontiki topics empty"'],
   ["brokers settings", `unknown command 'settings': "kontiki brokers" has list, config,`],
+  [
+    "topics --describe",
+    `'name'. "kontiki topics describe --help" has examples and options:\n  kontiki topics describe`,
+  ],
+  ["-P -t orders records.bin", '"kontiki produce --help" has examples and options'],
   ["users list alice", "too many arguments for 'list'"],
 ])("%s is answered with: %s", (line, says) => {
   expect(parse(line)).toContain(says);

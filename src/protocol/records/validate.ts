@@ -233,7 +233,9 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
   const noteTime = (timestamp: number) => {
     wrongTime = true;
     note(
-      `timestamp ${timestamp} is not between ${earliest} and ${latest}, which message.timestamp.before.max.ms and message.timestamp.after.max.ms allow`,
+      timestamp > latest
+        ? `timestamp ${timestamp} is after ${latest}, the latest that message.timestamp.after.max.ms allows`
+        : `timestamp ${timestamp} is before ${earliest}, the earliest that message.timestamp.before.max.ms allows`,
     );
   };
   // On a topic with CreateTime, a batch that claims a log append time is checked by that, and its bit is cleared.

@@ -62,7 +62,7 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
       case "superseded":
         return loss(`keeps only the last record of each key; it holds up to ${thousands(held)}`);
       case "unknown":
-        return loss("may delete records, if the default keeps fewer; a value in its place can be compared");
+        return loss("may delete records, if the default keeps fewer: give a value to see what it would delete");
     }
   });
 }
