@@ -74,7 +74,7 @@ export async function openShop(stage: Stage): Promise<void> {
     await sleep(offset % 4 === 0 ? 4_000 : 1_500);
     if (offset % 4 === 0) throw new Error("the mail server is busy");
   };
-  void queue.work("mails", mail, { concurrency: 8 });
+  void queue.work("mails", mail, { concurrency: 8, retryDelayMs: 0 });
 }
 
 function produce(stage: Stage): void {
