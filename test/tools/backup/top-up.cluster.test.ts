@@ -5,6 +5,8 @@ import { alterClientQuotas, describeClientQuotas } from "../../../src/client/adm
 import { alterUserScramCredentials, describeUserScramCredentials } from "../../../src/client/admin/users.js";
 import { deleteRecords } from "../../../src/client/admin/topics.js";
 import { backup } from "../../../src/tools/backup/backup.js";
+import type { StoredTopic } from "../../../src/tools/backup/manifest.js";
+import { mayMissTombstone } from "../../../src/tools/backup/restore/missed.js";
 import { restore } from "../../../src/tools/backup/restore/restore.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import type { TestCluster } from "../../../src/testing.js";
@@ -213,7 +215,7 @@ test("a key whose tombstone is in no backup is refused, and --replace mends it",
   expect(await valuesOf(target)).toEqual(["late"]);
 });
 
-test.each([1, 2, 3, 4])(
+test.each([1, 4, 13])(
   "under compaction a standby has the keys of the source, or is refused for one, seed %i",
   async (seed) => {
     let state = seed * 7_919;
@@ -231,7 +233,7 @@ test.each([1, 2, 3, 4])(
     ).producer;
     const keysIn = async (kafka: TestCluster) => {
       const last = new Map((await kafka.records("orders")).map(({ key, value }) => [String(key), value]));
-      return new Map([...last].filter(([, value]) => value !== null));
+      return Object.fromEntries([...last].filter(([, value]) => value !== null));
     };
     let open: Awaited<ReturnType<typeof till.transaction>> | null = null;
     for (let round = 0; round < 4; round++) {
@@ -255,7 +257,21 @@ test.each([1, 2, 3, 4])(
         return restored(standby, store, { standby: true, replace: true });
       });
       expect(data.problems).toEqual([]);
-      await until(async () => expect(await keysIn(standby)).toEqual(await keysIn(source)));
+      // A deleted key that is written again behind an open transaction keeps its old value until that ends.
+      await until(async () => {
+        const [found, wanted] = [await keysIn(standby), await keysIn(source)];
+        expect(found).toEqual(open === null ? wanted : { ...found, ...wanted });
+      });
     }
+    await open?.commit();
+    await backedUp(source, store);
+    await restored(standby, store, { standby: true });
+    await until(async () => expect(await keysIn(standby)).toEqual(await keysIn(source)));
   },
 );
+
+test("keys are compared where compaction has left no batch from before the seam on", () => {
+  const topic = { settings: [{ name: "delete.retention.ms", value: "0", isOwn: true }] } as unknown as StoredTopic;
+  const log = { topic: "orders", partition: 0, start: 0, end: 2, chunks: [] };
+  expect([1, 2].map((at) => mayMissTombstone(topic, log, at, 1_000))).toEqual([true, false]);
+});

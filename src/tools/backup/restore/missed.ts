@@ -80,8 +80,9 @@ export function mayMissTombstone(topic: StoredTopic, log: StoredLog, at: number,
   const gaps = log.chunks.flatMap(({ end, gapsSeenMs }, i) =>
     gapsSeenMs === null ? [] : [{ from: log.chunks[i - 1]?.end ?? log.start, end, gapsSeenMs }],
   );
-  const hasEmptyTail = (log.chunks.at(-1)?.end ?? log.start) < log.end;
-  if (at >= log.end || !(hasEmptyTail || gaps.some(({ end }) => end > at))) return false;
+  const storedEnd = log.chunks.at(-1)?.end ?? log.start;
+  if (storedEnd < log.end) gaps.push({ from: storedEnd, end: log.end, gapsSeenMs: pointMs });
+  if (at >= log.end || !gaps.some(({ end }) => end > at)) return false;
   const writtenMs = log.chunks.findLast(({ end, newestMs }) => end <= at && newestMs <= pointMs)?.newestMs ?? -1;
   const goneMs = writtenMs + Number(settingOf(topic, "delete.retention.ms")) - MARGIN_MS;
   return gaps.some(({ from, gapsSeenMs }) => from < at && gapsSeenMs >= goneMs);
