@@ -3,7 +3,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
 import type { Collect } from "./fields.js";
-import { type Finding, isResource, readResource, secretValue } from "./kubernetes.js";
+import { type Finding, isResource, ONLY_STRIMZI, readResource, secretValue } from "./kubernetes.js";
 import { type Agree, agreement, collisions, mergeDocuments } from "./merge.js";
 import { placeText, startOf } from "./places.js";
 import { readSections, SECTIONS } from "./read.js";
@@ -71,7 +71,7 @@ export function readSources(sources: readonly Source[]): Reading {
   };
 }
 
-function readSource({ content, resolve = (path) => path }: Source, start: number, collect: Collect) {
+function readSource({ name, content, resolve = (path) => path }: Source, start: number, collect: Collect) {
   if ("wrong" in content) throw new Mistake(start, content.wrong);
   const trees = parseDocuments(content, start);
   if (trees.length === 0) throw new Mistake(start + 1, `the file is empty; expected any of ${SECTIONS.join(", ")}`);
@@ -80,6 +80,9 @@ function readSource({ content, resolve = (path) => path }: Source, start: number
   return trees.flatMap((tree) =>
     collect("", (): readonly Finding[] => {
       if (isResource(tree)) return readResource(tree, collect);
+      // Its kind may be left out, and it may name files elsewhere.
+      if (/(^|[\\/])kustomization\.ya?ml$/.test(name))
+        return [{ is: "skipped", line: tree.line, what: "Kustomization", why: ONLY_STRIMZI, mayHaveTopics: true }];
       const file = readSections(tree, collect);
       return [{ is: "wanted", line: tree.line, file: { ...file, users: file.users.map(resolved) } }];
     }),

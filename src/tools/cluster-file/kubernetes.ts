@@ -8,6 +8,7 @@ import { literalPassword, SECTIONS } from "./read.js";
 import { readKafkaTopic, readKafkaUser, type Spec, topicNameOf } from "./strimzi.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
+export const ONLY_STRIMZI = "only KafkaTopic and KafkaUser are applied";
 const STRIMZI = "kafka.strimzi.io";
 const VERSIONS: readonly string[] = ["v1", "v1beta2", "v1beta1", "v1alpha1"];
 const KINDS: readonly string[] = ["KafkaTopic", "KafkaUser"];
@@ -56,7 +57,7 @@ export function readResource(tree: Tree, collect: Collect): readonly Finding[] {
     const near = nearestOf(kind, KINDS);
     if (near !== null) throw new Mistake(line, `unknown kind ${kind}; did you mean ${near}?`);
     const mayHaveTopics = group !== STRIMZI && kind !== "Namespace";
-    return [{ is: "skipped", line, what, why: "only KafkaTopic and KafkaUser are applied", mayHaveTopics }];
+    return [{ is: "skipped", line, what, why: ONLY_STRIMZI, mayHaveTopics }];
   }
   if (group !== STRIMZI || !VERSIONS.includes(version))
     throw new Mistake(line, `${what}: ${apiVersion} cannot be read, only Strimzi's ${STRIMZI}/v1 and v1beta2`);

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { readSources } from "../../../src/tools/cluster-file/documents.js";
 import { problemsText } from "../../../src/tools/cluster-file/cluster-file.js";
 import { loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
 import { fileOf, kafkaTopic, kafkaUser, meaningOf, SAMPLE } from "./sample.js";
@@ -192,4 +193,10 @@ test.each([
 ])("a resource is not half read: %#", (text, message) => {
   expect(said(text)).toMatch(message);
   expect(said(text)).not.toContain("hunter2");
+});
+
+test("a kustomization without a kind is skipped, and counts as unread", () => {
+  const texts = { "teams/kustomization.yaml": "resources: [pay.yaml]", "teams/pay.yaml": "topics: {pay: {}}" };
+  const read = readSources(Object.entries(texts).map(([name, text]) => ({ name, content: Buffer.from(text) })));
+  expect(read).toMatchObject({ problems: [], unread: ["Kustomization (teams/kustomization.yaml:1)"] });
 });
