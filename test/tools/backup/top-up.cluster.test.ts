@@ -63,7 +63,9 @@ test("only new files are read, also when the older backup is pruned; an older ba
   await (await producerOf(client(target))).send(["foreign"]);
   await send(["f", "g"]);
   await backedUp(source, store);
-  expect(await messageOf(restored(target, store, { standby: true }))).toContain("other records");
+  expect(await messageOf(restored(target, store, { standby: true }))).toContain(
+    "orders-0 ends with records that no restore has written",
+  );
   expect(await valuesOf(target)).toEqual([..."abcde", "foreign"]);
 });
 

@@ -175,9 +175,7 @@ async function planTopics(
       const { tail = null, older = null } = action !== "replace" && one?.do === "continue" ? one : {};
       return { ...cut, tail, older, hasExpired: older !== null, from: Math.max(cut.log.start, tail?.end ?? 0) };
     });
-    const obstacles = found.some(({ tail }) => tail.mark !== null)
-      ? found.flatMap((one, partition) => (one.do === "refuse" ? `${name}-${partition} ${one.why}` : []))
-      : [];
+    const obstacles = found.flatMap((one, partition) => (one.do === "refuse" ? `${name}-${partition} ${one.why}` : []));
     plans.push({ stored, name, cuts, isEmptied: await isEmptiedBy(store, cuts), origin, action, existing, obstacles });
   }
   return plans;

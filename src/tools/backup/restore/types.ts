@@ -62,6 +62,6 @@ export interface TopicPlan {
   /** fill: it exists without records. resume: an earlier run has begun it, or has restored an older backup. */
   readonly action: "create" | "fill" | "resume" | "replace";
   readonly existing: Uuid | null;
-  /** Why the restore cannot go on in a partition, if an earlier restore has written to the topic. */
+  /** Why the restore cannot go on in a partition. */
   readonly obstacles: readonly string[];
 }
