@@ -38,9 +38,9 @@ async function startAll(making: HostMaking, program: FoundZooKeeper) {
   const cuts = new Cuts();
   let cluster: ProcessCluster | null = null;
   /** Who has dialled before all nodes were ready is not known, and is not cut off: the restarts of ZooKeeper end those connections. */
-  const whoDials = (port: number): Party => {
+  const whoDials = (port: number, toPort: number): Party => {
     const pids = new Map([...(cluster?.nodes ?? [])].map(([id, { process }]) => [process?.pid ?? 0, id]));
-    const id = pids.get(processAtPort(port, pids.keys()) ?? -1);
+    const id = pids.get(processAtPort(port, pids.keys(), toPort) ?? -1);
     return id === undefined ? null : nodeParty(id);
   };
   const relays: Relay[] = [];

@@ -5,12 +5,13 @@ import { procFile } from "../process/signals.js";
 
 /**
  * Finds the process at the other end of a local connection, on Linux and for processes of the same user.
+ * @param toPort that it is connected to: connections to different ports may share a local one, closed ones too
  * @returns which of these processes has a loopback socket with this local port; null if none is found
  */
-export function processAtPort(port: number, pids: Iterable<number>): number | null {
-  const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, "0")}`;
+export function processAtPort(port: number, pids: Iterable<number>, toPort: number): number | null {
+  const address = (one: number) => `0100007F:${one.toString(16).toUpperCase().padStart(4, "0")} `;
   const table = procFile("net/tcp"); // may have thousands of lines, mostly of closed connections
-  const at = table.indexOf(`: ${local} `);
+  const at = table.indexOf(`: ${address(port)}${address(toPort)}`);
   if (at < 0) return null;
   const [, , , , , , , , inode] = table.slice(at + 2, table.indexOf("\n", at)).split(/\s+/);
   if (inode === undefined) return null;

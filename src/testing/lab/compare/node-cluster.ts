@@ -41,7 +41,12 @@ export class NodeCluster extends LabCluster {
     let cluster: NodeCluster | null = null;
     const advertise = async (party: Party, { host, port }: Remote): Promise<number> => {
       if (!isRelayed) return port;
-      const relay = await Relay.start(lab.world, cuts, { party, host, port }, (from) => cluster?.partyAt(from) ?? null);
+      const relay = await Relay.start(
+        lab.world,
+        cuts,
+        { party, host, port },
+        (from, to) => cluster?.partyAt(from, to) ?? null,
+      );
       relays.push(relay);
       return relay.port;
     };
@@ -155,10 +160,10 @@ export class NodeCluster extends LabCluster {
     return [...turns].filter(([node, isActive]) => isActive && this.process(node).isRunning).map(([node]) => node);
   }
 
-  /** The process that has this local port. */
-  partyAt(port: number): Party {
+  /** The process that is connected from this local port to that one. */
+  partyAt(port: number, toPort: number): Party {
     const owners = new Map(this.running.map((id) => [this.process(id).pid, nodeParty(id)]));
-    const pid = processAtPort(port, owners.keys());
+    const pid = processAtPort(port, owners.keys(), toPort);
     return pid === null ? null : (owners.get(pid) ?? null);
   }
 

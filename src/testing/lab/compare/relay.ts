@@ -45,15 +45,15 @@ export class Relay {
     readonly world: Pick<World, "network">,
     readonly cuts: Cuts,
     readonly target: { readonly party: Party; readonly host: string; readonly port: number },
-    readonly clientAt: (port: number) => Party,
+    readonly clientAt: (port: number, toPort: number) => Party,
   ) {}
 
-  /** @param clientAt finds the process that has a local port. @param host where the relay listens */
+  /** @param clientAt finds the process that is connected from a local port to the relay's. @param host where the relay listens */
   static async start(
     world: Pick<World, "network">,
     cuts: Cuts,
     target: { readonly party: Party; readonly host: string; readonly port: number },
-    clientAt: (port: number) => Party,
+    clientAt: (port: number, toPort: number) => Party,
     host = "127.0.0.1",
   ): Promise<Relay> {
     const relay = new Relay(world, cuts, target, clientAt);
@@ -87,7 +87,7 @@ export class Relay {
     void waiting.then((connected) => {
       if (connected === null) return near.destroy();
       if (!this.#open.has(near)) return connected.destroy();
-      client = this.clientAt(near.remote.port); // slow, so only for connections that succeed
+      client = this.clientAt(near.remote.port, this.port); // slow, so only for connections that succeed
       far = connected;
       this.#open.add(far);
       far.onData((chunk) => near.write([Buffer.from(chunk)]));

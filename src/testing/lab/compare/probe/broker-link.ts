@@ -1,4 +1,7 @@
-/** A connection to one broker, for measuring: a broker that does not answer costs the deadline and nothing more. Both sides are of one build, so versions are not negotiated. */
+/**
+ * Connections to one broker, for measuring. A broker answers the requests of a connection in order, so each request has one to itself: a request that waits delays no other.
+ * Both sides are of one build, so versions are not negotiated.
+ */
 import { BrokerConnection, ConnectionLost } from "../../../../client/connection/connection.js";
 import type { Message } from "../../../../protocol/wire/schema.js";
 import { NetworkFault, type Remote } from "../../../../platform/world/network.js";
@@ -8,8 +11,8 @@ const RESPONSE_MAX_BYTES = 64 << 20;
 const CONNECT_MS = 1_000;
 
 export class BrokerLink {
-  #connection: BrokerConnection | null = null;
-  #opening: Promise<BrokerConnection> | null = null;
+  readonly #open = new Set<BrokerConnection>();
+  readonly #idle = new Set<BrokerConnection>();
 
   constructor(
     readonly world: Pick<World, "network" | "clock">,
@@ -24,8 +27,10 @@ export class BrokerLink {
     withinMs: number,
   ): Promise<R | null> {
     try {
-      const connection = this.#connection?.isOpen === true ? this.#connection : await this.#open();
-      return await connection.request(request, response, request.versions[1], value, withinMs);
+      const connection = this.#takeIdle() ?? (await this.#connect());
+      const answer = await connection.request(request, response, request.versions[1], value, withinMs);
+      if (connection.isOpen) this.#idle.add(connection);
+      return answer;
     } catch (error) {
       if (error instanceof NetworkFault || error instanceof ConnectionLost) return null;
       throw error;
@@ -33,15 +38,26 @@ export class BrokerLink {
   }
 
   close(): void {
-    this.#connection?.close();
+    for (const connection of [...this.#open]) connection.close();
   }
 
-  async #open(): Promise<BrokerConnection> {
-    this.#opening ??= BrokerConnection.open(
+  #takeIdle(): BrokerConnection | undefined {
+    const [connection] = this.#idle;
+    if (connection !== undefined) this.#idle.delete(connection);
+    return connection;
+  }
+
+  async #connect(): Promise<BrokerConnection> {
+    const connection = await BrokerConnection.open(
       this.world,
       { ...this.address, timeoutMs: CONNECT_MS },
-      { clientId: "kontiki-compare", responseMaxBytes: RESPONSE_MAX_BYTES, lateResponse: "skip" },
-    ).finally(() => (this.#opening = null));
-    return (this.#connection = await this.#opening);
+      { clientId: "kontiki-compare", responseMaxBytes: RESPONSE_MAX_BYTES, lateResponse: "close" },
+    );
+    this.#open.add(connection);
+    connection.onLost = () => {
+      this.#open.delete(connection);
+      this.#idle.delete(connection);
+    };
+    return connection;
   }
 }

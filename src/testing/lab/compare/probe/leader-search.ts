@@ -7,7 +7,7 @@ import type { World } from "../../../../platform/world/world.js";
 import { BrokerLink } from "./broker-link.js";
 
 const ANSWER_MS = 250;
-const AGAIN_MS = 10;
+const RETRY_MS = 10;
 
 export interface Leader extends PartitionLeader {
   readonly topicId: Uuid;
@@ -30,35 +30,39 @@ export class Brokers {
     return link;
   }
 
-  /** As it is known now; null while there is no leader. */
+  /** Waits for all brokers, so it is not for measuring times. @returns null while there is no leader */
   async leader(topic: string, partition: number): Promise<Leader | null> {
-    const answers = await Promise.all(
-      [...this.#links.values()].map((link) =>
-        link.ask(
-          MetadataRequest,
-          MetadataResponse,
-          { topics: [{ name: topic }], allowAutoTopicCreation: false },
-          ANSWER_MS,
-        ),
-      ),
-    );
-    const metadata = new ClusterMetadata();
-    for (const answer of answers) if (answer !== null) metadata.update(answer);
-    const found = metadata.leader(topic, partition);
-    return found === null ? null : { ...found, topicId: metadata.topic(topic)?.id ?? NO_UUID };
+    const answers = await Promise.all([...this.#links.values()].map((link) => describe(link, topic)));
+    return newestLeader(answers, topic, partition);
   }
 
-  /** Asks until there is a leader after that epoch. @returns null once `goesOn` says no */
+  /** Asks each broker at its own pace, until one knows of a leader after that epoch. @returns null once `goesOn` says no */
   async nextLeader(topic: string, partition: number, after: number, goesOn: () => boolean): Promise<Leader | null> {
-    while (goesOn()) {
-      const leader = await this.leader(topic, partition);
-      if (leader !== null && leader.epoch > after) return leader;
-      await this.world.clock.sleep(AGAIN_MS);
-    }
-    return null;
+    let found: Leader | null = null;
+    const poll = async (link: BrokerLink): Promise<void> => {
+      while (found === null && goesOn()) {
+        const leader = newestLeader([await describe(link, topic)], topic, partition);
+        if (leader !== null && leader.epoch > after) found ??= leader;
+        else await this.world.clock.sleep(RETRY_MS);
+      }
+    };
+    await Promise.race([...this.#links.values()].map(poll));
+    return found;
   }
 
   close(): void {
     for (const link of this.#links.values()) link.close();
   }
+}
+
+function describe(link: BrokerLink, topic: string): Promise<MetadataResponse | null> {
+  const request = { topics: [{ name: topic }], allowAutoTopicCreation: false };
+  return link.ask(MetadataRequest, MetadataResponse, request, ANSWER_MS);
+}
+
+function newestLeader(answers: readonly (MetadataResponse | null)[], topic: string, partition: number): Leader | null {
+  const metadata = new ClusterMetadata();
+  for (const answer of answers) if (answer !== null) metadata.update(answer);
+  const found = metadata.leader(topic, partition);
+  return found === null ? null : { ...found, topicId: metadata.topic(topic)?.id ?? NO_UUID };
 }

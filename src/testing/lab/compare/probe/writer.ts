@@ -11,8 +11,9 @@ import type { Brokers, Leader } from "./leader-search.js";
 
 /** A client's, for an answer; a leader that is gone is found out about long before. */
 const ANSWER_MS = 30_000;
-/** After a wait of this length it looks for another leader. */
+/** After a wait of this length, or a refusal, it looks for another leader. */
 const DOUBT_MS = 50;
+const RETRY_MS = 10;
 
 export interface Stream {
   readonly topic: string;
@@ -51,20 +52,33 @@ export class ProbeWriter {
     }
   }
 
+  /** Tries one leader until it takes the record, or has a successor. It never returns to an older one, which a broker that is cut off still names. */
   async #write(sequence: number): Promise<boolean> {
+    const { clock } = this.world;
     const { topic, partition } = this.stream;
-    const goesOn = () => !this.#isStopped;
+    let isOpen = true;
+    const goesOn = () => isOpen && !this.#isStopped;
     const leader = (this.#leader ??= await this.brokers.nextLeader(topic, partition, -1, goesOn));
     if (leader === null) return false;
-    let isOpen = true;
-    const successor = this.world.clock
-      .sleep(DOUBT_MS)
-      .then(() => this.brokers.nextLeader(topic, partition, leader.epoch, () => isOpen && goesOn()));
-    const taken = await Promise.race([this.#produce(leader, sequence), successor.then(() => false)]);
+    let doubt = (): void => undefined;
+    const successor = new Promise<void>((resolve) => (doubt = resolve)).then(() =>
+      this.brokers.nextLeader(topic, partition, leader.epoch, goesOn),
+    );
+    const timer = clock.after(DOUBT_MS, doubt);
+    const insist = async (): Promise<"taken" | null> => {
+      while (goesOn()) {
+        if (await this.#produce(leader, sequence)) return "taken";
+        doubt();
+        await clock.sleep(RETRY_MS);
+      }
+      return null;
+    };
+    const outcome = await Promise.race([insist(), successor]);
     isOpen = false;
-    if (taken) this.acknowledged.push({ sequence, atMs: machineMs(), by: leader.id });
-    else this.#leader = null;
-    return taken;
+    timer.cancel();
+    if (outcome === "taken") this.acknowledged.push({ sequence, atMs: machineMs(), by: leader.id });
+    else this.#leader = outcome;
+    return outcome === "taken";
   }
 
   async #produce({ id, topicId }: Leader, sequence: number): Promise<boolean> {
