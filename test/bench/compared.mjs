@@ -16,7 +16,7 @@ const { readResults } = require("../../dist/testing/lab/compare/report/read-resu
 const { DECIDING_ROUNDS, summarize } = require("../../dist/testing/lab/compare/summary.js");
 const { outcomeNotes } = require("../../dist/testing/lab/compare/table.js");
 const { verdictOf } = require("../../dist/testing/lab/compare/summary/verdict.js");
-const { worstOutcome } = require("../../dist/testing/lab/compare/summary/worst-outcome.js");
+const { faultArms } = require("../../dist/testing/lab/compare/summary/worst-outcome.js");
 const {
   ARM_NAMES,
   caseText,
@@ -54,13 +54,10 @@ const metrics = table([
   ]),
 ]);
 const outcomes = [
-  ["Fault", ...names],
+  ["Fault", ...faultArms(faults).map((arm) => ARM_NAMES[arm])],
   ...[...new Set(faults.map(({ fault }) => fault))].map((fault) => [
     fault,
-    ...arms.map((arm) => {
-      const worst = worstOutcome(faults, fault, arm);
-      return worst === undefined ? "-" : outcomeNotes(worst).join(", ");
-    }),
+    ...faultArms(faults).map((arm) => outcomeNotes(faults, fault, arm).join(", ")),
   ]),
 ];
 

@@ -24,10 +24,16 @@ export function compareCommand(program: Command): void {
     )
     .option(
       "--arms <names>",
-      "What to compare: raft, zookeeper-design, zookeeper; one named twice shows the noise",
+      "What to compare: raft, zookeeper-design, zookeeper, and for faults raft-separate, with controllers apart from the brokers; one named twice shows the noise",
       list,
     )
     .option("--metrics <names>", "Only what these need, such as controller-failover,memory", list)
+    .option(
+      "--faults <names>",
+      "Only these faults, in every round, such as controller-frozen,controller-machine-cut; or all",
+      list,
+    )
+    .option("--kills <count>", "Only controller failovers with 100 partitions: so many new clusters in every round")
     .option("--report <file>", "Write a page for a browser")
     .option("--out <file>", "Write the results, for --replay")
     .option("--replay <file>", "Measure nothing, and show these results")
@@ -36,6 +42,7 @@ export function compareCommand(program: Command): void {
       "kontiki compare",
       "kontiki compare --zookeeper auto --full --report compare.html --out results.json",
       "kontiki compare --arms raft,raft --metrics controller-failover",
+      "kontiki compare --faults controller-frozen,controller-machine-cut --rounds 5",
       "kontiki compare --replay results.json --report compare.html",
     )
     .action(async (given: CompareGiven & Outputs & { replay?: string }) => {

@@ -1,6 +1,7 @@
 /** The options of `kontiki compare`. */
 import type { CompareOptions } from "../../testing/lab/compare/compare.js";
-import { ARMS, METRICS, type Arm, type MetricId } from "../../testing/lab/compare/results.js";
+import { FAULTS, type Fault } from "../../testing/lab/compare/experiments/fault-list.js";
+import { FAULT_ARMS, METRICS, type MetricId } from "../../testing/lab/compare/results.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { VERSION } from "../../client/connection/version.js";
 
@@ -11,6 +12,8 @@ export interface CompareGiven {
   readonly rounds?: string;
   readonly profile: CompareOptions["profile"];
   readonly metrics?: readonly string[];
+  readonly faults?: readonly string[];
+  readonly kills?: string;
   readonly full?: boolean;
 }
 
@@ -20,10 +23,15 @@ const ROUNDS = { quick: "2", full: "5-12" };
 export function compareOptions(given: CompareGiven): CompareOptions {
   const isFull = given.full === true;
   const zookeeper = given.arms?.includes("zookeeper") === true && given.zookeeper === "none" ? "auto" : given.zookeeper;
-  const usual: readonly Arm[] = ARMS.filter((arm) => arm !== "zookeeper" || zookeeper !== "none");
-  const arms = given.arms === undefined ? usual : given.arms.map((name) => oneOf(ARMS, name, "--arms"));
+  const usual = FAULT_ARMS.filter((arm) => arm !== "zookeeper" || zookeeper !== "none").filter(
+    (arm) => arm !== "raft-separate" || isFull || given.faults !== undefined,
+  );
+  const arms = given.arms === undefined ? usual : given.arms.map((name) => oneOf(FAULT_ARMS, name, "--arms"));
   if (arms.length < 2) throw new UsageError("--arms: name at least two; an arm named twice is compared with itself");
   const metrics = given.metrics?.map((name): MetricId => oneOf(METRIC_IDS, name, "--metrics")) ?? null;
+  const hasFaults = given.faults !== undefined || (metrics === null && given.kills === undefined);
+  if (given.arms?.includes("raft-separate") === true && !hasFaults)
+    throw new UsageError("--arms: raft-separate takes part in faults alone; add --faults, or leave it out");
   if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
   return {
     arms,
@@ -32,6 +40,8 @@ export function compareOptions(given: CompareGiven): CompareOptions {
     profile: given.profile,
     isFull,
     metrics,
+    faults: readFaults(given.faults ?? []),
+    kills: given.kills === undefined ? 0 : readKills(given.kills),
     version: VERSION,
   };
 }
@@ -41,6 +51,16 @@ function readRounds(text: string): Pick<CompareOptions, "leastRounds" | "rounds"
   const [leastRounds, rounds] = [Number(least), Number(most)];
   if (leastRounds >= 1 && rounds >= leastRounds) return { leastRounds, rounds };
   throw new UsageError(`--rounds: must be a number, or a range such as ${ROUNDS.full}`);
+}
+
+function readFaults(names: readonly string[]): readonly Fault[] {
+  const ids = names.map((name) => oneOf(["all", ...FAULTS.map(({ id }) => id)], name, "--faults"));
+  return FAULTS.filter(({ id }) => ids.includes(id) || ids.includes("all"));
+}
+
+function readKills(text: string): number {
+  if (/^[1-9]\d{0,2}$/.test(text)) return Number(text);
+  throw new UsageError("--kills: must be a number from 1 to 999");
 }
 
 const METRIC_IDS = METRICS.map(({ id }) => id);

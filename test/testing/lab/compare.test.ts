@@ -3,12 +3,14 @@ import { describe, expect, test } from "vitest";
 import { compareOptions } from "../../../src/cli/runs/compare-options.js";
 import { clusterSettings, type ClusterPlan } from "../../../src/testing/lab/compare/cluster-settings.js";
 import { contenders, nameOf, PROFILES, withoutOneThing } from "../../../src/testing/lab/compare/contender.js";
-import { betweenNodes, fromService } from "../../../src/testing/lab/compare/cuts.js";
+import { betweenNodes, fromService, wholeMachine } from "../../../src/testing/lab/compare/cuts.js";
+import { FAULTS } from "../../../src/testing/lab/compare/experiments/fault-list.js";
+import { faultMs } from "../../../src/testing/lab/compare/experiments/faults.js";
 import { readEvent } from "../../../src/testing/lab/compare/events.js";
 import { failoverPhases, leaderPhases } from "../../../src/testing/lab/compare/phases.js";
 import { isSteady, planned, timeLeftMs, turns, unsteady } from "../../../src/testing/lab/compare/plan.js";
 import { courseOf, firstByAnother, longestGapMs, missing } from "../../../src/testing/lab/compare/probe/audit.js";
-import { ARMS, type Measurement } from "../../../src/testing/lab/compare/results.js";
+import { ARMS, type FaultOutcome, type Measurement } from "../../../src/testing/lab/compare/results.js";
 import { worstCourse } from "../../../src/testing/lab/compare/summary/worst-outcome.js";
 import { readSettings } from "../../../src/node/settings.js";
 import { trafficIn } from "../../../src/platform/host/network/process-sockets.js";
@@ -70,6 +72,33 @@ describe("who is measured when", () => {
     expect(titles(true)).toContain("an idle cluster");
   });
 
+  const steps = (given: Partial<Parameters<typeof compareOptions>[0]>) =>
+    planned(compareOptions({ zookeeper: "none", profile: "equal", ...given }), PROFILES.equal).flatMap(
+      ({ round, arm, experiments }) => experiments.map(({ title }) => `${round} ${nameOf(arm)}: ${title}`),
+    );
+
+  test("faults and kills that are asked for run alone and in every round; separate controllers meet only faults", () => {
+    expect(steps({ faults: ["controller-frozen"], kills: "3", rounds: "2" })).toEqual([
+      "1 raft: controller frozen",
+      "1 raft: controller kills",
+      "1 raft-separate: controller frozen",
+      "1 zookeeper-design: controller frozen",
+      "1 zookeeper-design: controller kills",
+      "2 raft-separate: controller frozen",
+      "2 zookeeper-design: controller frozen",
+      "2 zookeeper-design: controller kills",
+      "2 raft: controller frozen",
+      "2 raft: controller kills",
+    ]);
+    expect(steps({ faults: ["broker-killed"], metrics: ["memory"] })).toContain("1 raft: an idle cluster");
+  });
+
+  test("a full comparison has each fault once, also with separate controllers", () => {
+    const separate = steps({ full: true }).filter((step) => step.includes("raft-separate"));
+    expect(separate).toEqual(FAULTS.map(({ name }) => `1 raft-separate: ${name}`));
+    expect(new Set(FAULTS.map(({ id }) => id)).size).toBe(FAULTS.length);
+  });
+
   test("the time that is left follows the pace so far", () => {
     expect(timeLeftMs([10, 10, 20], 0, 0)).toBe(40);
     expect(timeLeftMs([10, 10, 20], 2, 40)).toBe(40);
@@ -107,6 +136,16 @@ describe("an experiment is repeated", () => {
     expect(inRound(4, values("raft", [100, 500, 900]))).toBe(1);
   });
 
+  test("under a fault until its gaps are steady", () => {
+    const wanted = { arms: ["raft"], rounds: 1, isFull: false, metrics: null, faults: FAULTS.slice(0, 1) } as const;
+    const experiments = planned(wanted, PROFILES.equal)[0]?.experiments ?? [];
+    const after = (gaps: readonly number[]) => {
+      const faults = gaps.map((gapMs, i) => ({ arm: "raft", round: i + 1, gapMs }) as FaultOutcome);
+      return unsteady({ round: 4, experiments }, [{ experiment: "broker killed", measurements: [], faults }], 3).length;
+    };
+    expect([after([100, 101, 100]), after([100, 500, 900])]).toEqual([0, 1]);
+  });
+
   test("no longer for what is always 0", () => {
     expect(isSteady(values("raft", [0, 0, 0]))).toBe(true);
     expect(isSteady(values("raft", [0, 0, 1, 1, 1]))).toBe(false);
@@ -142,6 +181,23 @@ describe("fairness", () => {
       expect(leaseMs(arm)).toBeGreaterThanOrEqual(2 * tickMs);
       expect(leaseMs(arm)).toBeLessThanOrEqual(20 * tickMs);
     }
+  });
+
+  test("a fault outlasts the slowest election and a lease after it", () => {
+    expect(ARMS.map((arm) => faultMs(PROFILES.equal, arm))).toEqual([7_000, 7_000, 7_000]);
+  });
+
+  test("separate controllers are the voters, and no brokers", () => {
+    const combined = plan("raft");
+    const contender = { ...combined.contender, isSeparate: true } as const;
+    const separate = { ...combined, contender, nodes: [...combined.nodes, ...combined.nodes] };
+    const of = (index: number) =>
+      ["process.roles", "listeners", "controller.quorum.voters"].map((name) =>
+        clusterSettings(separate, index).get(name),
+      );
+    const voters = "4@127.0.0.1:9201,5@127.0.0.1:9202,6@127.0.0.1:9203";
+    expect(of(2)).toEqual(["broker", "PLAINTEXT://127.0.0.1:9003", voters]);
+    expect(of(3)).toEqual(["controller", "CONTROLLER://127.0.0.1:9101", voters]);
   });
 
   test("nodes that are to be cut off from each other know the addresses of relays", () => {
@@ -241,6 +297,17 @@ test("a cut that goes one way leaves the other way open, whoever has dialled", (
   expect(text(fromService(1, "incoming"))).toEqual(["coordination service > node 1"]);
 });
 
+test("a machine that is cut off neither coordinates nor replicates, whoever has dialled", () => {
+  const links = ["control port 2", "client port 2", "coordination service"].map((port) => ["node 1", port]);
+  links.push(["node 2", "control port 1"], ["node 2", "client port 1"]);
+  const bothWays = links.flatMap(([a, b]) => [`${a} > ${b}`, `${b} > ${a}`]);
+  expect(
+    wholeMachine(1, [1, 2])
+      .map(({ from, to }) => `${from} > ${to}`)
+      .sort(),
+  ).toEqual(bothWays.sort());
+});
+
 test("messages and bytes are counted of the processes that are asked for", () => {
   const output = `0 0 127.0.0.1:1 127.0.0.1:2 users:(("node",pid=7,fd=20))
 \t cubic bytes_sent:100 bytes_acked:100 data_segs_out:4 data_segs_in:3
@@ -277,8 +344,16 @@ describe("the command line", () => {
   });
 
   test("unknown arms and metrics are refused, with those that there are", () => {
-    expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow("--arms: zk is none of raft, zookeeper,");
+    expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow(
+      "--arms: zk is none of raft, raft-separate, zookeeper,",
+    );
     expect(() => compareOptions({ ...given, arms: ["raft"] })).toThrow("name at least two");
     expect(() => compareOptions({ ...given, metrics: ["speed"] })).toThrow("--metrics: speed is none of controller-");
+    expect(() => compareOptions({ ...given, faults: ["fire"] })).toThrow(
+      "--faults: fire is none of all, broker-killed,",
+    );
+    for (const kills of ["0", "1000", "1.5", ""])
+      expect(() => compareOptions({ ...given, kills })).toThrow("--kills: must");
+    expect(() => compareOptions({ ...given, arms: ["raft", "raft-separate"], kills: "1" })).toThrow("add --faults");
   });
 });

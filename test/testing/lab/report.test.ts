@@ -4,6 +4,7 @@ import { markup } from "../../../src/testing/lab/compare/report/markup.js";
 import { reportPage } from "../../../src/testing/lab/compare/report/page.js";
 import { segments } from "../../../src/testing/lab/compare/report/phases-plot.js";
 import { linear, logarithmic } from "../../../src/console/drawings/scale.js";
+import { readResults } from "../../../src/testing/lab/compare/report/read-results.js";
 import { ARMS, type Results } from "../../../src/testing/lab/compare/results.js";
 import { summarize } from "../../../src/testing/lab/compare/summary.js";
 import { summaryTable } from "../../../src/testing/lab/compare/table.js";
@@ -134,3 +135,17 @@ function unclosed(page: string): readonly string[] {
   }
   return [...wrong, ...open];
 }
+
+test("faults of several rounds show the median and the worst, and four arms fit a terminal", () => {
+  const sample = sampleResults(1);
+  const rounds = sample.faults.flatMap((one) => [1, 2, 3].map((round) => ({ ...one, round, gapMs: round ** 2 * 111 })));
+  const separate = rounds.filter(({ arm }) => arm === "raft").map((one) => ({ ...one, arm: "raft-separate" as const }));
+  const results = { ...sample, faults: [...rounds, ...separate] };
+  expect(readResults(JSON.stringify(results))).toEqual(results);
+  const found = summaryTable(results);
+  expect(found).toMatch(
+    /FAULT +RAFT +RAFT-SEPARATE +ZOOKEEPER +ZOOKEEPER-DESIGN\ncontroller killed( +444 ms){4}\n( +worst of 3: 999 ms){4}\n/,
+  );
+  expect(found.split("\n").filter((line) => line.length > 120)).toEqual([]);
+  expect(reportPage(results)).toContain("longest gap 444 ms, worst of 3: 999 ms");
+});

@@ -19,6 +19,7 @@ interface Port {
 export interface ClusterPlan {
   readonly contender: Contender;
   readonly profile: Profile;
+  /** Separate controllers come after the brokers. */
   readonly nodes: readonly NodePorts[];
   /** Empty where the nodes are their own quorum. */
   readonly zookeeper: readonly Remote[];
@@ -29,14 +30,31 @@ export interface ClusterPlan {
 
 const HOST = "127.0.0.1";
 
+/** The ids of the nodes that are brokers, and of those that can be the active controller. */
+export function rolesOf({ contender, nodes }: Pick<ClusterPlan, "contender" | "nodes">) {
+  const ids = nodes.map((_, i) => i + 1);
+  if (contender.isSeparate !== true) return { brokers: ids, controllers: ids };
+  return { brokers: ids.slice(0, ids.length / 2), controllers: ids.slice(ids.length / 2) };
+}
+
 export function clusterSettings(plan: ClusterPlan, index: number): ReadonlyMap<string, string> {
   const { contender, profile, nodes, zookeeper, name, folder } = plan;
   const connect = `${zookeeper.map(({ host, port }) => `${host}:${port}`).join(",")}/${name}`;
   const own = nodes[index];
   if (own === undefined) throw new Error(`there is no node ${index + 1}`);
   const control = zookeeper.length === 0 ? "CONTROLLER" : "CONTROL";
+  const { brokers, controllers } = rolesOf(plan);
+  const [isBroker, isController] = [brokers.includes(index + 1), controllers.includes(index + 1)];
   const listeners = (of: (port: Port) => number) =>
-    `PLAINTEXT://${HOST}:${of(own.client)},${control}://${HOST}:${of(own.control)}`;
+    [
+      ...(isBroker ? [`PLAINTEXT://${HOST}:${of(own.client)}`] : []),
+      ...(isController ? [`${control}://${HOST}:${of(own.control)}`] : []),
+    ].join(",");
+  const voters = controllers.map((id) => `${id}@${HOST}:${nodes[id - 1]?.control.advertised ?? 0}`);
+  const separate = [
+    ["process.roles", isBroker ? "broker" : "controller"],
+    ["controller.quorum.voters", voters.join(",")],
+  ] as const;
   const node = {
     index,
     count: nodes.length,
@@ -47,6 +65,7 @@ export function clusterSettings(plan: ClusterPlan, index: number): ReadonlyMap<s
   };
   return new Map([
     ...nodeSettings(node),
+    ...(contender.isSeparate === true ? separate : []),
     ["listeners", listeners((one) => one.port)],
     ["advertised.listeners", listeners((one) => one.advertised)],
     ["listener.security.protocol.map", `PLAINTEXT:PLAINTEXT,${control}:PLAINTEXT`],

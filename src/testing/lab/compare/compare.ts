@@ -10,7 +10,7 @@ import { nameOf, type ProfileName, PROFILES } from "./contender.js";
 import { reasonOf, type Experiment, type Found, type Lab, type Trial } from "./lab.js";
 import { planned, type PlannedTurn, timeLeftMs, unsteady, type Wanted } from "./plan.js";
 import { Processes } from "./processes.js";
-import type { Arm, Conditions, Results } from "./results.js";
+import type { Arm, Conditions, FaultArm, Results } from "./results.js";
 import type { CoordinationService } from "./service.js";
 import { startService, unavailableReason } from "./services.js";
 
@@ -82,7 +82,10 @@ export class Comparison {
       conditions: {
         ...known,
         profile: this.options.profile,
-        rounds: Math.max(1, ...found.flatMap((one) => one.measurements.map(({ round }) => round))),
+        rounds: Math.max(
+          1,
+          ...found.flatMap((one) => [...one.measurements, ...(one.faults ?? [])].map(({ round = 1 }) => round)),
+        ),
         ...machineConditions(this.options.version, this.#versions),
         othersCores: othersCores(),
         leases: [...this.#leases.values()],
@@ -100,8 +103,8 @@ export class Comparison {
     await Promise.all([this.#processes.end(), this.#service?.kill()]);
   }
 
-  async #available(): Promise<readonly Arm[]> {
-    const missing = new Map<Arm, string>();
+  async #available(): Promise<readonly FaultArm[]> {
+    const missing = new Map<FaultArm, string>();
     for (const arm of new Set(this.options.arms)) {
       const why = await unavailableReason(this.world, arm);
       if (why !== null) missing.set(arm, why);

@@ -1,11 +1,13 @@
 /** What is measured, and with which timeouts. */
-import type { Arm, Conditions } from "./results.js";
+import type { Arm, Conditions, FaultArm } from "./results.js";
 import { NOTHING } from "./summary/groups.js";
 
 // A contender is an arm, as shipped or with one property turned off, which shows the causes of a gap.
 
 export interface Contender {
   readonly arm: Arm;
+  /** The controllers of its quorum are nodes of their own. */
+  readonly isSeparate?: true;
   /** As in `Measurement.without`. */
   readonly without: string | null;
   /** Settings of each node that turn it off. */
@@ -21,8 +23,16 @@ const SWITCHES: readonly Contender[] = [
 ];
 
 /** An arm that is named twice is compared with itself. */
-export function contenders(arms: readonly Arm[]): readonly Contender[] {
-  return arms.map((arm, i) => ({ arm, without: arms.indexOf(arm) < i ? NOTHING : null, switches: [] }));
+export function contenders(arms: readonly FaultArm[]): readonly Contender[] {
+  return arms.map((arm, i) => ({
+    ...(arm === "raft-separate" ? { arm: "raft", isSeparate: true } : { arm }),
+    without: arms.indexOf(arm) < i ? NOTHING : null,
+    switches: [],
+  }));
+}
+
+export function faultArmOf({ arm, isSeparate }: Contender): FaultArm {
+  return isSeparate === true ? "raft-separate" : arm;
 }
 
 /** The first arm again, which shows the noise. Empty if an arm was named twice anyway. */
@@ -36,7 +46,8 @@ export function withoutOneThing(arms: readonly Arm[]): readonly Contender[] {
   return SWITCHES.filter(({ arm }) => arms.includes(arm) && !(isApache && arm === "zookeeper-design"));
 }
 
-export function nameOf({ arm, without }: Contender): string {
+export function nameOf(contender: Contender): string {
+  const [arm, { without }] = [faultArmOf(contender), contender];
   if (without === NOTHING) return `${arm} again`;
   return without === null ? arm : `${arm} without ${without}`;
 }

@@ -1,8 +1,7 @@
 /** The experiments of a comparison. The quick one repeats the two that show most, and runs the others once. */
-import { WAYS } from "./cuts.js";
-import { controllerFailover } from "./experiments/controller-failover.js";
-import { cutsOf, NODE_FAULTS, POWER_LOSS, SERVICE_FAULTS } from "./experiments/fault-list.js";
-import { faults } from "./experiments/faults.js";
+import { controllerFailover, controllerKills } from "./experiments/controller-failover.js";
+import { cutsOf, FAULTS, SERVICE_FAULTS, type Fault } from "./experiments/fault-list.js";
+import { underFault } from "./experiments/faults.js";
 import { leaderFailover } from "./experiments/leader-failover.js";
 import { metadataLoad } from "./experiments/metadata-load.js";
 import { splitBrain } from "./experiments/split-brain.js";
@@ -19,13 +18,14 @@ const CAUSES_SIZE = 20_000;
 export function experiments(isFull: boolean, profile: Profile, isRepeated = false): readonly Experiment[] {
   const leaseMs = profile.leaseMs("zookeeper");
   const leaders = leaderFailover(leaseMs);
+  const eachOnce = (faults: readonly Fault[]) => faults.map((fault) => ({ ...underFault(fault, profile), rounds: 1 }));
   if (isFull)
     return [
       footprint(10_000),
       { ...leaders, forNoise: leaders },
       powerLoss,
       restarts,
-      faults(leaseMs, [...NODE_FAULTS, ...SERVICE_FAULTS, POWER_LOSS, ...WAYS.flatMap(cutsOf)]),
+      ...eachOnce(FAULTS),
       splitBrain(leaseMs),
       metadataLoad([1, 64]),
       {
@@ -39,9 +39,17 @@ export function experiments(isFull: boolean, profile: Profile, isRepeated = fals
     once(footprint(10_000)),
     once(leaders),
     once(powerLoss),
-    faults(leaseMs, [...cutsOf("both ways"), ...SERVICE_FAULTS]),
+    ...eachOnce([...cutsOf("both ways"), ...SERVICE_FAULTS]),
     once(splitBrain(leaseMs)),
     metadataLoad([64]),
     controllerFailover([100, 1_000, 5_000]),
   ];
+}
+
+/** Experiments that were asked for by name. They run in every round. */
+export function chosenExperiments(
+  { faults = [], kills = 0 }: { readonly faults?: readonly Fault[]; readonly kills?: number },
+  profile: Profile,
+): readonly Experiment[] {
+  return [...faults.map((fault) => underFault(fault, profile)), ...(kills > 0 ? [controllerKills(kills)] : [])];
 }

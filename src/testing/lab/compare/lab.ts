@@ -38,6 +38,8 @@ export interface Experiment {
   readonly seconds: number;
   /** Left out: as many as the comparison has. */
   readonly rounds?: number;
+  /** Raft with separate controllers runs no other experiments. */
+  readonly isFault?: true;
   /** The part that is repeated with the same arm, to show the noise. */
   readonly forNoise?: Experiment;
   /** The part that is repeated with one property turned off, to show causes. */

@@ -1,4 +1,4 @@
-/** Three whole nodes under one coordinator, as `kontiki node` runs them, with a topic that a client writes to all the time. */
+/** Three brokers under one coordinator, as `kontiki node` runs them, with a topic that a client writes to all the time. */
 import { freePorts } from "../../../platform/host/network/free-ports.js";
 import { machineMs } from "../../../platform/host/machine-clock.js";
 import { pathBeside } from "../../../platform/host/process/process.js";
@@ -6,12 +6,12 @@ import { processAtPort } from "../../../platform/host/network/process-sockets.js
 import { CreateTopicsRequest, CreateTopicsResponse } from "../../../protocol/wire/messages/19-create-topics.js";
 import { ElectLeadersRequest, ElectLeadersResponse } from "../../../protocol/wire/messages/43-elect-leaders.js";
 import type { Remote } from "../../../platform/world/network.js";
-import { clusterSettings, type ClusterPlan, type NodePorts } from "./cluster-settings.js";
+import { clusterSettings, rolesOf, type ClusterPlan, type NodePorts } from "./cluster-settings.js";
 import { until, type Trial } from "./lab.js";
 import { LabCluster, NODES, READY } from "./lab-cluster.js";
 import type { BrokerLink } from "./probe/broker-link.js";
 import { Brokers } from "./probe/leader-search.js";
-import { controlParty, nodeParty, SERVICE } from "./cuts.js";
+import { clientParty, controlParty, nodeParty, SERVICE } from "./cuts.js";
 import { Cuts, Relay, type Party } from "./relay.js";
 
 const HOST = "127.0.0.1";
@@ -20,6 +20,9 @@ const TRY_MS = 1_000;
 
 export class NodeCluster extends LabCluster {
   readonly brokers: Brokers;
+  readonly brokerIds: readonly number[];
+  /** Of the nodes that can be the active controller. */
+  readonly controllerIds: readonly number[];
 
   private constructor(
     trial: Trial,
@@ -28,14 +31,18 @@ export class NodeCluster extends LabCluster {
     readonly relays: readonly Relay[],
   ) {
     super(trial, plan);
-    const addresses = plan.nodes.map(({ client }, i) => [i + 1, { host: HOST, port: client.port }] as const);
+    ({ brokers: this.brokerIds, controllers: this.controllerIds } = rolesOf(plan));
+    const addresses = this.brokerIds.map(
+      (id) => [id, { host: HOST, port: plan.nodes[id - 1]?.client.port ?? 0 }] as const,
+    );
     this.brokers = new Brokers(trial.lab.world, new Map(addresses));
   }
 
   /** @param isRelayed connections between nodes and to the service lead through relays, which can cut them */
   static async start(trial: Trial, isRelayed = false): Promise<NodeCluster> {
     const { lab, contender, service, name } = trial;
-    const ports = await freePorts(2 * NODES);
+    const count = contender.isSeparate === true ? 2 * NODES : NODES;
+    const ports = await freePorts(2 * count);
     const cuts = new Cuts();
     const relays: Relay[] = [];
     let cluster: NodeCluster | null = null;
@@ -51,10 +58,10 @@ export class NodeCluster extends LabCluster {
       return relay.port;
     };
     const nodes: NodePorts[] = [];
-    for (let i = 0; i < NODES; i++) {
-      const [client = 0, control = 0] = [ports[i], ports[NODES + i]];
+    for (let i = 0; i < count; i++) {
+      const [client = 0, control = 0] = [ports[i], ports[count + i]];
       nodes.push({
-        client: { port: client, advertised: await advertise(`client port ${i + 1}`, { host: HOST, port: client }) },
+        client: { port: client, advertised: await advertise(clientParty(i + 1), { host: HOST, port: client }) },
         control: { port: control, advertised: await advertise(controlParty(i + 1), { host: HOST, port: control }) },
       });
     }
@@ -81,13 +88,13 @@ export class NodeCluster extends LabCluster {
     this.events.push({ atMs: machineMs(), node: id, name: "controller-resigned" }); // a new process controls nothing
   }
 
-  /** Every node serves clients. */
+  /** Every node runs, and every broker serves clients. */
   async ready(): Promise<void> {
     await until(this.trial.lab.world, READY, `${this.trial.name} is ready`, () =>
       this.ids.every((id) => {
         const { isRunning, events, about, lastWords } = this.process(id);
         if (!isRunning) throw new Error(`${about.name} has exited: ${lastWords}`);
-        return events.some((one) => one.name === "node-ready");
+        return !this.brokerIds.includes(id) || events.some((one) => one.name === "node-ready");
       }),
     );
   }
@@ -100,7 +107,7 @@ export class NodeCluster extends LabCluster {
 
   /** Sends the request to all brokers at once. @returns whether one of them has created the topic in time */
   async tryTopic(name: string): Promise<boolean> {
-    const attempts = this.ids.map(async (id) => {
+    const attempts = this.brokerIds.map(async (id) => {
       const isCreated = await this.#create(this.brokers.link(id), name, {
         partitions: 1,
         replicas: 1,

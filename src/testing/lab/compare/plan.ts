@@ -1,19 +1,24 @@
 /** The experiments of a comparison, the order in which arms run them, and when they have been repeated enough. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { type Contender, contenders, onceMore, type Profile, withoutOneThing } from "./contender.js";
-import { experiments } from "./experiments.js";
+import { chosenExperiments, experiments } from "./experiments.js";
+import type { Fault } from "./experiments/fault-list.js";
 import type { Experiment } from "./lab.js";
-import type { Arm, MetricId, Measurement } from "./results.js";
+import type { FaultArm, FaultOutcome, MetricId, Measurement } from "./results.js";
 import { median } from "./summary/statistics.js";
 
 export interface Wanted {
-  readonly arms: readonly Arm[];
+  readonly arms: readonly FaultArm[];
   readonly rounds: number;
   /** Without it the quick comparison repeats only its main experiments. */
   readonly isRepeated?: boolean;
   readonly isFull: boolean;
-  /** Null means all metrics. */
+  /** Null means all metrics, unless faults or kills are wanted. */
   readonly metrics: readonly MetricId[] | null;
+  /** These faults, in every round. */
+  readonly faults?: readonly Fault[];
+  /** Kills of the controller of a small cluster, in every round. */
+  readonly kills?: number;
 }
 
 /** The experiments of one turn share a coordination service. */
@@ -25,15 +30,15 @@ export interface PlannedTurn extends Turn<Contender> {
  * A full comparison repeats some experiments with an arm as shipped, which shows the noise, and with one property
  * turned off, which shows causes.
  */
-export function planned(
-  { arms, rounds, isRepeated = false, isFull, metrics }: Wanted,
-  profile: Profile,
-): readonly PlannedTurn[] {
-  const all = experiments(isFull, profile, isRepeated).filter(
-    (experiment) => metrics === null || experiment.metrics.some((metric) => metrics.includes(metric)),
-  );
+export function planned(wanted: Wanted, profile: Profile): readonly PlannedTurn[] {
+  const { rounds, isRepeated = false, isFull, metrics } = wanted;
+  const chosen = chosenExperiments(wanted, profile);
+  const isWanted = (experiment: Experiment): boolean =>
+    metrics === null ? chosen.length === 0 : experiment.metrics.some((metric) => metrics.includes(metric));
+  const all = [...chosen, ...experiments(isFull, profile, isRepeated).filter(isWanted)];
+  const arms = wanted.arms.filter((arm) => arm !== "raft-separate");
   const shares: readonly (readonly [readonly Contender[], readonly Experiment[]])[] = [
-    [contenders(arms), all],
+    [contenders(wanted.arms), all],
     [isFull ? withoutOneThing(arms) : [], all.flatMap((experiment) => experiment.forCauses ?? [])],
     [isFull ? onceMore(arms) : [], all.flatMap((experiment) => experiment.forNoise ?? [])], // last
   ];
@@ -41,7 +46,9 @@ export function planned(
     .flatMap(([some, share]) => turns(some, rounds).map((turn) => ({ ...turn, experiments: share })))
     .map((turn) => ({
       ...turn,
-      experiments: turn.experiments.filter((experiment) => turn.round <= (experiment.rounds ?? rounds)),
+      experiments: turn.experiments
+        .filter((experiment) => turn.round <= (experiment.rounds ?? rounds))
+        .filter((experiment) => experiment.isFault === true || turn.arm.isSeparate !== true),
     }))
     .filter((turn) => turn.experiments.length > 0)
     .sort((a, b) => a.round - b.round); // within a round the arms as shipped come first
@@ -85,14 +92,31 @@ export const STEADY = { share: 0.1, rounds: 2 };
  */
 export function unsteady(
   { round, experiments }: Pick<PlannedTurn, "round" | "experiments">,
-  found: readonly { readonly experiment: string; readonly measurements: readonly Measurement[] }[],
+  found: readonly {
+    readonly experiment: string;
+    readonly measurements: readonly Measurement[];
+    readonly faults?: readonly FaultOutcome[];
+  }[],
   leastRounds: number,
 ): readonly Experiment[] {
   if (round <= leastRounds) return experiments;
-  return experiments.filter(({ title }) => {
-    const measurements = found.filter(({ experiment }) => experiment === title).flatMap((run) => run.measurements);
+  return experiments.filter(({ title, isFault }) => {
+    const runs = found.filter(({ experiment }) => experiment === title);
+    if (isFault === true)
+      return !hasSteadyGaps(
+        runs.flatMap((run) => run.faults ?? []),
+        round,
+      );
+    const measurements = runs.flatMap((run) => run.measurements);
     return !isSteady(measurements.filter((measurement) => measurement.without === null && measurement.round < round));
   });
+}
+
+/** @param outcomes of one fault, all arms */
+function hasSteadyGaps(outcomes: readonly FaultOutcome[], beforeRound: number): boolean {
+  const gaps = outcomes.map(({ arm, round = 1, gapMs }) => ({ arm, round, value: gapMs }));
+  const earlier = gaps.filter(({ round }) => round < beforeRound);
+  return [...groupBy(earlier, ({ arm }) => arm).values()].every(hasSteadyMedian);
 }
 
 /** @param measurements of one experiment, all arms */
@@ -109,7 +133,7 @@ export function isSteady(measurements: readonly Measurement[]): boolean {
   return groups.size > 0 && [...groups.values()].every(hasSteadyMedian);
 }
 
-function hasSteadyMedian(measurements: readonly Measurement[]): boolean {
+function hasSteadyMedian(measurements: readonly Pick<Measurement, "round" | "value">[]): boolean {
   const last = Math.max(...measurements.map(({ round }) => round));
   const medianUntil = (round: number): number | null => {
     const values = measurements.filter((measurement) => measurement.round <= round).map(({ value }) => value);

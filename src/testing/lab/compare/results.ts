@@ -9,6 +9,9 @@ import { RECORDED_FAILOVER } from "./recorded.js";
 /** `zookeeper` is Apache ZooKeeper; `zookeeper-design` is our coordinator on our own ZooKeeper server, which separates the design from the runtime. */
 export type Arm = "raft" | "zookeeper" | "zookeeper-design";
 export const ARMS: readonly Arm[] = ["raft", "zookeeper", "zookeeper-design"];
+/** `raft-separate` has three controllers apart from the brokers, as an ensemble is. It takes part in faults alone. */
+export type FaultArm = Arm | "raft-separate";
+export const FAULT_ARMS: readonly FaultArm[] = ["raft", "raft-separate", "zookeeper", "zookeeper-design"];
 
 /** The metrics, in the order of the report. */
 export const METRICS = [
@@ -68,23 +71,26 @@ const MEASUREMENT = object(
 );
 export type Measurement = Accepted<typeof MEASUREMENT>;
 
-/** One fault in one arm. */
-const FAULT_OUTCOME = object({
-  /** For instance "controller cut off from the coordination service, both ways". */
-  fault: text,
-  arm,
-  /** Nodes that considered themselves the active controller at the same time, at most. */
-  believers: amount,
-  administration: course,
-  produce: course,
-  /** Longest time without an acknowledged record. */
-  gapMs: amount,
-  healsByItself: yesOrNo,
-  /** With acks=all: anything but 0 is a bug. */
-  lostAcknowledged: amount,
-  /** With acks=1, where losses are possible by design. */
-  lostAcknowledgedByLeader: amount,
-});
+/** One fault in one arm, in one round. */
+const FAULT_OUTCOME = object(
+  {
+    /** For instance "controller cut off from the coordination service, both ways". */
+    fault: text,
+    arm: oneOf(...FAULT_ARMS),
+    /** Nodes that considered themselves the active controller at the same time, at most. */
+    believers: amount,
+    administration: course,
+    produce: course,
+    /** Longest time without an acknowledged record. */
+    gapMs: amount,
+    healsByItself: yesOrNo,
+    /** With acks=all: anything but 0 is a bug. */
+    lostAcknowledged: amount,
+    /** With acks=1, where losses are possible by design. */
+    lostAcknowledgedByLeader: amount,
+  },
+  { round: amount },
+);
 export type FaultOutcome = Accepted<typeof FAULT_OUTCOME>;
 
 /** One failover in detail. Times count from the fault: there may be events before it. */

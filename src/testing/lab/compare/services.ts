@@ -6,7 +6,7 @@ import { findZooKeeper } from "../find-zookeeper.js";
 import { startRealZooKeeper } from "../real-zookeeper.js";
 import { ZooKeeperServerProcess } from "../zookeeper-server.js";
 import type { Lab } from "./lab.js";
-import type { Arm } from "./results.js";
+import type { Arm, FaultArm } from "./results.js";
 import { CoordinationService } from "./service.js";
 
 const HOST = "127.0.0.1";
@@ -15,7 +15,7 @@ const SERVERS = 3;
 const APACHE_LINES = 9;
 
 /** Why an arm cannot be measured, and what to do; null if it can. */
-export async function unavailableReason(world: World, arm: Arm): Promise<string | null> {
+export async function unavailableReason(world: World, arm: FaultArm): Promise<string | null> {
   if (arm !== "zookeeper") return null;
   const found = await findZooKeeper(world);
   return "missing" in found ? found.missing : null;

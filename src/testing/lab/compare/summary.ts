@@ -6,7 +6,16 @@
  *
  * The order of measurements does not matter.
  */
-import { ARMS, type Arm, type Measurement, type MetricId, PHASES, type Results } from "./results.js";
+import {
+  ARMS,
+  type Arm,
+  FAULT_ARMS,
+  type FaultArm,
+  type Measurement,
+  type MetricId,
+  PHASES,
+  type Results,
+} from "./results.js";
 import { type Cause, causesOf } from "./summary/causes.js";
 import { type Group, grouped, measured, type Metric, metricScatters, NOTHING } from "./summary/groups.js";
 import {
@@ -32,9 +41,15 @@ export interface Summary {
 /** Ranges that do not overlap decide from this many rounds on: between equals that happens in one of 35 comparisons, and with three rounds in one of ten. */
 export const DECIDING_ROUNDS = 4;
 
-export function summarize({ measurements, faults, timelines }: Results): Summary {
+/** Also those that have only met faults. */
+export function measuredArms({ measurements, faults, timelines }: Results): readonly FaultArm[] {
   const seen = new Set([...measurements, ...faults, ...timelines].map(({ arm }) => arm));
-  const arms = ARMS.filter((arm) => seen.has(arm));
+  return FAULT_ARMS.filter((arm) => seen.has(arm));
+}
+
+export function summarize(results: Results): Summary {
+  const { measurements } = results;
+  const arms = measuredArms(results).filter((arm) => arm !== "raft-separate");
   const groups = grouped(measurements);
   const scatters = metricScatters(groups);
   const rows = groups.map((group) => rowOf(group, arms, scatters.get(group.metric) ?? UNKNOWN_SCATTER));

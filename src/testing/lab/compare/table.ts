@@ -10,12 +10,12 @@ import { measuredDurationText } from "../../../platform/format/durations.js";
 import { listed } from "../../../platform/format/lists.js";
 import { type Cell, table } from "../../../platform/base/table.js";
 import { wrapped } from "../../../platform/base/wrapped.js";
-import type { Conditions, FaultOutcome, Results } from "./results.js";
-import { DECIDING_ROUNDS, summarize, type Summary } from "./summary.js";
+import type { Conditions, FaultArm, FaultOutcome, Results } from "./results.js";
+import { DECIDING_ROUNDS, measuredArms, summarize, type Summary } from "./summary.js";
 import type { Row } from "./summary/row.js";
 import { type Cause, causeText, placeText } from "./summary/causes.js";
 import { verdictOf } from "./summary/verdict.js";
-import { worstOutcome } from "./summary/worst-outcome.js";
+import { faultArms, gapsMs, gapTexts, worstOutcome } from "./summary/worst-outcome.js";
 import { ARM_NAMES, caseText, rangeText, valueText, versusText } from "./summary/words.js";
 
 const WIDTH = 120;
@@ -24,13 +24,13 @@ const LABEL_WIDTH = 36;
 export function summaryTable(results: Results): string {
   const summary = summarize(results);
   const parts = [
-    wrapped(conditionsText(results.conditions, summary), WIDTH).join("\n"),
+    wrapped(conditionsText(results.conditions, measuredArms(results)), WIDTH).join("\n"),
     verdictOf(results, summary)
       .flatMap((sentence) => wrapped(sentence, WIDTH))
       .join("\n"),
     metricsTable(summary),
     causesText(summary.causes),
-    faultsTable(results.faults, summary),
+    faultsTable(results.faults),
     results.conditions.notes
       .flatMap((note) => wrapped(`Note: ${note}`, WIDTH - 2).map((line, i) => (i === 0 ? line : `  ${line}`)))
       .join("\n"),
@@ -39,7 +39,10 @@ export function summaryTable(results: Results): string {
   return text.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f]/g, "\ufffd"); // names in a foreign file may contain control characters
 }
 
-function conditionsText({ profile, rounds, disk, othersCores, machine }: Conditions, { arms }: Summary): string {
+function conditionsText(
+  { profile, rounds, disk, othersCores, machine }: Conditions,
+  arms: readonly FaultArm[],
+): string {
   const names = listed(arms.map((arm) => ARM_NAMES[arm]));
   const turns = rounds === 1 ? "one round" : `${rounds} rounds in turn`;
   const leases = profile === "equal" ? "equal leases" : "timeouts as shipped";
@@ -124,27 +127,32 @@ function isSameAtLarger(cause: Cause, other: Cause): boolean {
 
 // ---- faults
 
-function faultsTable(faults: readonly FaultOutcome[], { arms }: Summary): string {
+function faultsTable(faults: readonly FaultOutcome[]): string {
   if (faults.length === 0) return "";
+  const arms = faultArms(faults);
+  const { labelWidth, noteWidth } = arms.length > 3 ? NARROW : WIDE;
   const names = [...new Set(faults.map(({ fault }) => fault))];
   const rows = names.flatMap((name) => {
-    const label = wrapped(name, LABEL_WIDTH).map((line, i) => (i === 0 ? line : `  ${line}`));
-    const outcomes = arms.map((arm) => {
-      const one = worstOutcome(faults, name, arm);
-      return one === undefined ? ["-"] : outcomeNotes(one);
-    });
+    const label = wrapped(name, labelWidth).map((line, i) => (i === 0 ? line : `  ${line}`));
+    const outcomes = arms.map((arm) => outcomeNotes(faults, name, arm).flatMap((note) => wrapped(note, noteWidth)));
     return sideBySide([label, ...outcomes]);
   });
   return [
     table(["FAULT", ...arms.map(upper)], rows),
     "The longest time without an acknowledged record, and other effects.",
+    ...(faults.some(({ round = 1 }) => round > 1) ? ["Times are medians; an effect counts if any round had it."] : []),
   ].join("\n");
 }
 
-/** Only the gap if nothing else went wrong. */
-export function outcomeNotes(one: FaultOutcome): readonly string[] {
+const WIDE = { labelWidth: LABEL_WIDTH, noteWidth: 26 };
+const NARROW = { labelWidth: 26, noteWidth: 21 };
+
+/** Only the gap if nothing else went wrong; a dash if the arm has not met the fault. */
+export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly string[] {
+  const one = worstOutcome(faults, fault, arm);
+  if (one === undefined) return ["-"];
   return [
-    measuredDurationText(one.gapMs),
+    ...gapTexts(gapsMs(faults, fault, arm)),
     ...(one.produce === "stops" ? ["ends with the fault"] : []),
     ...(one.administration === "stops" ? ["administration stops"] : []),
     ...(one.believers > 1 ? [`${one.believers} active controllers`] : []),

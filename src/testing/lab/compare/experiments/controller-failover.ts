@@ -7,6 +7,8 @@ import { look, recordedFailover } from "./record-failover.js";
 
 /** Partitions created in a second, roughly. */
 const CREATED_PER_SECOND = 1_000;
+const SMALL_PARTITIONS = 100;
+const KILLS = ["killed", "killed after a failover"];
 
 /** @param sizes partitions in the metadata, ascending; repeated ones are measured again */
 export function controllerFailover(sizes: readonly number[]): Experiment {
@@ -23,6 +25,29 @@ export function controllerFailover(sizes: readonly number[]): Experiment {
         });
         return { ...found, timelines: (found.timelines ?? []).slice(-1) };
       }),
+  };
+}
+
+/** Each kill has a new cluster. Its next controller is killed too, as soon as the first node is back: that is a case of its own. */
+export function controllerKills(count: number): Experiment {
+  const killTwice = async (trial: Trial, cluster: MetadataCluster): Promise<Found> => {
+    await fill(cluster, SMALL_PARTITIONS);
+    const { measurements, notes = [] } = await inTurn([...KILLS.entries()], async ([i, name]) => {
+      await restore(cluster);
+      const found = await failOver(trial, cluster, SMALL_PARTITIONS, probeName("failover", i));
+      return { measurements: found.measurements.map((one) => ({ ...one, case: name })) };
+    });
+    return { measurements, notes };
+  };
+  return {
+    title: "controller kills",
+    metrics: ["controller-failover"],
+    seconds: 7 * count,
+    run: (trial) =>
+      inTurn(
+        Array.from({ length: count }, (_, i) => ({ ...trial, name: `${trial.name}-${i}` })),
+        (one) => withMetadataCluster(one, (cluster) => killTwice(one, cluster)),
+      ),
   };
 }
 

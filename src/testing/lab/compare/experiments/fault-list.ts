@@ -1,10 +1,12 @@
 /** The faults. Their targets are chosen at the start of each, since the controller may have moved. */
-import { betweenNodes, fromService, type Way } from "../cuts.js";
+import { betweenNodes, fromService, wholeMachine, WAYS, type Way } from "../cuts.js";
 import { until, type Trial } from "../lab.js";
 import type { Cut } from "../relay.js";
 import type { Written } from "./nodes.js";
 
 export interface Fault {
+  /** For the command line. */
+  readonly id: string;
   readonly name: string;
   /** It cuts links, which needs relays. Other faults run without them: a relay accepts connections for a dead node, whose own port would refuse them. */
   readonly isCut?: true;
@@ -16,43 +18,56 @@ export interface Fault {
 
 const TIMEOUT = { withinMs: 60_000 };
 
-export function cutsOf(way: Way): readonly Fault[] {
-  const cut = (name: string, links: (trial: Trial, written: Written) => Promise<readonly Cut[]>): Fault => ({
-    name: `${name}, ${way}`,
+function cut(id: string, name: string, links: (trial: Trial, written: Written) => Promise<readonly Cut[]>): Fault {
+  return {
+    id,
+    name,
     isCut: true,
     async start(trial, written) {
       const { cuts } = written.cluster;
       cuts.set(await links(trial, written));
       return async () => cuts.set([]);
     },
-  });
+  };
+}
+
+export function cutsOf(way: Way): readonly Fault[] {
+  const suffix = way === "both ways" ? "" : `-${way}`;
   return [
-    cut("broker cut off from the coordination service", async (trial, written) =>
+    cut(`broker-cut${suffix}`, `broker cut off from the coordination service, ${way}`, async (trial, written) =>
       fromCoordination(trial, written, await otherBroker(trial, written), way),
     ),
-    cut("broker cut off from the controller", async (trial, written) => {
+    cut(`broker-controller-cut${suffix}`, `broker cut off from the controller, ${way}`, async (trial, written) => {
       const controller = await controllerOf(trial, written);
       return betweenNodes(await otherBroker(trial, written), [controller], way);
     }),
-    cut("controller cut off from the coordination service", async (trial, written) =>
+    cut(`controller-cut${suffix}`, `controller cut off from the coordination service, ${way}`, async (trial, written) =>
       fromCoordination(trial, written, await controllerOf(trial, written), way),
     ),
   ];
 }
 
-/** Without a service it is the other nodes' controllers. */
+/** Without a service it is the controllers of the other nodes. */
 function fromCoordination({ service }: Trial, { cluster }: Written, id: number, way: Way): readonly Cut[] {
   if (service.servers.length > 0) return fromService(id, way);
   return betweenNodes(
     id,
-    cluster.ids.filter((one) => one !== id),
+    cluster.controllerIds.filter((one) => one !== id),
     way,
+  );
+}
+
+/** Clients still reach it. */
+function machineCut(name: string, target: typeof otherBroker): Fault {
+  return cut(`${name}-machine-cut`, `${name}\u2019s machine cut off from all servers`, async (trial, written) =>
+    wholeMachine(await target(trial, written), written.cluster.ids),
   );
 }
 
 /** The node is restarted at the end of the fault. */
 function killed(name: string, target: typeof otherBroker): Fault {
   return {
+    id: `${name}-killed`,
     name: `${name} killed`,
     async start(trial, written) {
       const { cluster } = written;
@@ -68,6 +83,7 @@ function killed(name: string, target: typeof otherBroker): Fault {
 
 function frozen(name: string, target: typeof otherBroker): Fault {
   return {
+    id: `${name}-frozen`,
     name: `${name} frozen`,
     async start(trial, written) {
       const process = written.cluster.process(await target(trial, written));
@@ -77,7 +93,7 @@ function frozen(name: string, target: typeof otherBroker): Fault {
   };
 }
 
-export const NODE_FAULTS: readonly Fault[] = [
+const NODE_FAULTS: readonly Fault[] = [
   killed("broker", otherBroker),
   frozen("broker", otherBroker),
   killed("controller", controllerOf),
@@ -86,6 +102,7 @@ export const NODE_FAULTS: readonly Fault[] = [
 
 export const SERVICE_FAULTS: readonly Fault[] = [
   {
+    id: "service-leader-killed",
     name: "coordination service killed, its leader alone",
     isOfService: true,
     async start({ service }) {
@@ -94,6 +111,7 @@ export const SERVICE_FAULTS: readonly Fault[] = [
     },
   },
   {
+    id: "service-killed",
     name: "coordination service killed, all servers",
     isOfService: true,
     async start({ service }) {
@@ -102,6 +120,7 @@ export const SERVICE_FAULTS: readonly Fault[] = [
     },
   },
   {
+    id: "service-frozen",
     name: "coordination service frozen, all servers",
     isOfService: true,
     async start({ service }) {
@@ -111,7 +130,8 @@ export const SERVICE_FAULTS: readonly Fault[] = [
   },
 ];
 
-export const POWER_LOSS: Fault = {
+const POWER_LOSS: Fault = {
+  id: "everything-killed",
   name: "everything killed at once",
   async start({ service }, { cluster }) {
     await Promise.all([service.kill(), ...cluster.ids.map((id) => cluster.process(id).kill())]);
@@ -122,6 +142,15 @@ export const POWER_LOSS: Fault = {
   },
 };
 
+export const FAULTS: readonly Fault[] = [
+  ...NODE_FAULTS,
+  ...SERVICE_FAULTS,
+  POWER_LOSS,
+  machineCut("broker", otherBroker),
+  machineCut("controller", controllerOf),
+  ...WAYS.flatMap(cutsOf),
+];
+
 function controllerOf({ lab }: Trial, { cluster }: Written): Promise<number> {
   return until(lab.world, TIMEOUT, "a controller is active", () => cluster.controller);
 }
@@ -129,5 +158,5 @@ function controllerOf({ lab }: Trial, { cluster }: Written): Promise<number> {
 /** A broker without the active controller. Each leads one of the partitions. */
 async function otherBroker(trial: Trial, written: Written): Promise<number> {
   const controller = await controllerOf(trial, written);
-  return written.cluster.ids.find((id) => id !== controller) ?? 0;
+  return written.cluster.brokerIds.find((id) => id !== controller) ?? 0;
 }

@@ -1,88 +1,52 @@
 /** The effect of each fault: on controllers, on clients, whether the cluster recovers by itself, and whether an acknowledged record was lost. */
 import { machineMs } from "../../../../platform/host/machine-clock.js";
-import { reasonOf, rounded, together, type Experiment, type Found, type Trial } from "../lab.js";
+import { faultArmOf, type Profile } from "../contender.js";
+import { rounded, until, type Experiment, type Trial } from "../lab.js";
 import { courseOf, longestGapMs } from "../probe/audit.js";
-import type { Lost } from "../probe/writers.js";
-import type { FaultOutcome } from "../results.js";
+import type { Arm, FaultOutcome } from "../results.js";
 import { worstCourse } from "../summary/worst-outcome.js";
 import type { Fault } from "./fault-list.js";
 import { awaitInSync, withWriters, type Written } from "./nodes.js";
 
 const OPTIONS = { partitions: 3, everyMs: 20 };
 const LOOK_MS = 100;
-/** Duration of a fault, in leases: long enough for any node to be replaced. */
-const LEASES = 2.5;
+/** A fault begins at a random moment within this time, so that rounds meet heartbeats at different points. */
+const SPREAD_MS = 500;
+const RECOVERY = { withinMs: 60_000 };
 /** Between attempts to create a topic, which show whether administration works. */
 const ADMIN_MS = 200;
 
-type LostName = "lostAcknowledged" | "lostAcknowledgedByLeader";
-
-/** @param chosen in this order */
-export function faults(leaseMs: number, chosen: readonly Fault[]): Experiment {
+/** Each fault has a new cluster: an old one remembers which brokers were silent, and is more patient with them. */
+export function underFault(fault: Fault, profile: Profile): Experiment {
   return {
-    title: "faults",
+    title: fault.name,
     metrics: [],
-    rounds: 1,
-    seconds: 10 + (chosen.length * (LEASES * leaseMs + 3_500)) / 1000,
+    isFault: true,
+    seconds: 5 + faultMs(profile, "zookeeper") / 1000,
     run: async (trial) => {
-      const left = chosen.filter((one) => one.isOfService !== true || trial.service.servers.length > 0);
-      const found: Found[] = [];
-      while (left.length > 0) {
-        const name = `${trial.name}-${left.length}`;
-        try {
-          found.push(
-            await withWriters({ ...trial, name }, { ...OPTIONS, isRelayed: left[0]?.isCut === true }, (written) =>
-              runFaults(trial, written, left),
-            ),
-          );
-        } catch (error) {
-          const names = left.map((one) => one.name).join("; ");
-          found.push({ measurements: [], notes: [`${reasonOf(error)}. Not tried: ${names}`] });
-          break; // earlier results are kept
-        }
-      }
-      return together(found);
+      if (fault.isOfService === true && trial.service.servers.length === 0) return { measurements: [] };
+      return withWriters(trial, { ...OPTIONS, isRelayed: fault.isCut === true }, async (written) => {
+        const { clock, random } = trial.lab.world;
+        await clock.sleep(random.below(SPREAD_MS));
+        return { measurements: [], faults: [await runFault(trial, written, fault)] };
+      });
     },
   };
 }
 
-/** Runs faults until one leaves damage behind, or the next one needs a cluster with or without relays: then a new cluster is started. @param left gets shorter with each */
-async function runFaults(trial: Trial, written: Written, left: Fault[]): Promise<Found> {
-  const faults: FaultOutcome[] = [];
-  let before: Lost = { byAll: 0, byLeader: 0 };
-  const isRelayed = left[0]?.isCut;
-  while (left.length > 0 && left[0]?.isCut === isRelayed) {
-    const fault = left.shift();
-    if (fault === undefined) break;
-    try {
-      const { outcome, lost } = await runFault(trial, written, fault);
-      faults.push({
-        ...outcome,
-        lostAcknowledged: Math.max(0, lost.byAll - before.byAll),
-        lostAcknowledgedByLeader: Math.max(0, lost.byLeader - before.byLeader),
-      });
-      before = lost;
-      if (!outcome.healsByItself) break;
-      await written.cluster.electPreferred();
-    } catch (error) {
-      return { measurements: [], faults, notes: [`${fault.name}: ${reasonOf(error)}`] };
-    }
-  }
-  return { measurements: [], faults };
+/** A fault outlasts the slowest election and a lease after it, so that its end does not cut a gap short. */
+export function faultMs({ leaseMs, leaderMs }: Profile, arm: Arm): number {
+  return Math.max(2.5 * leaseMs(arm), 2 * leaderMs(arm) + leaseMs(arm) + 1_000);
 }
 
-async function runFault(
-  trial: Trial,
-  written: Written,
-  fault: Fault,
-): Promise<{ readonly outcome: Omit<FaultOutcome, LostName>; readonly lost: Lost }> {
+async function runFault(trial: Trial, written: Written, fault: Fault): Promise<FaultOutcome> {
   const { cluster, writers } = written;
   const { clock } = trial.lab.world;
   const administration = administer(trial, written);
   try {
     const fromMs = machineMs();
     const heal = await fault.start(trial, written);
-    const healMs = machineMs() + LEASES * trial.lab.profile.leaseMs(trial.contender.arm);
+    const healMs = machineMs() + faultMs(trial.lab.profile, trial.contender.arm);
     let believers = 0;
     while (machineMs() < healMs) {
       believers = Math.max(believers, cluster.activeControllers(machineMs()).length);
@@ -90,7 +54,7 @@ async function runFault(
     }
     const span = { fromMs, untilMs: machineMs() };
     await heal();
-    const healsByItself = await awaitInSync(written).then(
+    const healsByItself = await recovery(trial, written).then(
       () => true,
       () => false,
     );
@@ -98,19 +62,30 @@ async function runFault(
     const administered = await administration.stop();
     const lost = await writers.audit();
     const streams = writers.all.map((one) => one.acknowledged);
-    const outcome = {
+    return {
       fault: fault.name,
-      arm: trial.contender.arm,
+      arm: faultArmOf(trial.contender),
+      round: trial.round,
       believers,
       administration: courseOf(administered, span),
       produce: worstCourse(streams.map((one) => courseOf(one, span))),
       gapMs: rounded(Math.max(...streams.map((one) => longestGapMs(one, { fromMs, untilMs: healedMs })))),
       healsByItself,
+      lostAcknowledged: lost.byAll,
+      lostAcknowledgedByLeader: lost.byLeader,
     };
-    return { outcome, lost };
   } finally {
     await administration.stop();
   }
+}
+
+/** Replicas may have stayed in sync all along, so a gap is over only when every partition has taken a record. */
+async function recovery({ lab }: Trial, written: Written): Promise<void> {
+  const endedMs = machineMs();
+  await awaitInSync(written);
+  await until(lab.world, RECOVERY, "every partition takes records", () =>
+    written.writers.all.every(({ acknowledged }) => (acknowledged.at(-1)?.atMs ?? 0) > endedMs),
+  );
 }
 
 /** Creates topics at intervals, through any broker. */

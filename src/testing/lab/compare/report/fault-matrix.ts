@@ -1,29 +1,28 @@
 /** The effect of each fault in each arm. Colour only highlights bugs. */
-import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { counted, thousands } from "../../../../platform/base/counted.js";
 import type { FaultOutcome } from "../results.js";
-import type { Summary } from "../summary.js";
 import { ARM_NAMES } from "../summary/words.js";
-import { worstOutcome } from "../summary/worst-outcome.js";
+import { faultArms, gapsMs, gapTexts, worstOutcome } from "../summary/worst-outcome.js";
 import { type Markup, markup } from "./markup.js";
 
-export function faultMatrix(faults: readonly FaultOutcome[], { arms }: Summary): Markup {
+export function faultMatrix(faults: readonly FaultOutcome[]): Markup {
+  const arms = faultArms(faults);
   const names = [...new Set(faults.map(({ fault }) => fault))];
   return markup`<div class="scroll"><table>
 <thead><tr><th scope="col">Fault</th>${arms.map((arm) => markup`<th scope="col">${ARM_NAMES[arm]}</th>`)}</tr></thead>
 <tbody>
 ${names.map(
   (name) =>
-    markup`<tr><th scope="row">${name}</th>${arms.map((arm) => cell(worstOutcome(faults, name, arm)))}</tr>
+    markup`<tr><th scope="row">${name}</th>${arms.map((arm) => cell(worstOutcome(faults, name, arm), gapsMs(faults, name, arm)))}</tr>
 `,
 )}</tbody></table></div>
 `;
 }
 
-function cell(one: FaultOutcome | undefined): Markup {
+function cell(one: FaultOutcome | undefined, gaps: readonly number[]): Markup {
   if (one === undefined) return markup`<td>-</td>`;
   const lost = one.lostAcknowledged;
-  return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${measuredDurationText(one.gapMs)}; ${
+  return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${gapTexts(gaps).join(", ")}; ${
     one.believers > 1 ? `${thousands(one.believers)} active controllers at a time` : "never two controllers"
   }; ${one.healsByItself ? "recovers by itself" : "does not recover by itself"}</small>${
     lost > 0 ? markup`<span class="bad">${counted(lost, "acknowledged record")} lost</span>` : ""

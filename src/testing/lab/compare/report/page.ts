@@ -6,7 +6,7 @@
 import { listed } from "../../../../platform/format/lists.js";
 import { PICTURE_STYLE } from "../../../../console/drawings/style.js";
 import type { Results } from "../results.js";
-import { rowsOf, summarize, type Summary } from "../summary.js";
+import { measuredArms, rowsOf, summarize, type Summary } from "../summary.js";
 import type { Row } from "../summary/row.js";
 import { verdictOf } from "../summary/verdict.js";
 import { ARM_NAMES, momentText } from "../summary/words.js";
@@ -26,7 +26,7 @@ import { whyTheyDiffer } from "./why.js";
 
 export function reportPage(results: Results): string {
   const summary = summarize(results);
-  const names = listed(summary.arms.map((arm) => ARM_NAMES[arm]));
+  const names = listed(measuredArms(results).map((arm) => ARM_NAMES[arm]));
   const title = "Raft against ZooKeeper under the same brokers";
   return markup`<!doctype html>
 <html lang="en">
@@ -59,7 +59,7 @@ function sections(results: Results, summary: Summary): readonly Markup[] {
     section("Leader failover", distributions(rowsOf(summary, "leader-failover"))),
     section("One failover, step by step", timelinesOf(timelines)),
     section("One failover, in pictures", failoverPictures(timelines)),
-    section("Faults", faults.length === 0 ? [] : faultMatrix(faults, summary)),
+    section("Faults", faults.length === 0 ? [] : faultMatrix(faults)),
     section("Memory and processes", footprint(summary)),
     section("All metrics", summary.rows.length === 0 ? [] : metricsTable(summary)),
     section("Why they differ", whyTheyDiffer(summary)),

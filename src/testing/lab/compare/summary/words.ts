@@ -1,12 +1,13 @@
 /** Formats figures and names, for the table and the page. */
 import { measuredDurationText } from "../../../../platform/format/durations.js";
 import { thousands } from "../../../../platform/base/counted.js";
-import type { Arm } from "../results.js";
+import type { FaultArm } from "../results.js";
 import type { Figures, Row, Versus } from "./row.js";
 import type { Metric } from "./groups.js";
 
-export const ARM_NAMES: { readonly [arm in Arm]: string } = {
+export const ARM_NAMES: { readonly [arm in FaultArm]: string } = {
   raft: "Raft",
+  "raft-separate": "Raft, separate controllers",
   zookeeper: "ZooKeeper",
   "zookeeper-design": "ZooKeeper\u2019s design",
 };

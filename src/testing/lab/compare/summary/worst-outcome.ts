@@ -1,5 +1,7 @@
-/** The worst outcome of a fault in an arm, over all rounds. */
-import type { Arm, FaultOutcome } from "../results.js";
+/** The outcomes of a fault in an arm over all rounds: the worst of them, and the median gap. */
+import { measuredDurationText } from "../../../../platform/format/durations.js";
+import { FAULT_ARMS, type FaultArm, type FaultOutcome } from "../results.js";
+import { median } from "./statistics.js";
 
 type Course = FaultOutcome["produce"];
 const WORST_FIRST: readonly Course[] = ["stops", "comes back", "goes on"];
@@ -8,7 +10,7 @@ export function worstCourse(courses: readonly Course[]): Course {
   return WORST_FIRST.find((one) => courses.includes(one)) ?? "goes on";
 }
 
-export function worstOutcome(faults: readonly FaultOutcome[], fault: string, arm: Arm): FaultOutcome | undefined {
+export function worstOutcome(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): FaultOutcome | undefined {
   const all = faults.filter((one) => one.fault === fault && one.arm === arm);
   if (all.length === 0) return undefined;
   const most = (of: "believers" | "gapMs") => Math.max(...all.map((one) => one[of]));
@@ -24,4 +26,19 @@ export function worstOutcome(faults: readonly FaultOutcome[], fault: string, arm
     lostAcknowledged: total("lostAcknowledged"),
     lostAcknowledgedByLeader: total("lostAcknowledgedByLeader"),
   };
+}
+
+/** The arms that have met a fault. */
+export function faultArms(faults: readonly FaultOutcome[]): readonly FaultArm[] {
+  return FAULT_ARMS.filter((arm) => faults.some((one) => one.arm === arm));
+}
+
+export function gapsMs(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly number[] {
+  return faults.filter((one) => one.fault === fault && one.arm === arm).map(({ gapMs }) => gapMs);
+}
+
+/** The median, and the worst if there are several: "1.2 s", "worst of 5: 2 s". @param gaps at least one */
+export function gapTexts(gaps: readonly number[]): readonly string[] {
+  const worst = `worst of ${gaps.length}: ${measuredDurationText(Math.max(...gaps))}`;
+  return [measuredDurationText(median(gaps)), ...(gaps.length > 1 ? [worst] : [])];
 }
