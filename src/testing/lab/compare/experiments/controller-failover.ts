@@ -8,7 +8,7 @@ import { look, recordedFailover } from "./record-failover.js";
 /** Partitions created in a second, roughly. */
 const CREATED_PER_SECOND = 1_000;
 const SMALL_PARTITIONS = 100;
-const KILLS = ["killed", "killed after a failover"];
+const KILLS: readonly string[] = ["killed", "killed after a failover"];
 
 /** @param sizes partitions in the metadata, ascending; repeated ones are measured again */
 export function controllerFailover(sizes: readonly number[]): Experiment {
