@@ -42,6 +42,8 @@ export interface Membership extends Reporter {
   /** The response to a registration, or its lack. */
   onRegistration(call: CallStream, response: ControllerResponse | null, sentMs: number): void;
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void;
+  /** The next heartbeat is due, and the last one has no response yet. */
+  onOverdue?(call: CallStream): void;
   /** A heartbeat without a response. */
   onSilence(call: CallStream): void;
   /** That controller is not the active one. */

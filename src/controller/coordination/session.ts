@@ -362,6 +362,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#next = afterNotingPause(this.world, delayMs, () => {
       const hasNews =
         this.#hasNews || this.#disk.hangs() || this.shutdown.isUrgent || this.#ends.awaited(this.image).length > 0;
+      if (this.#beating && this.#call !== null && !isUrgent) this.membership.onOverdue?.(this.#call);
       if (heartbeatMs !== null || hasNews) this.heartbeatSoon();
       this.#heartbeatLater();
     });

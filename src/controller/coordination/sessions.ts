@@ -36,6 +36,8 @@ export interface SessionParts extends HeartbeatParts {
 export interface SessionHost {
   /** Resolves at once, or when an election that is under way has ended. */
   elected(): Promise<void>;
+  /** Whether a response to a heartbeat may renew its broker's lease. It is asked when the heartbeat arrives. */
+  mayRenew(): boolean | Promise<boolean>;
   /** To a request that reaches another than the active controller. */
   notActive(leader: NodeId | null): ControllerResponse;
   /** The same list as long as nothing has changed. */
@@ -221,7 +223,9 @@ export class BrokerSessions {
     switch (request.kind) {
       case "heartbeat": {
         host.onAlive(id, session.epoch, null);
+        const mayRenew = host.mayRenew();
         const response = await this.#heartbeats.onHeartbeat(id, session, request);
+        if (mayRenew !== true && !(await mayRenew)) return host.notActive(null);
         const voters = host.voters();
         if (voters.length === 0 || session.voters === voters) return response;
         session.voters = voters;

@@ -39,6 +39,32 @@ export async function quorumReport(
   return joinReports(answers);
 }
 
+/**
+ * Asks these controllers at once.
+ *
+ * @param position of the metadata that the caller has: a leader that has committed less has been replaced
+ * @returns the first that says that it leads
+ */
+export function findLeader(
+  world: World,
+  among: readonly ControllerAddress[],
+  position: bigint,
+  withinMs: number,
+): Promise<ControllerAddress | null> {
+  const untilMs = world.clock.nowMs() + withinMs;
+  return new Promise((resolve) => {
+    const asking = among.slice(0, ASKED_MAX).map(async (controller) => {
+      const answer = await ask(world, controller, untilMs);
+      if (typeof answer !== "string" && answer.state.role === "leader" && answer.state.commit >= position)
+        resolve(controller);
+    });
+    world.own(
+      Promise.all(asking).then(() => resolve(null)),
+      "asking controllers who leads",
+    );
+  });
+}
+
 /** The voters are those of the most complete log. A node that is absent and no member has left for good. */
 export function joinReports(answers: ReadonlyMap<number, MemberReport | Absence>): QuorumReport {
   const byId = [...answers].sort(([a], [b]) => a - b);

@@ -25,7 +25,7 @@ import { patienceMs, undisputedMs } from "../coordination/failure-detector/verdi
 import type { QuorumAdministration, QuorumDescription, VoterCommand } from "../coordination/quorum-administration.js";
 import { ControllerSearch } from "./controller-search.js";
 import { FeedClient } from "./feed-client.js";
-import { quorumReport } from "./member-reports.js";
+import { findLeader, quorumReport } from "./member-reports.js";
 
 export interface QuorumMembershipConfig {
   readonly nodeId: NodeId;
@@ -38,6 +38,8 @@ export interface QuorumMembershipConfig {
 const REDIAL = { firstMs: 20, maxMs: 200 };
 /** Two controllers that take each other for the active one must not make a tight loop. */
 const HINT_MS = 5;
+/** While a heartbeat is overdue, the other controllers are asked so often who leads, and have so long to answer. */
+const SUCCESSOR = { everyMs: 100, withinMs: 500 };
 /** By then the feed has been asked of another controller, twice. */
 const LAG_MAX_MS = 5_000;
 
@@ -75,6 +77,8 @@ export class QuorumMembership implements Membership {
    * The backoff is cut short once for each lost session: a broker that is refused must not ask with each new image.
    */
   #mayHurry = false;
+  /** The stream whose heartbeat is overdue. */
+  #overdue: CallStream | null = null;
   #closed = false;
 
   constructor(
@@ -184,7 +188,29 @@ export class QuorumMembership implements Membership {
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void {
     this.#search.learn(response.controllers);
     this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
+    this.#overdue = null;
     this.feed.watch(response.position);
+  }
+
+  onOverdue(call: CallStream): void {
+    if (this.#overdue === call) return;
+    this.#overdue = call;
+    this.world.own(this.#seekSuccessor(call), "looking for another active controller");
+  }
+
+  /** A slow controller is kept, so the session ends early only for one that has been replaced. */
+  async #seekSuccessor(call: CallStream): Promise<void> {
+    const sinceMs = this.#answeredMs;
+    const isOverdue = () => this.#call === call && this.#answeredMs === sinceMs && !this.#closed;
+    while (isOverdue()) {
+      const others = this.servers.filter(({ id }) => id !== this.#controller);
+      const leader = await findLeader(this.world, others, this.image.position, SUCCESSOR.withinMs);
+      if (leader !== null && isOverdue()) {
+        this.#search.back(leader.id);
+        return this.onSilence(call);
+      }
+      await this.world.clock.sleep(SUCCESSOR.everyMs);
+    }
   }
 
   /**

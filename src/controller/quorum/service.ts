@@ -119,6 +119,8 @@ export class ControllerService {
   #host(): SessionHost {
     return {
       elected: () => (isElecting(this.machine.standing) ? this.#elected.wait(ELECTION_WAIT_MS) : Promise.resolve()), // saves the broker a round through the other controllers
+      mayRenew: () =>
+        this.#quorum !== null && (this.#quorum.mayRenew() || this.#quorum.readIndex().then(({ ok }) => ok)),
       notActive: (leader) => notActive(this.#quorum, leader),
       voters: () => this.#quorum?.voters() ?? [],
       answerOnQuorum: (request) =>
@@ -146,7 +148,7 @@ export class ControllerService {
     if (change.ready) {
       this.world.logger.info({ event: "controller-elected", term }, "became active controller");
       this.#controller.begin();
-      this.#detector.begin();
+      this.#detector.begin(this.#quorum?.earlierRenewalMs());
       this.#warnOfMinIsr();
     } else {
       this.#detector.end();

@@ -21,6 +21,10 @@ import type { Index, Member, MemberKey } from "./types.js";
 
 /** After a chunk of a snapshot has found no room, others are dropped for so long: each response would bring the next at once. */
 const NO_CHUNKS_MS = 500;
+/** A timer that is so late shows that this thread did not run. */
+const HELD_UP_MS = 100;
+/** A sync counts as stalled after so many election timeouts. Until then the followers' disks commit without the leader's. */
+const STALLED_TIMEOUTS = 1.5;
 
 export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onRestored" | "onNotice"> {
   /** @param heartbeat  a heartbeat that may be sent between parts of the message */
@@ -56,7 +60,7 @@ export class CoreLoop {
     this.#store = store;
     this.roles = new RoleHistory(world.clock);
     this.raft = makeRaft(self, restored, timing, () => world.random.fraction(), world.clock.nowMs());
-    this.#writes = new WriteLane(world, store, timing.electionMs, {
+    this.#writes = new WriteLane(world, store, STALLED_TIMEOUTS * timing.electionMs, {
       onSynced: (writes) => this.event({ kind: "synced", writes }),
       onStalled: (stalled) => this.event({ kind: "disk", stalled }),
     });
@@ -155,14 +159,17 @@ export class CoreLoop {
     }
   }
 
-  /** A timer that fires early costs one idle tick, so it is kept when the deadline moves away, as with each append from the leader. */
+  /** A timer that fires early costs one idle tick, so it is kept when the deadline moves away, as with each append from the leader. It fires at least once a heartbeat, to show when this thread is held up. */
   #arm(): void {
     if (this.#closed) return;
-    const atMs = nextTickMs(this.raft);
+    const atMs = Math.min(nextTickMs(this.raft), this.world.clock.nowMs() + this.raft.timing.heartbeatMs);
     if (this.#timer !== null && atMs >= this.#armedForMs) return;
     this.#timer?.cancel();
     this.#armedForMs = atMs;
-    this.#timer = this.world.clock.after(Math.max(0, atMs - this.world.clock.nowMs()), () => {
+    const dueMs = Math.max(atMs, this.world.clock.nowMs());
+    this.#timer = this.world.clock.after(dueMs - this.world.clock.nowMs(), () => {
+      const forMs = this.world.clock.nowMs() - dueMs;
+      if (forMs >= HELD_UP_MS) this.event({ kind: "held-up", forMs });
       this.#timer = null;
       this.event({ kind: "tick" });
     });

@@ -25,7 +25,7 @@ export interface QuorumConfig {
   readonly controllerAt?: (id: NodeId) => { readonly host: string; readonly port: number } | null;
   /** Whether this node may bootstrap a cluster, or waits for an existing one. Default true. */
   readonly mayBootstrap?: boolean;
-  /** Silence of the leader that starts an election: from once to twice as much, at random. Default 1000. */
+  /** An election starts after a silence of half to twice as long: core/patience.ts. Default 1000. */
   readonly electionMs?: number;
   /** Default: a quarter of `electionMs`. */
   readonly heartbeatMs?: number;
@@ -61,6 +61,10 @@ export interface Quorum {
    * Not ok if this node does not lead, or stops leading before a quorum has confirmed it.
    */
   readIndex(): Promise<ReadPoint>;
+  /** Whether this node leads, and a majority has confirmed that so lately that it may renew a lease without `readIndex`. */
+  mayRenew(): boolean;
+  /** On a leader: for how much longer earlier leaders may renew leases; 0 or less once none does. */
+  earlierRenewalMs(): number;
   /** Membership changes, one at a time; resolves when committed. A wiped voter is replaced without one: core/voter-replacement.ts. */
   changeVoters(change: VoterChange): Promise<ChangeResult>;
   /** Transfers leadership to that voter, or to any reachable one that has caught up; true if this node no longer leads. */
@@ -159,7 +163,7 @@ export interface MemberStatus {
   readonly reportedIndex: Index;
   /** Wall time in ms; -1 unknown. */
   readonly lastContactMs: number;
-  /** When any message came from it, not only responses. */
+  /** When any message other than a pre-vote came from it. */
   readonly lastSignMs: number;
   readonly lastCaughtUpMs: number;
   /** The newest version of entries that it can read, as last reported to this process. */

@@ -62,7 +62,7 @@ export const BODIES = {
   "pre-vote": [2, "PreVote", [TERM, [2, "lastIndex", "uint64"], [3, "lastTerm", "uint64"]]],
   "pre-vote-answer": [3, "Answer", ANSWER],
   vote: [4, "Vote", [TERM, [2, "lastIndex", "uint64"], [3, "lastTerm", "uint64"], [4, "transfer", "bool"]]],
-  "vote-answer": [5, "Answer", ANSWER],
+  "vote-answer": [5, "VoteAnswer", [...ANSWER, [3, "renewalMs", "uint32"]]],
   append: [
     6,
     "Append",
@@ -73,6 +73,7 @@ export const BODIES = {
       [4, "entries", "Entry[]"],
       [5, "commit", "uint64"],
       [6, "round", "uint64"],
+      [7, "renewalMs", "uint32"],
     ],
   ],
   "append-answer": [
@@ -152,8 +153,8 @@ function plainOf(message: Message): Plain {
     case "vote":
       return { ...message, lastIndex: message.last.index, lastTerm: message.last.term };
     case "append": {
-      const { term, previous, entries, commit, round } = message;
-      return { term, previousIndex: previous.index, previousTerm: previous.term, entries, commit, round };
+      const { term, previous, entries, commit, round, renewalMs } = message;
+      return { term, previousIndex: previous.index, previousTerm: previous.term, entries, commit, round, renewalMs };
     }
     case "append-answer": {
       const { term, ok, previous, match, hint, round } = message;
@@ -181,7 +182,7 @@ function write(writer: Writer, fields: readonly Field[], plain: Plain): void {
       if (value !== "") writer.uint32((number << 3) | 2).string(String(value));
     } else if (type === "bool") {
       if (value === true) writer.uint32(number << 3).bool(true);
-    } else if (value !== 0) {
+    } else if (value !== 0 && value !== undefined) {
       writer.uint32(number << 3);
       if (type === "uint64") writer.uint64(Number(value));
       else writer.uint32(Number(value));
@@ -270,6 +271,7 @@ function messageOf(kind: Exclude<Kind, "hello" | "part">, plain: Plain): Message
   const number = (name: string) => Number(plain[name]);
   const flag = (name: string) => plain[name] === true;
   const term = number("term");
+  const renewal = number("renewalMs") > 0 ? { renewalMs: number("renewalMs") } : {};
   switch (kind) {
     case "pre-vote":
       return { kind, term, last: { index: number("lastIndex"), term: number("lastTerm") } };
@@ -277,14 +279,14 @@ function messageOf(kind: Exclude<Kind, "hello" | "part">, plain: Plain): Message
       return { kind, term, last: { index: number("lastIndex"), term: number("lastTerm") }, transfer: flag("transfer") };
     case "pre-vote-answer":
     case "vote-answer":
-      return { kind, term, granted: flag("granted") };
+      return { kind, term, granted: flag("granted"), ...renewal };
     case "append": {
       const previous = { index: number("previousIndex"), term: number("previousTerm") };
       const entries = (plain["entries"] as readonly Plain[]).map((entry, i) => entryOf(entry, previous.index + 1 + i));
       const terms = [previous.term, ...entries.map((entry) => entry.term), term];
       if (terms.some((one, i) => i > 0 && one < (terms[i - 1] ?? 0)))
         throw new WireError("entries with decreasing terms");
-      return { kind, term, previous, entries, commit: number("commit"), round: number("round") };
+      return { kind, term, previous, entries, commit: number("commit"), round: number("round"), ...renewal };
     }
     case "append-answer":
       return {

@@ -41,6 +41,7 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
     settings: { number: () => 300, flag: () => false },
     host: {
       elected: () => election,
+      mayRenew: () => true,
       notActive: () => refused,
       voters: () => [],
       answerOnQuorum: () => refused,

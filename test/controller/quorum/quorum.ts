@@ -8,6 +8,7 @@ import type {
   QuorumStatus,
   StateMachine,
 } from "../../../src/controller/raft/quorum.js";
+import { memberReport } from "../../../src/controller/raft/report.js";
 import type { TestNet, TestNode } from "./world.js";
 
 interface Entry {
@@ -48,8 +49,12 @@ export class TestQuorum {
     return {
       status: () => this.#status(id),
       report: () => {
-        throw new Error("this quorum is in no picture");
+        const report = memberReport(null);
+        const role = member.standing.self ? "leader" : "follower";
+        return { ...report, state: { ...report.state, role, commit: member.applied } };
       },
+      mayRenew: () => true,
+      earlierRenewalMs: () => Infinity,
       voters: () => this.voters,
       propose: (payload): Proposal => {
         if (!member.standing.ready) return { ok: false, error: "not-leader", leader: this.leader };

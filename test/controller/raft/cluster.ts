@@ -15,6 +15,7 @@ import {
 } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { nextReplacement, withNewLearner } from "../../../src/controller/raft/core/voter-replacement.js";
+import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
 import { makeRaft, nextTickMs, type Raft } from "../../../src/controller/raft/core/state.js";
 import { encodeMembership, everyone, isQuorum, votersChanged } from "../../../src/controller/raft/members.js";
 import {
@@ -302,6 +303,19 @@ export class Cluster {
     }
     if (node.pending.length > 0 && node.syncing === null) node.syncing = node.wanted;
     this.check(key, node, before);
+    this.checkRenewals(node.raft);
+  }
+
+  /** By term: until when its leader expects earlier ones to renew leases. */
+  private readonly renewalEnds = new Map<number, number>();
+
+  private checkRenewals(raft: Raft | null): void {
+    if (raft?.role.name !== "leader") return;
+    this.renewalEnds.set(raft.term, raft.renewedUntilMs);
+    for (const { raft: earlier } of this.nodes.values())
+      for (const [term, endMs] of earlier?.role.name === "leader" ? this.renewalEnds : [])
+        if (earlier !== null && term > earlier.term && mayRenew(earlier, Math.max(this.now, endMs)))
+          throw new Breach(`${earlier.key} renews leases for longer than the leader of term ${term} expects`);
   }
 
   private perform(key: MemberKey, node: Node, effect: Effect): void {

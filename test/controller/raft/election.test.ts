@@ -33,6 +33,8 @@ describe("elections", () => {
       "2 appends 2@2=noop
       2 follows 1 t2
       2→1 has t2 up to 2, on disk 2
+      1→2 append t2 after 2@2: nothing, commit 2
+      1→3 append t2 after 1@1: nothing, commit 2
       1 applies 1@1=members 2@2=noop
       1 leads t2, ready"
     `);
@@ -169,8 +171,14 @@ describe("elections", () => {
       3 follows 1 t2
       2→1 has t2 up to 2, on disk 2
       3→1 has t2 up to 2, on disk 2
+      1→2 append t2 after 2@2: nothing, commit 2
+      1→3 append t2 after 1@1: nothing, commit 2
       1 applies 1@1=members 2@2=noop
-      1 leads t2, ready"
+      1 leads t2, ready
+      2→1 has t2 up to 2, on disk 2
+      2 applies 1@1=members 2@2=noop
+      3→1 has t2 up to 1, on disk 1
+      3 applies 1@1=members"
     `);
   });
 
@@ -216,7 +224,7 @@ describe("elections", () => {
     s.cut(2, 1).cut(3, 1); // it is heard, and hears nobody
     for (let i = 0; i < 20 && s.inspect(1).role === "leader"; i++) s.timeout(1);
     s.skip();
-    expect(s.inspect(1)).toMatchObject({ role: "follower", term: 2 });
+    expect(s.inspect(1)).toMatchObject({ role: "prospective", leader: null, term: 2 });
     s.heal().settle().wait(1500).timeout(2).settle().skip();
     expect([s.inspect(1).role, s.inspect(2).role, s.inspect(3).role].filter((role) => role === "leader")).toEqual([
       "leader",
@@ -272,8 +280,12 @@ describe("elections", () => {
       2 appends 4@3=noop
       2 follows 3 t3
       2→3 has t3 up to 4, on disk 4
+      3→1 append t3 after 3@2: nothing, commit 4
+      3→2 append t3 after 4@3: nothing, commit 4
       3 applies 4@3=noop
-      3 leads t3, ready"
+      3 leads t3, ready
+      2→3 has t3 up to 4, on disk 4
+      2 applies 4@3=noop"
     `);
     expect(s.cluster.now - killedAt).toBeLessThan(150);
   });
@@ -309,10 +321,17 @@ describe("elections", () => {
       3 appends 3@2=a
       2→1 has t2 up to 3, on disk 3
       3→1 has t2 up to 3, on disk 3
+      1→2 append t2 after 3@2: nothing, commit 3
+      1→3 append t2 after 3@2: nothing, commit 3
       1→2 timeout-now t2
       1 applies 3@2=a
+      2→1 has t2 up to 3, on disk 3
+      2 applies 3@2=a
+      3→1 has t2 up to 3, on disk 3
+      3 applies 3@2=a
       2 saves t3 vote 2
       2 follows nobody t3
+      1→2 timeout-now t2
       2→1 vote t3 last 3@2 transfer
       2→3 vote t3 last 3@2 transfer
       1 saves t3 vote none
@@ -324,8 +343,8 @@ describe("elections", () => {
       1→2 vote granted t3
       3→2 vote granted t3
       2 appends 4@3=noop
-      2→1 append t3 after 3@2: 4@3=noop, commit 2
-      2→3 append t3 after 3@2: 4@3=noop, commit 2
+      2→1 append t3 after 3@2: 4@3=noop, commit 3
+      2→3 append t3 after 3@2: 4@3=noop, commit 3
       2 leads t3
       1 appends 4@3=noop
       1 follows 2 t3
@@ -333,8 +352,13 @@ describe("elections", () => {
       3 follows 2 t3
       1→2 has t3 up to 4, on disk 4
       3→2 has t3 up to 4, on disk 4
-      2 applies 3@2=a 4@3=noop
-      2 leads t3, ready"
+      2→1 append t3 after 4@3: nothing, commit 4
+      2→3 append t3 after 3@2: nothing, commit 4
+      2 applies 4@3=noop
+      2 leads t3, ready
+      1→2 has t3 up to 4, on disk 4
+      1 applies 4@3=noop
+      3→2 has t3 up to 3, on disk 3"
     `);
     expect(s.inspect(2)).toMatchObject({ role: "leader", term: 3 });
   });

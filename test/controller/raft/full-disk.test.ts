@@ -18,7 +18,8 @@ test("a leader without room steps down, acknowledges nothing, and catches up by 
   nodes = await Nodes.start(3, { snapshotEntries: 5 });
   await nodes.commit("a");
   const full = await nodes.until("a leader", () => nodes.leader());
-  const { durableIndex } = full.quorum.inspect();
+  const durableIndex = full.quorum.inspect().lastIndex; // its followers may have committed before its own sync
+  await nodes.until("it has all on its disk", () => full.quorum.inspect().durableIndex === durableIndex);
   volumeOf(full).leaveFree(0);
   full.quorum.propose(Buffer.from("b"));
   await nodes.until("another leads", () => nodes.leader() !== null && nodes.leader() !== full);

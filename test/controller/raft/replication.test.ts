@@ -15,7 +15,11 @@ describe("replication", () => {
     s.sync(2).deliver(2, 1);
     expect(s.said()).toMatchInlineSnapshot(`"2→1 has t2 up to 3, on disk 3"`);
     s.sync(1);
-    expect(s.said()).toMatchInlineSnapshot(`"1 applies 3@2=a"`);
+    expect(s.said()).toMatchInlineSnapshot(`
+      "1→2 append t2 after 3@2: nothing, commit 3
+      1→3 append t2 after 3@2: nothing, commit 3
+      1 applies 3@2=a"
+    `);
   });
 
   test("followers hear at once that a large entry is committed, so that all apply it side by side", () => {
@@ -27,7 +31,11 @@ describe("replication", () => {
   test("a quorum of followers commits while the leader's own disk is slow", () => {
     const s = new Script([1, 2, 3]).elect(1);
     s.propose(1, "a").deliver(1, 2).deliver(1, 3).sync(2, 3).deliver(2, 1).skip().deliver(3, 1);
-    expect(s.said()).toMatchInlineSnapshot(`"1 applies 3@2=a"`);
+    expect(s.said()).toMatchInlineSnapshot(`
+      "1→2 append t2 after 3@2: nothing, commit 3
+      1→3 append t2 after 3@2: nothing, commit 3
+      1 applies 3@2=a"
+    `);
   });
 
   test("a heartbeat is answered at once, of what is on disk, however slow the disk is", () => {
@@ -83,8 +91,7 @@ describe("replication", () => {
       2→1 append t3 after 4@3: nothing, commit 4
       2→3 append t3 after 4@3: nothing, commit 4
       1→2 has t3 up to 4, on disk 4
-      3→2 has t3 up to 4, on disk 4
-      3 applies 4@3=x"
+      3→2 has t3 up to 4, on disk 4"
     `);
   });
 
@@ -183,6 +190,7 @@ describe("reads", () => {
     expect(s.said()).toMatchInlineSnapshot(`
       "2→1 has t2 up to 2, on disk 2
       2 applies 1@1=members 2@2=noop
+      2→1 has t2 up to 2, on disk 2
       1 reads at 2"
     `);
   });

@@ -34,7 +34,6 @@ describe("snapshots", () => {
       1→2 append t2 after 7@2: nothing, commit 7
       1→3 append t2 after 7@2: nothing, commit 7
       2→1 has t2 up to 7, on disk 7
-      2 applies 7@2=after
       3→1 has t2 up to 7, on disk 7"
     `);
     expect(s.inspect(3)).toMatchObject({ commit: s.inspect(1).commit, applied: s.inspect(1).commit });

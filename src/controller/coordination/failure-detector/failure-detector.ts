@@ -8,7 +8,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import { judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
+import { coordinatesUntilMs, judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
 
 /** A verdict counts once it has stood for so long: heartbeats that came while this node was busy are read meanwhile. */
 const CONFIRM_MS = { suspect: 30, fenced: 100 };
@@ -38,7 +38,7 @@ export interface FailureDetectorParts {
     /** Its process has ended, by a proof like ours. */
     readonly isGone: (id: NodeId) => boolean;
   };
-  /** Others should lead in its place, if `isSilent` still holds when its turn comes. "unheard": it has sent this controller nothing yet. */
+  /** Others should lead in its place, if `isSilent` still holds when its turn comes. "unheard": it may still rely on an earlier controller. */
   readonly onSuspect: (broker: BrokerState, how: "silent" | "unheard", isSilent: () => boolean) => void;
   readonly onDead: (id: NodeId, epoch: bigint, how: "silence" | "refused") => void;
 }
@@ -46,6 +46,7 @@ export interface FailureDetectorParts {
 interface Watched extends Signs {
   heardMs: number;
   isUnheard: boolean;
+  renewedUntilMs: number;
   slowUntilMs: number;
   /** Others have been asked to lead in its place. */
   isSuspect: boolean;
@@ -68,12 +69,18 @@ export class FailureDetector {
     readonly parts: FailureDetectorParts,
   ) {}
 
-  /** This controller has become the active one. Every broker has a full lease; those that died with the last controller are found at once. */
-  begin(): void {
+  /**
+   * This controller has become the active one. Every broker has a full lease; those that died with the last controller are found at once.
+   *
+   * @param renewalMs for how much longer earlier controllers may renew leases
+   */
+  begin(renewalMs = Infinity): void {
     this.end();
     for (const { id, fenced, epoch } of this.parts.image()?.brokers() ?? []) {
       if (fenced) continue;
-      this.#watch(id).isUnheard = true;
+      const watched = this.#watch(id);
+      watched.isUnheard = true;
+      watched.renewedUntilMs = this.world.clock.nowMs() + renewalMs;
       this.onSessionLost(id, epoch);
     }
     this.#look(this.world.clock.nowMs());
@@ -138,6 +145,7 @@ export class FailureDetector {
     const watched = this.#watched.get(id) ?? {
       heardMs,
       isUnheard: false,
+      renewedUntilMs: Infinity,
       slowUntilMs: 0,
       isSuspect: false,
       doubt: null,
@@ -145,6 +153,7 @@ export class FailureDetector {
     this.#watched.set(id, watched);
     watched.heardMs = heardMs;
     watched.isUnheard = false;
+    watched.renewedUntilMs = Infinity;
     return watched;
   }
 
@@ -190,10 +199,12 @@ export class FailureDetector {
   }
 
   #suspect(broker: BrokerState, watched: Watched): void {
-    const { id } = broker;
-    this.parts.onSuspect(broker, watched.isUnheard ? "unheard" : "silent", () => {
+    const { id, patienceMs = Infinity } = broker;
+    const coordinates = watched.isUnheard && this.world.clock.nowMs() < coordinatesUntilMs(patienceMs, watched);
+    this.parts.onSuspect(broker, coordinates ? "unheard" : "silent", () => {
       const isSilent = this.#watched.get(id) === watched && this.#isSilent(broker);
       if (isSilent) watched.isSuspect = true;
+      if (isSilent && !coordinates) watched.renewedUntilMs = Infinity;
       return isSilent;
     });
   }

@@ -19,6 +19,8 @@ export interface Signs {
   readonly heardMs: number;
   /** It has sent this controller nothing yet, and may still rely on a response of the last one. */
   readonly isUnheard: boolean;
+  /** While it is unheard and keeps its coordinators: until then an earlier controller may renew its lease. Else Infinity. */
+  readonly renewedUntilMs: number;
   /** It was a suspect and came back, so it is slow: until then only the end of its lease counts. */
   readonly slowUntilMs: number;
 }
@@ -35,7 +37,7 @@ export interface Facts {
 }
 
 /** A new controller waits for at least so long for a first heartbeat. */
-const FIRST_HEARTBEAT_MS = 100;
+const FIRST_HEARTBEAT_MS = 200;
 /** A broker without a voter on its node has so many times as long. */
 const NO_VOTER_FACTOR = 1.6;
 
@@ -47,19 +49,29 @@ export function judge(
 ): { readonly verdict: Liveness; readonly nextMs: number } {
   const expiresMs = signs.heardMs + facts.leaseMs;
   if (facts.nowMs >= expiresMs) return { verdict: "fenced", nextMs: facts.nowMs + facts.leaseMs };
-  // Only the lease counts if others lead already, or if the broker's build relies on its whole lease.
-  if (broker.patienceMs === undefined || broker.stopping) return { verdict: "alive", nextMs: expiresMs };
-  const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), signs.slowUntilMs);
+  // Only the lease counts if the broker's build relies on its whole lease.
+  if (broker.patienceMs === undefined) return { verdict: "alive", nextMs: expiresMs };
+  // Once others lead in its place, only its coordinators may be left to move.
+  const leastMs = broker.stopping ? coordinatesUntilMs(broker.patienceMs, signs) : signs.slowUntilMs;
+  const suspectMs = Math.max(facts.nowMs + silentForMs(broker.patienceMs, signs, facts), leastMs);
   if (suspectMs > facts.nowMs) return { verdict: "alive", nextMs: Math.min(suspectMs, expiresMs) };
-  return { verdict: "suspect", nextMs: Math.min(facts.nowMs + broker.patienceMs, expiresMs) };
+  return { verdict: "suspect", nextMs: Math.min(facts.nowMs + (signs.isUnheard ? 0 : broker.patienceMs), expiresMs) };
+}
+
+/** Until then an unheard broker may rely on a response of an earlier controller, and so keeps its coordinators. */
+export function coordinatesUntilMs(patienceMs: number, { renewedUntilMs }: Signs): number {
+  return renewedUntilMs + patienceMs;
 }
 
 /** How much longer it may be silent before it is a suspect; 0 or less: it is one. */
 export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): number {
   const silentMs = facts.nowMs - Math.max(signs.heardMs, facts.awakeMs);
   const { voteMs } = facts;
-  // Its voter missed a whole election, as that of a frozen controller does.
-  if (signs.isUnheard) return Math.max(FIRST_HEARTBEAT_MS - silentMs, 2 * voteMs - (facts.voteSilentMs() ?? -Infinity));
+  if (signs.isUnheard) {
+    // Its voter has to stand for both signs, and its silence before the election counts.
+    const neededMs = Math.min(2 * voteMs, Math.max(voteMs, patienceMs));
+    return Math.max(FIRST_HEARTBEAT_MS - silentMs, neededMs - (facts.voteSilentMs() ?? -Infinity));
+  }
   const leftMs = patienceMs - silentMs;
   if (leftMs > 0) return leftMs;
   const voteSilentMs = facts.voteSilentMs();

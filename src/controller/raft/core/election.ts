@@ -7,6 +7,7 @@ import { memberKey, ORIGIN, type MemberKey } from "../types.js";
 import { isAsComplete } from "./entries.js";
 import { becomeLeader } from "./leader.js";
 import type { Message, MessageOf } from "./messages.js";
+import { learnRenewal, renewalLeftMs } from "./renewal.js";
 import {
   enterTerm,
   mayCampaign,
@@ -41,6 +42,7 @@ export function startElection(raft: Raft, out: Out): void {
 function becomeCandidate(raft: Raft, transfer: boolean, out: Out): void {
   raft.term++;
   raft.votedFor = raft.key;
+  raft.leaderRenewalMs = null;
   raft.leader = null;
   raft.role = { name: "candidate", granted: new Set() }; // its own vote counts once it is durable
   raft.electionAtMs = out.nowMs + raft.timing.electionMs * (0.5 + 0.5 * raft.draw());
@@ -59,11 +61,12 @@ export function countVotes(raft: Raft, out: Out): void {
 
 /** Leader stickiness: a member that hears from a leader grants no votes to others. */
 function hearsLeader(raft: Raft, nowMs: number): boolean {
-  return raft.role.name === "leader" || (raft.leader !== null && nowMs - raft.heardMs < raft.timing.electionMs);
+  return raft.role.name === "leader" || (raft.leader !== null && nowMs < raft.trustUntilMs);
 }
 
 /** @returns whether it is granted */
 export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote">, out: Out): boolean {
+  if (from === raft.leader && ask.term > raft.term) replaceLeader(raft, out); // it has stepped down
   const granted =
     ask.term > raft.term &&
     !hearsLeader(raft, out.nowMs) &&
@@ -94,7 +97,7 @@ export function onVote(raft: Raft, from: MemberKey, ask: MessageOf<"vote">, out:
   }
   raft.role = { name: "follower" };
   restartElectionTimer(raft, out.nowMs);
-  out.promise(from, { kind: "vote-answer", term: raft.term, granted: true });
+  out.promise(from, { kind: "vote-answer", term: raft.term, granted: true, renewalMs: renewalLeftMs(raft, out.nowMs) });
 }
 
 export function onPreVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"pre-vote-answer">, out: Out): void {
@@ -107,6 +110,7 @@ export function onPreVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"
 export function onVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"vote-answer">, out: Out): void {
   if (raft.role.name !== "candidate" || !answer.granted) return;
   raft.role.granted.add(from);
+  learnRenewal(raft, answer.renewalMs, out.nowMs);
   countVotes(raft, out);
 }
 
@@ -138,10 +142,15 @@ export function settleTerm(
   return false;
 }
 
-/** The leader's process has ended: its followers need not wait for an election timeout, and may vote for a successor. */
+/** The leader's process has ended. */
 export function onLeaderGone(raft: Raft, out: Out): void {
-  const gone = raft.leader;
   raft.heardMs = -Infinity;
+  replaceLeader(raft, out);
+}
+
+/** Followers of a leader that is known to lead no more need not wait for an election timeout, and may vote for a successor. */
+function replaceLeader(raft: Raft, out: Out): void {
+  const gone = raft.leader;
   raft.leader = null;
   hasten(raft, gone, out);
   const early = raft.earlyPreVote; // of a member that has noticed it first

@@ -2,19 +2,23 @@
 import { assert } from "../../../platform/base/assert.js";
 import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
 import type { MessageOf } from "./messages.js";
-import { restartElectionTimer, type Out, type Raft } from "./state.js";
+import { trustLeader } from "./patience.js";
+import { extendRenewal } from "./renewal.js";
+import type { Out, Raft } from "./state.js";
 
 /** A message from the leader of this term arrived. */
 function onLeaderMessage(raft: Raft, from: MemberKey, out: Out): void {
   assert(raft.role.name !== "leader", "one leader a term");
   if (raft.role.name !== "follower") raft.role = { name: "follower" };
   raft.leader = from;
+  trustLeader(raft, out.nowMs);
+  extendRenewal(raft, out.nowMs);
   raft.heardMs = out.nowMs;
   raft.heardFrom = from;
-  restartElectionTimer(raft, out.nowMs);
 }
 
 export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append">, out: Out): void {
+  raft.leaderRenewalMs = append.renewalMs ?? raft.leaderRenewalMs;
   onLeaderMessage(raft, from, out);
   const { log } = raft;
   const { previous, round } = append;

@@ -3,15 +3,16 @@
  * (commits); Ongaro's thesis, §3.10 (leadership transfer) and §4.2.2 (a leader that removes itself).
  */
 import { assert } from "../../../platform/base/assert.js";
-import { decodeMembership, isQuorum, isVoter, quorumValue } from "../members.js";
+import { decodeMembership, isVoter, quorumValue } from "../members.js";
 import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
 import { mayChange } from "./membership.js";
 import type { MessageOf } from "./messages.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
 import { confirmReads } from "./reads.js";
+import { beginRound } from "./renewal.js";
 import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
 
-/** Followers get a new commit index after this time, unless an append has it earlier. */
+/** While later entries wait for their commit, followers get a new commit index after this time at the latest. */
 const COMMIT_NOTICE_MS = 5;
 
 export function becomeLeader(raft: Raft, out: Out): void {
@@ -21,20 +22,22 @@ export function becomeLeader(raft: Raft, out: Out): void {
   const role: LeaderRole = {
     name: "leader",
     firstIndex: raft.log.last.index + 1,
-    sinceMs: nowMs,
     progress: new Map(),
     heartbeatAtMs: nowMs + raft.timing.heartbeatMs,
     round: 1,
+    rounds: [{ round: 1, sentMs: nowMs }],
     reads: [],
     transfer: null,
     uncommittedBytes: 0,
   };
   raft.role = role;
   raft.leader = raft.key;
+  raft.trustUntilMs = nowMs + raft.timing.electionMs;
+  raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs); // it may have led itself until now
   trackMembers(raft, role, nowMs);
   const before = role.progress.get(raft.heardFrom ?? "");
   if (before !== undefined && silentSinceMs > -Infinity) {
-    // The previous leader was silent before this election, unless it has asked for votes itself.
+    // The previous leader was silent before this election, unless it has voted in it.
     before.heardMs = silentSinceMs;
     before.signMs = Math.max(silentSinceMs, raft.signMs);
   }
@@ -79,20 +82,11 @@ export function propose(
 
 export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
   const { nowMs } = out;
-  // Without responses from a quorum there may be another leader already.
-  if (
-    nowMs - role.sinceMs >= raft.timing.electionMs &&
-    !isQuorum(raft.log.members, (key) => key === raft.key || wasHeard(raft, role.progress.get(key), nowMs))
-  )
-    return stepDown(raft, out);
   if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null; // the successor was not elected in time
   if (nowMs < role.heartbeatAtMs) return;
   role.heartbeatAtMs = nowMs + raft.timing.heartbeatMs;
+  beginRound(raft, role, nowMs);
   announce(raft, role, out);
-}
-
-function wasHeard(raft: Raft, progress: Progress | undefined, nowMs: number): boolean {
-  return progress !== undefined && nowMs - progress.heardMs < raft.timing.electionMs;
 }
 
 export function onAppendAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"append-answer">, out: Out): void {
@@ -122,6 +116,7 @@ function onAgreement(
   if (progress.state === "probe" && answer.previous >= progress.next - 1) {
     progress.state = "stream";
     progress.next = Math.max(progress.match, answer.previous) + 1;
+    noticeSoon(role, out); // heartbeats during the probe could not tell it the commit index
   }
   progress.next = Math.max(progress.next, progress.match + 1);
   if (progress.match >= progress.goal) {
@@ -179,15 +174,20 @@ export function tryCommit(raft: Raft, out: Out): void {
   const entries = raft.log.slice(Math.max(raft.commit + 1, role.firstIndex), reached + 1);
   for (const entry of entries) role.uncommittedBytes -= entry.payload.length;
   raft.commit = reached;
-  if (entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES)) announce(raft, role, out);
-  else role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
+  const isRemoved = raft.log.membersIndex <= raft.commit && !isVoter(raft.log.members, raft.key);
+  const isSlow = entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES);
+  if (reached === raft.log.last.index || isSlow || isRemoved) announce(raft, role, out);
+  else noticeSoon(role, out);
   confirmReads(raft, out);
-  if (raft.log.membersIndex <= raft.commit && !isVoter(raft.log.members, raft.key)) leave(raft, role, out);
+  if (isRemoved) leave(raft, role, out);
 }
 
-/** The leader's own removal is committed: it announces that, and the most advanced voter stands for election at once. */
+function noticeSoon(role: LeaderRole, out: Out): void {
+  role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
+}
+
+/** The leader's own removal is committed: the most advanced voter stands for election at once. */
 function leave(raft: Raft, role: LeaderRole, out: Out): void {
-  announce(raft, role, out);
   const successor = mostAdvanced(raft, role);
   if (successor !== null) out.send(successor, { kind: "timeout-now", term: raft.term });
   stepDown(raft, out);

@@ -7,7 +7,8 @@ export type Message =
   | { readonly kind: "pre-vote-answer"; readonly term: Term; readonly granted: boolean }
   /** `transfer`: the leader itself started this election. */
   | { readonly kind: "vote"; readonly term: Term; readonly last: LogPoint; readonly transfer: boolean }
-  | { readonly kind: "vote-answer"; readonly term: Term; readonly granted: boolean }
+  /** `renewalMs`: for how much longer an earlier leader may renew leases, as far as this voter has let it. */
+  | { readonly kind: "vote-answer"; readonly term: Term; readonly granted: boolean; readonly renewalMs?: number }
   | {
       readonly kind: "append";
       readonly term: Term;
@@ -15,6 +16,8 @@ export type Message =
       readonly entries: readonly Entry[];
       readonly commit: Index;
       readonly round: number;
+      /** In heartbeats: for how long after it has sent a round that a majority acknowledges the leader renews leases. */
+      readonly renewalMs?: number;
     }
   /**
    * ok: the logs agree up to `previous`, and the follower's disk has them up to `match`. Not ok: they differ at `previous`, and `hint` is the
@@ -54,6 +57,8 @@ export type MessageOf<Kind extends Message["kind"]> = Extract<Message, { kind: K
 export type Event =
   | { readonly kind: "message"; readonly from: MemberKey; readonly message: Message }
   | { readonly kind: "tick" }
+  /** A timer was so late. */
+  | { readonly kind: "held-up"; readonly forMs: number }
   /** All write effects up to this count are on the disk. */
   | { readonly kind: "synced"; readonly writes: number }
   | { readonly kind: "propose"; readonly entry: { readonly kind: "data" | "members"; readonly payload: Uint8Array } }
@@ -63,7 +68,7 @@ export type Event =
   | { readonly kind: "connected"; readonly peer: MemberKey }
   /** `refused`: a new connection was refused, so the process has ended. */
   | { readonly kind: "disconnected"; readonly peer: MemberKey; readonly refused: boolean }
-  /** Stalled: a sync takes longer than an election timeout. */
+  /** Stalled: a sync takes longer than one and a half election timeouts. */
   | { readonly kind: "disk"; readonly stalled: boolean }
   /** This member's own snapshot is durable. */
   | { readonly kind: "compacted"; readonly snapshot: Snapshot }
@@ -112,7 +117,7 @@ export type Effect =
   | { readonly do: "repaired" };
 
 export interface Timing {
-  /** Silence before a pre-vote: from once to twice as much, at random. */
+  /** Silence before a pre-vote is from half to twice as long: patience.ts. */
   readonly electionMs: number;
   readonly heartbeatMs: number;
   /** Unacknowledged appends to one follower. */

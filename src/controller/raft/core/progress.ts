@@ -3,6 +3,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { everyone } from "../members.js";
 import { memberKey, ORIGIN, type Index, type MemberKey } from "../types.js";
 import type { MessageOf } from "./messages.js";
+import { renewalMs } from "./renewal.js";
 import type { LeaderRole, Out, Progress, Raft } from "./state.js";
 
 /** Adds and removes progress entries to match the current members. */
@@ -151,7 +152,15 @@ export function announce(raft: Raft, role: LeaderRole, out: Out): void {
     if (isSent) sending.follows ??= ++role.round;
     // Checks nothing while chunks are in flight: all logs agree before their first entry.
     const previous = progress.state === "snapshot" || term === null ? ORIGIN : { index: progress.next - 1, term };
-    out.send(key, { kind: "append", term: raft.term, previous, entries: [], commit: raft.commit, round: role.round });
+    out.send(key, {
+      kind: "append",
+      term: raft.term,
+      previous,
+      entries: [],
+      commit: raft.commit,
+      round: role.round,
+      renewalMs: renewalMs(raft.timing),
+    });
     // The chunk or its response was lost. While it may still arrive, another one would only add load.
     const isOverdue = sending !== null && out.nowMs - sending.sentMs >= raft.timing.electionMs / 2;
     if (isOverdue && progress.round >= (sending.follows ?? Infinity))

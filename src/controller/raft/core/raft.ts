@@ -5,7 +5,7 @@
  *
  *   follower ──silence──▶ prospective ──pre-votes──▶ candidate ──votes──▶ leader ──quorum silent, disk stalled──▶ follower
  *
- * Imports within: state ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
+ * Imports within: state ◀ patience ◀ renewal ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { MemberKey, Snapshot } from "../types.js";
@@ -33,6 +33,7 @@ import {
   tryCommit,
 } from "./leader.js";
 import type { Effect, Event, Message } from "./messages.js";
+import { keepsMajority, onHeldUp } from "./patience.js";
 import { onRead } from "./reads.js";
 import { checkRaft, Out, stepDown, type Raft } from "./state.js";
 
@@ -44,8 +45,10 @@ export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[]
       onMessage(raft, event.from, event.message, out);
       break;
     case "tick":
-      if (raft.role.name === "leader") onLeaderTick(raft, raft.role, out);
-      else if (nowMs >= raft.electionAtMs) startElection(raft, out);
+      onTick(raft, out);
+      break;
+    case "held-up":
+      onHeldUp(raft, event.forMs, nowMs);
       break;
     case "synced":
       onSynced(raft, event.writes, out);
@@ -91,11 +94,24 @@ export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[]
   return out.effects;
 }
 
+function onTick(raft: Raft, out: Out): void {
+  const { role } = raft;
+  if (role.name !== "leader") {
+    if (out.nowMs >= raft.electionAtMs) startElection(raft, out);
+  } else if (keepsMajority(raft, role, out.nowMs)) onLeaderTick(raft, role, out);
+  else {
+    // There may be another leader already. Its pre-vote tells followers that still hear it that they need not wait.
+    stepDown(raft, out);
+    startElection(raft, out);
+  }
+}
+
 function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): void {
+  // A pre-vote is no sign of life: a member that hears nobody sends them for ever, and its broker is of no use.
+  if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   const progress = raft.role.name === "leader" ? raft.role.progress.get(from) : undefined;
   if (progress !== undefined) progress.signMs = out.nowMs;
   if (from === raft.heardFrom) raft.signMs = out.nowMs;
-  if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   if (message.kind === "vote") return onVote(raft, from, message, out);
   if (!settleTerm(raft, from, message, out)) return;
   switch (message.kind) {

@@ -35,15 +35,23 @@ export interface Raft {
   heardMs: number;
   /** The sender of that message; null once this member has led itself. */
   heardFrom: MemberKey | null;
-  /** The last message of any kind from that member, which may have stepped down since. */
+  /** The last message other than a pre-vote from that member, which may have stepped down since. */
   signMs: number;
   /** When this log last had all that the leader had committed; -Infinity if never. */
   caughtUpMs: number;
   electionAtMs: number;
+  /** Until then a follower keeps to its leader, and a leader counts on its majority. */
+  trustUntilMs: number;
+  /** Until then it is patient, because it has seen a delay. */
+  crowdedUntilMs: number;
+  /** What the leader of this term has stated; null if nothing. */
+  leaderRenewalMs: number | null;
+  /** Until then other leaders may renew leases, as far as this member knows. Once it is elected, that covers all earlier ones. */
+  renewedUntilMs: number;
   /** The last pre-vote that came while this member heard from a leader. */
   earlyPreVote: { readonly from: MemberKey; readonly ask: MessageOf<"pre-vote">; readonly atMs: number } | null;
   readonly writing: Writing;
-  /** A sync takes longer than an election timeout: this member must not lead. */
+  /** A sync takes far too long: this member must not lead. */
   stalled: boolean;
   /** Set while the log may lack acknowledged entries; `upTo` is where it must reach, once a leader has reported that. */
   repair: { upTo: Index | null } | null;
@@ -61,11 +69,12 @@ export interface LeaderRole {
   readonly name: "leader";
   /** The no-op that opened this term: reads and decisions wait until it is applied. */
   readonly firstIndex: Index;
-  readonly sinceMs: number;
   readonly progress: Map<MemberKey, Progress>;
   heartbeatAtMs: number;
   /** Numbers the messages, so that a response proves that this member still led when it sent them. */
   round: number;
+  /** The recent rounds that began with a heartbeat. */
+  rounds: readonly { readonly round: number; readonly sentMs: number }[];
   readonly reads: PendingRead[];
   transfer: { readonly to: MemberKey; readonly untilMs: number } | null;
   uncommittedBytes: number;
@@ -86,7 +95,7 @@ export interface Progress {
   readonly inflight: { readonly last: Index; readonly bytes: number }[];
   inflightBytes: number;
   heardMs: number;
-  /** When any message came from it, not only responses. */
+  /** When any message other than a pre-vote came from it. */
   signMs: number;
   round: number;
   /** The commit index at its last response. With steady writes a follower never has the current one. */
@@ -162,6 +171,10 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     signMs: -Infinity,
     caughtUpMs: -Infinity,
     electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
+    trustUntilMs: -Infinity,
+    crowdedUntilMs: -Infinity,
+    leaderRenewalMs: null,
+    renewedUntilMs: restored.hard.term === 0 ? nowMs : nowMs + 2 * timing.electionMs, // an earlier process may have followed a leader just now
     earlyPreVote: null,
     writing: { count: 0, synced: 0, savedAt: 0, marks: [], durable: log.last.index, held: [] },
     stalled: false,
@@ -267,6 +280,7 @@ export function enterTerm(raft: Raft, term: Term, out: Out): void {
   failReads(raft, out);
   raft.term = term;
   raft.votedFor = null;
+  raft.leaderRenewalMs = null;
   raft.role = { name: "follower" };
   raft.leader = null;
   restartElectionTimer(raft, out.nowMs);
@@ -299,7 +313,7 @@ function mayStillBeNeeded({ log, commit, key }: Raft): boolean {
 
 /** When `tick` should come next. */
 export function nextTickMs(raft: Raft): number {
-  return raft.role.name === "leader" ? raft.role.heartbeatAtMs : raft.electionAtMs;
+  return raft.role.name === "leader" ? Math.min(raft.role.heartbeatAtMs, raft.trustUntilMs) : raft.electionAtMs;
 }
 
 /** Holds between any two events. */

@@ -1,5 +1,5 @@
 /**
- * Group commit for the core's writes: those that arrive while a group is being synced form the next one. Reports a sync that takes longer than an election timeout,
+ * Group commit for the core's writes: those that arrive while a group is being synced form the next one. Reports a sync that takes too long,
  * since a leader that cannot write must not lead.
  */
 import type { Timer } from "../../../platform/world/clock.js";

@@ -42,6 +42,7 @@ const NOT_ACTIVE: ControllerResponse = {
 /** No quorum of ours votes, and the brokers' sessions with ZooKeeper say which of them are alive. */
 const HOST: SessionHost = {
   elected: () => Promise.resolve(),
+  mayRenew: () => true, // the lease does not rest on heartbeats
   notActive: () => NOT_ACTIVE,
   voters: () => [],
   answerOnQuorum: () => NOT_ACTIVE,

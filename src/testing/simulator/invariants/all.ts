@@ -9,7 +9,14 @@ import {
   noTruncationBelowHw,
   visibleBelowHw,
 } from "./partition-log.js";
-import { answersCommitted, brokerEpoch, leaseConfirmed, readsLeased, slowKeepsLeaders } from "./controller.js";
+import {
+  answersCommitted,
+  brokerEpoch,
+  leaseConfirmed,
+  readsLeased,
+  leasesExclusive,
+  slowKeepsLeaders,
+} from "./controller.js";
 import {
   checkQuorum,
   electionSafety,
@@ -62,6 +69,7 @@ export const INVARIANTS: readonly Invariant[] = [
   answersCommitted,
   leaseConfirmed,
   readsLeased,
+  leasesExclusive,
   slowKeepsLeaders,
   brokerEpoch,
   partitionEpochs,

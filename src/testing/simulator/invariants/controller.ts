@@ -1,6 +1,7 @@
 /** Invariants of what the active controller tells brokers: responses, leases and registrations. */
 import { patienceMs, undisputedMs } from "../../../controller/coordination/failure-detector/verdict.js";
 import type { ProcessConfig } from "../../../node/process-config.js";
+import { nodeId } from "../../../platform/base/ids.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { getOrInsert } from "../maps.js";
 import type { Invariant } from "./invariant.js";
@@ -83,6 +84,33 @@ export const readsLeased: Invariant = {
   },
 };
 
+/** `reads-leased` looks at the broker's side of a lease, and this at the controllers'. */
+export const leasesExclusive: Invariant = {
+  name: "leases-exclusive",
+  source: "Ongaro's thesis §6.4.1",
+  says: "Once the groups of a silent broker have other coordinators, it returns no committed offsets, whichever controller has renewed its lease.",
+  only: "raft",
+  watch(run, { clients, controllers, metadata }, violate) {
+    const isReplaced = (node: number): boolean => {
+      const { image } = metadata;
+      const broker = image.broker(nodeId(node));
+      const offsets = image.topic("__consumer_offsets");
+      if (broker?.stopping !== true || offsets === null) return false;
+      if (controllers.yielding.has(node) || run.cluster.node(node).current?.stopping === true) return false;
+      const leaders = Array.from({ length: offsets.partitionCount }, (_, i) => offsets.partition(i)?.leader);
+      return !leaders.includes(broker.id);
+    };
+    const replacedWhenAsked = new WeakMap<object, readonly number[]>();
+    clients.onGroupAsked.on(
+      ({ call }) => void replacedWhenAsked.set(call, run.cluster.nodes.map(({ id }) => id).filter(isReplaced)),
+    );
+    clients.onGroupRead.on(({ node, call }) => {
+      if (replacedWhenAsked.get(call)?.includes(node) === true && isReplaced(node))
+        violate(`node ${node} returns committed offsets, but its groups had moved before it was asked`);
+    });
+  },
+};
+
 /** A ZooKeeper session is no lease: it may expire while a server that is cut off from its leader still answers. */
 function leaseOf(config: ProcessConfig | undefined): number {
   if (config?.coordinator !== "raft") return 0;
@@ -100,6 +128,8 @@ const SURE = 0.9;
 const UNREAD_MS = 100;
 /** A single message may have come over a connection that the receiver had closed. */
 const APART_MS = 50;
+/** A node that can hear has answered a new leader by then. */
+const ANSWER_MS = 200;
 const ENTRIES_MAX = 2_000;
 
 /**
@@ -121,13 +151,15 @@ interface Written {
 export const slowKeepsLeaders: Invariant = {
   name: "slow-keeps-leaders",
   source: "Kafka's broker sessions, which end only without heartbeats",
-  says: "Leadership moves away from a running broker only if its node is completely silent. A slow broker remains leader until its lease expires.",
+  says: "Leadership moves away from a running broker only if its node is silent, or sends nothing but pre-votes to a leader that it has had time to answer. A slow broker remains leader until its lease expires.",
   only: "raft",
   watch(run, { controllers, metadata, raft }, violate) {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
     const silentMs = (timeoutMs / 2) * SURE;
-    /** `to from` → times of the latest messages. */
-    const arrived = new Map<string, number[]>();
+    /** `to from` → the latest messages. */
+    const arrived = new Map<string, { readonly atMs: number; readonly isPreVote: boolean }[]>();
+    const electedMs = new Map<number, number>();
+    raft.onLeads.on(({ message }) => void electedMs.set(message.term, run.sim.nowMs));
     /** Index and term → the first writing of the entry. */
     const written = new Map<string, Written>();
     /** A later process of the node may send messages as a voter before its broker registers. */
@@ -144,9 +176,9 @@ export const slowKeepsLeaders: Invariant = {
           fault.atMs <= atMs &&
           atMs - silentMs <= fault.atMs + fault.forMs,
       );
-    raft.onArrived.on(({ from, to }) => {
+    raft.onArrived.on(({ from, to, isPreVote }) => {
       const times = getOrInsert(arrived, `${to} ${from}`, () => []);
-      times.push(run.sim.nowMs);
+      times.push({ atMs: run.sim.nowMs, isPreVote });
       if (times.length > 2 * ENTRIES_MAX) times.splice(0, ENTRIES_MAX);
     });
     raft.onEntry.on(({ fact }) => {
@@ -162,7 +194,9 @@ export const slowKeepsLeaders: Invariant = {
       const decision = written.get(`${position} ${term}`);
       if (decision === undefined || decision.yielding.includes(record.id)) return;
       const decidedMs = decision.atMs;
-      const times = arrived.get(`${controller} ${record.id}`) ?? [];
+      const isNew = decidedMs - (electedMs.get(term) ?? 0) < ANSWER_MS;
+      const messages = arrived.get(`${controller} ${record.id}`) ?? [];
+      const times = messages.filter(({ isPreVote }) => isNew || !isPreVote).map(({ atMs }) => atMs);
       if (isHalfOpen([record.id, controller], decidedMs)) return;
       const signs = times.filter((atMs) => atMs > decidedMs - silentMs && atMs < decidedMs - UNREAD_MS);
       const [first = 0, last = 0] = [signs[0], signs.at(-1)];

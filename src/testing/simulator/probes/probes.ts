@@ -20,7 +20,7 @@ import { DecisionProbe } from "./decision-probe.js";
 import { type FailedSync, FailedSyncs } from "./failed-syncs.js";
 import { LogProbe } from "./log-probe.js";
 import { MetadataProbe } from "./metadata-probe.js";
-import { isHello } from "./raft-message.js";
+import { isHello, isPreVote } from "./raft-message.js";
 import { RaftProbe } from "./raft-probe.js";
 import { RaftNode } from "./raft-node.js";
 import { RoomProbe } from "./room-probe.js";
@@ -225,7 +225,9 @@ export class ProbeObserver implements Observer {
     const sender = this.#byName.get(from);
     const receiver = this.#byName.get(to);
     if (sender !== undefined && receiver !== undefined)
-      this.#guarded(() => this.probes.raft.onArrived.emit({ from: sender.node.id, to: receiver.node.id }));
+      this.#guarded(() =>
+        this.probes.raft.onArrived.emit({ from: sender.node.id, to: receiver.node.id, isPreVote: isPreVote(message) }),
+      );
   }
 
   wrote(connection: ObservedConnection, bytes: Uint8Array): void {

@@ -33,8 +33,10 @@ const KINDS = [
 ] as const;
 const NO_ENTRIES: RaftMessage["entries"] = [];
 
+const kindOf = (bytes: Uint8Array) => KINDS[((bytes[0] ?? 0) >>> 3) - 1];
 /** Whether this message only opens a connection. */
-export const isHello = (bytes: Uint8Array): boolean => KINDS[((bytes[0] ?? 0) >>> 3) - 1] === "hello";
+export const isHello = (bytes: Uint8Array): boolean => kindOf(bytes) === "hello";
+export const isPreVote = (bytes: Uint8Array): boolean => kindOf(bytes) === "pre-vote";
 
 /** @returns null for unknown or empty messages */
 export function readRaftMessage(bytes: Uint8Array): RaftMessage | null {

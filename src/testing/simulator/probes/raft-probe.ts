@@ -41,7 +41,7 @@ export class RaftProbe extends RaftNodeEvents implements Uncommitted {
   /** Any append or snapshot message of a leader. */
   readonly onLeading = new Listeners<SentRaftMessage>();
   /** A message arrived, by node ids; a hello, which only opens a connection, does not count. */
-  readonly onArrived = new Listeners<{ readonly from: number; readonly to: number }>();
+  readonly onArrived = new Listeners<{ readonly from: number; readonly to: number; readonly isPreVote: boolean }>();
   /** A new highest commit index. */
   readonly onCommitAnnounced = new Listeners<AnnouncedCommit>();
   readonly onCommitted = new Listeners<EntryFact>();
