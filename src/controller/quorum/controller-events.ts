@@ -23,10 +23,10 @@ export class ControllerEvents {
     readonly status: () => Pick<QuorumStatus, "behindMs" | "lastIndex"> | undefined,
   ) {}
 
-  onLeadership({ leader, term, self }: Leadership): void {
+  onLeadership({ leader, term, self, cause }: Leadership): void {
     const { clock, events } = this.world;
     if (leader === null && this.#known !== null) {
-      events.note({ kind: "quorum-leader-lost", ...this.#known });
+      events.note({ kind: "quorum-leader-lost", ...this.#known, ...(cause === undefined ? {} : { cause }) });
       this.#lostMs = clock.nowMs();
     }
     this.#known = leader === null ? null : { leader, term };

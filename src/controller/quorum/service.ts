@@ -139,7 +139,7 @@ export class ControllerService {
   }
 
   #onLeadership(change: Leadership): void {
-    const { term, leader } = change;
+    const { term, leader, cause } = change;
     this.#events.onLeadership(change);
     if (!isElecting(change)) this.#elected.notify();
     if (change.ready === this.activeStats.active) return;
@@ -152,7 +152,7 @@ export class ControllerService {
       this.#warnOfMinIsr();
     } else {
       this.#detector.end();
-      this.world.logger.info({ event: "controller-resigned", term, leader }, "no longer the active controller");
+      this.world.logger.info({ event: "controller-resigned", term, leader, cause }, "no longer the active controller");
       this.#controller.end();
     }
   }

@@ -21,6 +21,7 @@ import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/o
 import type { Identity } from "./store/identity.js";
 import { QuorumRoom } from "./store/quorum-room.js";
 import { PeerRegistry } from "./peer-registry.js";
+import { logLeadership } from "./leadership-log.js";
 import { logNewLearner, logReplacement } from "./learner-events.js";
 import { encodeMembership } from "./members.js";
 import { LogCounters } from "./log-counters.js";
@@ -313,21 +314,15 @@ class Driver implements Quorum {
   #onNotice(delivery: Notice): void {
     switch (delivery.do) {
       case "lead": {
-        const { term, self, ready } = delivery;
+        const { term, self, ready, cause } = delivery;
         const leader = idOf(delivery.leader);
-        this.world.logger.info(
-          { leader, term, self, ready },
-          leader === null
-            ? "metadata quorum has no leader"
-            : ready
-              ? "became leader of the metadata quorum"
-              : "metadata quorum has a leader",
-        );
+        const change = { leader, term, self, ready, ...(cause === undefined ? {} : { cause }) };
+        logLeadership(this.world.logger, change);
         if (leader !== null) this.#leaderless.end();
         else if (!this.#closed) this.#leaderless.begin();
         this.#leaderChanged.notify();
         if (!self) this.#changes.giveUp();
-        this.machine.leadership({ leader, term, self, ready });
+        this.machine.leadership(change);
         if (ready) this.#considerLearners();
         return;
       }

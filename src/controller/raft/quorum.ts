@@ -7,6 +7,7 @@
  *                                                     ▼ │ synced, messages, timers
  *                                        store (log, vote, snapshots on disk)   peers (a stream to each member)
  */
+import type { LeaderLossCause } from "../../platform/base/events.js";
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MissingNode } from "../../platform/world/missing-nodes.js";
 import type { RaftState, Span } from "../../protocol/reports/quorum.js";
@@ -122,6 +123,8 @@ export interface Leadership {
   readonly self: boolean;
   /** Leads, with this term's no-op committed and applied: only then may it decide and serve reads. */
   readonly ready: boolean;
+  /** Why the leader before is no longer this node's. */
+  readonly cause?: LeaderLossCause;
 }
 
 export interface QuorumStatus {

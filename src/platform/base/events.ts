@@ -19,6 +19,17 @@ export type FenceCause =
 /** Why others lead in place of a broker that is not fenced. */
 export type DrainCause = "stopped" | "silence" | "disk-stalled" | "unknown";
 
+/** Why a member of the quorum has lost its leader, or leads no more. */
+export type LeaderLossCause =
+  | "silence"
+  | "refused" // the leader's process is gone
+  | "stepped-down"
+  | "no-majority"
+  | "disk-stalled"
+  | "transfer"
+  | "removed"
+  | "newer-term";
+
 export type NodeFacts =
   // Noted by the node itself.
   | { readonly kind: "node-started"; readonly wasClean: boolean } // false after a crash, and on an empty disk
@@ -35,7 +46,12 @@ export type NodeFacts =
   | { readonly kind: "disk-has-room"; readonly path: string; readonly freeBytes: number }
   | { readonly kind: "disk-failed"; readonly path: string }
   | { readonly kind: "disk-replaced"; readonly path: string }
-  | { readonly kind: "quorum-leader-lost"; readonly leader: number; readonly term: number }
+  | {
+      readonly kind: "quorum-leader-lost";
+      readonly leader: number;
+      readonly term: number;
+      readonly cause?: LeaderLossCause;
+    }
   | { readonly kind: "quorum-leader-found"; readonly leader: number; readonly term: number; readonly afterMs: number }
   /** `term`: with ZooKeeper the controller epoch. */
   | { readonly kind: "controller-elected"; readonly term: number }

@@ -3,6 +3,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import type {
   ClusterEvent,
   EventSource,
+  LeaderLossCause,
   NodeEvent,
   PartitionEvent,
   Reach,
@@ -31,6 +32,18 @@ export function partitionsText(event: ClusterEvent): string {
     return topics.flatMap(({ topic, partitions }) => partitions.map((index) => `${topic}-${index}`)).join(", ");
   return `${counted(count + unlisted, "partition")}${unlisted > 0 ? ", among them some" : ""} of ${names}`;
 }
+
+/** A newer build may send other causes. */
+const LEADER_LOSSES: { readonly [cause: string]: string } = {
+  silence: "it was silent",
+  refused: "its process has ended",
+  "stepped-down": "it has stepped down",
+  "no-majority": "most voters did not answer",
+  "disk-stalled": "its disk did not respond",
+  transfer: "it handed over",
+  removed: "it is no longer a voter",
+  "newer-term": "another election has begun",
+} satisfies { readonly [cause in LeaderLossCause]: string };
 
 const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
   refused: "its port refuses connections, so its process is gone",
@@ -76,10 +89,12 @@ function ofNode(event: NodeEvent): string {
       return `a disk of ${node} failed: ${event.path} is offline`;
     case "disk-replaced":
       return `${node} has an empty disk in place of the failed one at ${event.path}`;
-    case "quorum-leader-lost":
+    case "quorum-leader-lost": {
+      const cause = event.cause === undefined ? "" : `: ${LEADER_LOSSES[event.cause] ?? event.cause}`;
       return event.leader === event.node
-        ? `${node} stopped leading the quorum in term ${event.term}, and knows no other leader`
-        : `${node} lost the quorum's leader of term ${event.term}, node ${event.leader}`;
+        ? `${node} stopped leading the quorum in term ${event.term}${cause === "" ? ", and knows no other leader" : cause}`
+        : `${node} lost the quorum's leader of term ${event.term}, node ${event.leader}${cause}`;
+    }
     case "quorum-leader-found":
       return `${node} knows node ${event.leader} as the quorum's leader in term ${event.term}, after ${durationText(event.afterMs)} without one`;
     case "controller-elected":

@@ -1,4 +1,5 @@
 /** Messages between members, and the core's events and effects. */
+import type { LeaderLossCause } from "../../../platform/base/events.js";
 import type { Entry, HardState, Index, LogPoint, MemberKey, Snapshot, Term } from "../types.js";
 
 export type Message =
@@ -110,6 +111,8 @@ export type Effect =
       readonly term: Term;
       readonly self: boolean;
       readonly ready: boolean;
+      /** Why the leader before is no longer this member's. */
+      readonly cause?: LeaderLossCause;
     }
   | { readonly do: "read-ready"; readonly id: number; readonly index: Index }
   | { readonly do: "read-failed"; readonly id: number }

@@ -8,6 +8,7 @@
  * Imports within: state ◀ patience ◀ renewal ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
+import type { LeaderLossCause } from "../../../platform/base/events.js";
 import type { MemberKey, Snapshot } from "../types.js";
 import {
   countVotes,
@@ -88,10 +89,25 @@ export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[]
   }
   applyCommitted(raft, out);
   const after = leadership(raft);
+  const isLost = before.leader !== null && before.leader !== after.leader;
   if (before.leader !== after.leader || before.term !== after.term || before.ready !== after.ready)
-    out.push({ do: "lead", ...after });
+    out.push({
+      do: "lead",
+      ...after,
+      ...(isLost ? { cause: causeOf(event, before.self, after.term > before.term) } : {}),
+    });
   checkRaft(raft);
   return out.effects;
+}
+
+function causeOf(event: Event, hasLed: boolean, isNewTerm: boolean): LeaderLossCause {
+  if (event.kind === "tick") return hasLed ? "no-majority" : "silence";
+  if (event.kind === "disconnected") return "refused";
+  if (event.kind === "disk") return "disk-stalled";
+  const message = event.kind === "message" ? event.message : null;
+  if (message?.kind === "pre-vote") return "stepped-down";
+  if (message?.kind === "timeout-now" || (message?.kind === "vote" && message.transfer)) return "transfer";
+  return isNewTerm ? "newer-term" : "removed";
 }
 
 function onTick(raft: Raft, out: Out): void {

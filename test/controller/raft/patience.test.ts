@@ -1,0 +1,69 @@
+/** When members give up on each other, what they say of it, and what a successor knows of earlier leaders' leases. */
+import { describe, expect, test } from "vitest";
+import type { Event } from "../../../src/controller/raft/core/messages.js";
+import { step } from "../../../src/controller/raft/core/raft.js";
+import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
+import { Script } from "./transcript.js";
+
+/** Node 1 has led for so long that the time of its first, unstated renewal is over. */
+const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
+const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
+
+describe("a follower waits", () => {
+  test("for three heartbeats of a leader that was on time", () => {
+    expect(waitMs(calm(), 2)).toBe(810);
+  });
+
+  test("for one and a half timeouts at least after a late one, for a minute", () => {
+    const s = calm().wait(600).timeout(1).settle();
+    expect(waitMs(s, 2)).toBe(1_750);
+    expect(waitMs(s.run(61_000).timeout(1).settle(), 2)).toBe(810);
+  });
+
+  test("longer by the time for which it did not run, and grants no pre-vote meanwhile", () => {
+    const s = calm().wait(5_000).event(2, { kind: "held-up", forMs: 4_800 });
+    expect(waitMs(s, 2)).toBe(610);
+    s.timeout(3).deliver(3, 2).deliver(2, 3);
+    expect(s.inspect(3)).toMatchObject({ role: "prospective", term: 2 });
+  });
+
+  test("for a whole timeout at least where the leader is of a build that states no renewal", () => {
+    const s = new Script([1, 2, 3]).timeout(1);
+    while (s.inspect(2).leader === null) s.sync(1).deliver(1, 2).sync(2).deliver(2, 1);
+    expect(waitMs(s, 2)).toBe(1_500);
+  });
+});
+
+describe("a successor outwaits the leases of a leader that still runs", () => {
+  const cases = {
+    "its voter was wrongly told that the leader has ended": (s: Script) =>
+      s.event(3, { kind: "disconnected", peer: s.key(1), refused: true }),
+    "its voter has restarted": (s: Script) => s.crash(3).start(3),
+  };
+  test.each(Object.entries(cases))("%s", (_, forget) => {
+    const s = calm().cut(1, 2).cut(2, 1).run(2_000).timeout(1).settle().isolate(1);
+    forget(s);
+    s.settle().timeout(2).settle();
+    expect([s.inspect(1).role, s.inspect(2).role]).toEqual(["leader", "leader"]);
+    expect(mayRenew(s.raft(1), s.cluster.now)).toBe(true);
+    expect(mayRenew(s.raft(1), s.raft(2).renewedUntilMs)).toBe(false);
+  });
+});
+
+test("the loss of a leader has its cause", () => {
+  const causeOf = (id: number, afterMs: number, event: (s: Script) => Event) => {
+    const s = calm();
+    return step(s.raft(id), event(s), s.cluster.now + afterMs).find((effect) => effect.do === "lead")?.cause;
+  };
+  const last = { index: 2, term: 2 };
+  const from = (s: Script, id: number) => ({ kind: "message", from: s.key(id) }) as const;
+  expect([
+    causeOf(2, 900, () => ({ kind: "tick" })),
+    causeOf(1, 900, () => ({ kind: "tick" })),
+    causeOf(1, 0, () => ({ kind: "disk", stalled: true })),
+    causeOf(2, 0, (s) => ({ kind: "disconnected", peer: s.key(1), refused: true })),
+    causeOf(2, 0, (s) => ({ ...from(s, 1), message: { kind: "pre-vote", term: 3, last } })),
+    causeOf(1, 0, (s) => ({ ...from(s, 2), message: { kind: "vote", term: 3, last, transfer: true } })),
+    causeOf(1, 0, (s) => ({ ...from(s, 2), message: { kind: "vote-answer", term: 3, granted: false } })),
+  ]).toEqual(["silence", "no-majority", "disk-stalled", "refused", "stepped-down", "transfer", "newer-term"]);
+});
