@@ -374,7 +374,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const said = this.shutdown.says();
     const hanging = this.#disk.hangs();
     const ends = this.#ends.awaited(this.image);
-    const response = await call.ask({ kind: "heartbeat", applied, ...said, hanging, ends }, this.config.leaseMs / 2);
+    const heartbeat = { kind: "heartbeat", applied, ...said, hanging, ends, takesUnconfirmed: true } as const;
+    const response = await call.ask(heartbeat, this.config.leaseMs / 2);
     this.#beating = false;
     if (this.#call !== call) return this.heartbeatSoon();
     if (response?.kind === "heartbeat") {

@@ -36,8 +36,8 @@ export interface SessionParts extends HeartbeatParts {
 export interface SessionHost {
   /** Resolves at once, or when an election that is under way has ended. */
   elected(): Promise<void>;
-  /** Whether a response to a heartbeat may renew its broker's lease. It is asked when the heartbeat arrives. */
-  mayRenew(): boolean | Promise<boolean>;
+  /** Whether a majority has confirmed this controller so lately that a broker may rely on its response to a heartbeat. */
+  mayRenew(): boolean;
   /** To a request that reaches another than the active controller. */
   notActive(leader: NodeId | null): ControllerResponse;
   /** The same list as long as nothing has changed. */
@@ -221,19 +221,8 @@ export class BrokerSessions {
     const { log, context, host } = this.parts;
     const { id } = broker;
     switch (request.kind) {
-      case "heartbeat": {
-        host.onAlive(id, session.epoch, null);
-        const mayRenew = host.mayRenew();
-        const response = await this.#heartbeats.onHeartbeat(id, session, request);
-        if (mayRenew !== true && !(await mayRenew)) return host.notActive(null);
-        const voters = host.voters();
-        if (voters.length === 0 || session.voters === voters) return response;
-        session.voters = voters;
-        return {
-          ...response,
-          controllers: voters.map(({ id: voter, host: at, port }) => ({ id: voter, host: at, port })),
-        };
-      }
+      case "heartbeat":
+        return this.#heartbeat(session, id, request);
       case "alter-isr": {
         const { kind, changes, conditions } = request;
         if (broker.fenced) return { kind, outcomes: changes.map(() => ({ ok: false, error: "STALE_BROKER_EPOCH" })) };
@@ -273,6 +262,22 @@ export class BrokerSessions {
       default:
         return unreachable(request);
     }
+  }
+
+  async #heartbeat(session: Session, id: NodeId, request: RequestOf<"heartbeat">): Promise<ControllerResponse> {
+    const { log, host } = this.parts;
+    host.onAlive(id, session.epoch, null);
+    const mayRenew = host.mayRenew();
+    let response = await this.#heartbeats.onHeartbeat(id, session, request);
+    if (!mayRenew) {
+      // Over a saturated link the quorum's answer can take longer than a broker waits.
+      if (request.takesUnconfirmed === true) response = { ...response, unconfirmed: true };
+      else if (!(await log.decide(() => ({ records: [], reply: null }))).ok) return host.notActive(null);
+    }
+    const voters = host.voters();
+    if (voters.length === 0 || session.voters === voters) return response;
+    session.voters = voters;
+    return { ...response, controllers: voters.map(({ id: voter, host: at, port }) => ({ id: voter, host: at, port })) };
   }
 
   async #register(session: Session, { broker }: RequestOf<"register">): Promise<ControllerResponse> {

@@ -28,6 +28,8 @@ export interface Heartbeat {
   /** Its disk does not respond. Older builds leave this and `wish` out. */
   readonly hanging?: boolean;
   readonly wish?: ShutdownWish;
+  /** It knows what `unconfirmed` means in a response. Older builds do not. */
+  readonly takesUnconfirmed?: true;
   /** How far its logs go, of partitions that no replica is eligible to lead. */
   readonly ends: readonly LogEnd[];
 }
@@ -78,6 +80,8 @@ export type HeartbeatResponse = {
   readonly safeToStop: boolean;
   readonly position: bigint;
   readonly stop?: StopVerdict;
+  /** No majority has confirmed this controller lately. The session goes on, but another controller may be replacing the broker. */
+  readonly unconfirmed?: true;
 } & Controllers;
 
 export type ControllerResponse =

@@ -24,6 +24,7 @@ export class FeedClient {
   #stuckMs = 0;
   #awaited: { readonly position: bigint; readonly sinceMs: number } | null = null;
   #stream: RpcStream | null = null;
+  #source: RpcAddress | null = null;
 
   /** @param addresses controllers as they are known now, in order of preference, the own node's first */
   constructor(
@@ -43,8 +44,10 @@ export class FeedClient {
     if (address === undefined) return;
     const stream = this.world.rpc.open(address, FEED);
     this.#stream = stream;
+    this.#source = address;
     this.#followed.restart();
     stream.onMessage((bytes) => {
+      if (this.#stream !== stream) return;
       try {
         const advance = this.#followed.take(decodeCall<FeedMessage>(bytes).message);
         if (advance !== null) this.onImage(advance.image, advance.previous, advance.changes);
@@ -56,6 +59,7 @@ export class FeedClient {
     });
     stream.onDrain(() => undefined);
     stream.onEnd(() => {
+      if (this.#stream !== stream) return;
       this.#stream = null;
       if (this.#closed) return;
       this.#at++;
@@ -64,6 +68,19 @@ export class FeedClient {
       );
     });
     this.#follow(this.image.position);
+  }
+
+  /** Follows that controller from now on. The stream of another is not waited for, since that one may be frozen. */
+  changeTo(address: RpcAddress): void {
+    const isIt = (other: RpcAddress | null) => other?.host === address.host && other.port === address.port;
+    const at = this.addresses().findIndex(isIt);
+    if (at < 0 || (this.#stream !== null && isIt(this.#source))) return;
+    const before = this.#stream;
+    this.#stream = null;
+    before?.close();
+    this.#redial?.cancel();
+    this.#at = at;
+    this.start();
   }
 
   /** Asks for all of the metadata, whatever is known here. */

@@ -71,6 +71,8 @@ export class QuorumMembership implements Membership {
   /** The broker is registered with it. */
   #controller: NodeId | null = null;
   #answeredMs = -Infinity;
+  /** The same, without responses that were unconfirmed. */
+  #confirmedMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
   /**
@@ -123,7 +125,12 @@ export class QuorumMembership implements Membership {
 
   get lease(): Lease {
     const { leaseMs } = this.config;
-    return { sinceMs: this.#answeredMs, ms: leaseMs, undisputedMs: undisputedMs(this.#patienceMs, leaseMs) };
+    const unconfirmedMs = this.#answeredMs > this.#confirmedMs ? this.#answeredMs - this.#confirmedMs : 0;
+    return {
+      sinceMs: this.#answeredMs,
+      ms: leaseMs,
+      undisputedMs: undisputedMs(this.#patienceMs, leaseMs) - unconfirmedMs,
+    };
   }
 
   get awaits(): string | null {
@@ -162,7 +169,9 @@ export class QuorumMembership implements Membership {
       this.#mayHurry = true;
       this.#controller = id;
       this.#search.found();
-      this.#answeredMs = sentMs;
+      this.#answeredMs = this.#confirmedMs = sentMs;
+      // Any other controller could fall silent without this broker's noticing.
+      this.feed.changeTo(this.config.controllers.find((own) => own.id === this.config.nodeId) ?? target);
       this.#session?.epochChanged(BigInt(response.epoch ?? -1n));
       return;
     }
@@ -188,6 +197,7 @@ export class QuorumMembership implements Membership {
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void {
     this.#search.learn(response.controllers);
     this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
+    if (response.unconfirmed !== true) this.#confirmedMs = sentMs;
     this.#overdue = null;
     this.feed.watch(response.position);
   }

@@ -119,8 +119,7 @@ export class ControllerService {
   #host(): SessionHost {
     return {
       elected: () => (isElecting(this.machine.standing) ? this.#elected.wait(ELECTION_WAIT_MS) : Promise.resolve()), // saves the broker a round through the other controllers
-      mayRenew: () =>
-        this.#quorum !== null && (this.#quorum.mayRenew() || this.#quorum.readIndex().then(({ ok }) => ok)),
+      mayRenew: () => this.#quorum?.mayRenew() === true,
       notActive: (leader) => notActive(this.#quorum, leader),
       voters: () => this.#quorum?.voters() ?? [],
       answerOnQuorum: (request) =>

@@ -53,7 +53,7 @@ export class TestQuorum {
         const role = member.standing.self ? "leader" : "follower";
         return { ...report, state: { ...report.state, role, commit: member.applied } };
       },
-      mayRenew: () => true,
+      mayRenew: () => !this.cut,
       earlierRenewalMs: () => Infinity,
       voters: () => this.voters,
       propose: (payload): Proposal => {

@@ -741,6 +741,27 @@ describe("failover of the controller", () => {
     },
   );
 
+  test("brokers leave a frozen controller, and its metadata, as soon as it has a successor", async () => {
+    const { cluster, a, b, c } = await three();
+    for (const { node } of cluster.controllers.slice(0, 1)) node.frozen = true;
+    await cluster.net.run(800);
+    cluster.quorum.elect(nodeId(101), { tell: false });
+    await cluster.net.run(400);
+    expect([a, b, c].map(({ client }) => [client.controller, client.inspect().feed.at])).toEqual(
+      Array(3).fill([101, 1]),
+    );
+  });
+
+  test("brokers keep their sessions with a controller that no majority confirms, but rely on none of its responses", async () => {
+    const { cluster, a } = await three();
+    cluster.quorum.cut = true;
+    await cluster.net.run(5_000);
+    expect([a.client.leased, a.client.undisputed]).toEqual([true, false]);
+    cluster.quorum.cut = false;
+    await cluster.net.run(600);
+    expect(a.client.undisputed).toBe(true);
+  });
+
   test("brokers find the new one and keep their registration; what was not committed is unknown, never failed", async () => {
     const { cluster, a, b, c } = await three();
     const topicId = await cluster.topic(a, [1, 2, 3]);
@@ -869,7 +890,15 @@ function asOlderBuilds(stream: RpcStream): RpcStream {
     remote: stream.remote,
     send: (bytes) => stream.send(without<ControllerResponse>(bytes, "confirm", "position")),
     onMessage: (listener) =>
-      stream.onMessage((bytes) => listener(without<BrokerRequest>(bytes, "heartbeat", "hanging"))),
+      stream.onMessage((bytes) =>
+        listener(
+          without<BrokerRequest>(
+            without<BrokerRequest>(bytes, "heartbeat", "hanging"),
+            "heartbeat",
+            "takesUnconfirmed",
+          ),
+        ),
+      ),
     onDrain: (listener) => stream.onDrain(listener),
     onEnd: (listener) => stream.onEnd(listener),
     queuedBytes: () => stream.queuedBytes(),

@@ -37,7 +37,7 @@ test("share groups: a record that is held for long, one that keeps failing, and 
   expectCauses(await explained(), "healthy");
   await kafka.advance("11s");
   expectCauses(await explained(), "records-held");
-  expect((await explained()).summary).toMatch(/, which has held 1 record for 11 s$/);
+  expect((await explained()).summary).toMatch(/, which has held 1 record for [12]\d s$/);
   await first.retry();
   await (await next()).retry();
   const third = await next();

@@ -114,7 +114,7 @@ export class ControllerProbe {
         if ("ends" in message) {
           const { applied, ends, stopping, hanging } = message;
           this.onHeartbeat.emit({ from, applied, ends, yields: stopping || hanging === true });
-        } else if (!message.fenced) this.onStands.emit({ to });
+        } else if (!message.fenced && message.unconfirmed !== true) this.onStands.emit({ to });
         return;
       case "registered":
         if (message.epoch === undefined) return; // with ZooKeeper a broker knows its epoch before it registers

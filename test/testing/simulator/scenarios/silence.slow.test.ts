@@ -28,9 +28,7 @@ const calm = (on: Actors, seed: number) => on.pass(5_000 + seed * 110);
 async function timed(on: Actors, steps: () => Promise<unknown>): Promise<number> {
   const beganMs = on.stage.sim.nowMs;
   await steps();
-  const ms = on.stage.sim.nowMs - beganMs;
-  if (process.env["SHOW"]) console.log("TIME", expect.getState().currentTestName, Math.round(ms));
-  return ms;
+  return on.stage.sim.nowMs - beganMs;
 }
 
 async function writesAgain(on: Actors): Promise<void> {
