@@ -223,8 +223,12 @@ export class Cluster {
     return fresh;
   }
 
+  /** A commit is counted by the newest members, whose own entry may come after it. */
+  private areMembersCommitted = true;
+
   /** Does every node that was wiped vote again, and is that committed? */
   allReturned(): boolean {
+    if (!this.areMembersCommitted) return false;
     const voters = new Set(this.members.voters.map(memberKey));
     return [...this.nodes].every(
       ([key, node]) =>
@@ -636,6 +640,7 @@ export class Cluster {
       if (!isQuorum(raft.log.members, (one) => has(one) || damaged.includes(one)))
         throw new Breach(`R7: ${key} commits ${raft.commit} without a durable quorum`);
       this.members = raft.log.members;
+      this.areMembersCommitted = raft.log.membersIndex <= raft.commit;
     }
     if (raft.log.membersIndex > before.membersIndex && raft.log.last.index === raft.log.membersIndex) {
       if (votersChanged(before.members, raft.log.members) > 1) throw new Breach("R12: more than one voter changed");
