@@ -57,7 +57,7 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
     );
   if (isNew && is.role === "pre-candidate")
     return election(
-      `${was.leader === null ? "has no leader" : "has heard nothing of its leader for an election timeout"}, and asks the others whether it could win`,
+      `${was.leader === null ? "has no leader" : "has heard nothing of its leader for too long"}, and asks the others whether it could win`,
       "A pre-vote changes no term. So a node that is only cut off cannot depose a leader that the others still hear.",
     );
   if (is.votedFor !== null && is.votedFor !== id && (was.votedFor !== is.votedFor || was.term !== is.term))

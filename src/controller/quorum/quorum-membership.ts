@@ -217,7 +217,7 @@ export class QuorumMembership implements Membership {
       const leader = await findLeader(this.world, others, this.image.position, SUCCESSOR.withinMs);
       if (leader !== null && isOverdue()) {
         this.#search.back(leader.id);
-        return this.onSilence(call);
+        return this.#abandon(call); // without shunning it: the other may be the one that has been replaced
       }
       await this.world.clock.sleep(SUCCESSOR.everyMs);
     }

@@ -28,7 +28,7 @@ export interface QuorumConfig {
   readonly mayBootstrap?: boolean;
   /** An election starts after a silence of half to twice as long: core/patience.ts. Default 1000. */
   readonly electionMs?: number;
-  /** Default: a quarter of `electionMs`. */
+  /** Default: a quarter of `electionMs` at most. */
   readonly heartbeatMs?: number;
   /** Entries applied between two snapshots, unless they have 32 MiB before. Default 20,000. */
   readonly snapshotEntries?: number;

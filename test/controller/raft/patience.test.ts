@@ -27,11 +27,31 @@ describe("a follower waits", () => {
     expect(s.inspect(3)).toMatchObject({ role: "prospective", term: 2 });
   });
 
+  test("no longer for a pause after which it has heard its leader", () => {
+    const s = calm().wait(250).timeout(1).wait(60_000).deliver(1, 2);
+    expect(waitMs(s.event(2, { kind: "held-up", forMs: 60_000 }), 2)).toBe(810);
+  });
+
   test("for a whole timeout at least where the leader is of a build that states no renewal", () => {
     const s = new Script([1, 2, 3]).timeout(1);
     while (s.inspect(2).leader === null) s.sync(1).deliver(1, 2).sync(2).deliver(2, 1);
     expect(waitMs(s, 2)).toBe(1_500);
   });
+});
+
+test("a leader that lost its majority for a moment is patient when it leads again", () => {
+  const s = calm().cut(2, 1).cut(3, 1);
+  while (s.inspect(1).role === "leader") s.timeout(1);
+  s.heal().settle().run(1_000);
+  const { term } = s.inspect(1);
+  s.cut(2, 1).cut(3, 1).run(1_000);
+  expect(s.inspect(1)).toMatchObject({ role: "leader", term });
+});
+
+test("a single voter goes on leading with an election timeout of 0", () => {
+  const s = new Script([1], [], { electionMs: 0 }).elect(1);
+  const { term } = s.inspect(1);
+  expect(s.wait(250).timeout(1).inspect(1)).toMatchObject({ role: "leader", term });
 });
 
 describe("a successor outwaits the leases of a leader that still runs", () => {

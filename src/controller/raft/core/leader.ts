@@ -6,7 +6,8 @@ import { assert } from "../../../platform/base/assert.js";
 import { decodeMembership, isVoter, quorumValue } from "../members.js";
 import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
 import { mayChange } from "./membership.js";
-import type { MessageOf } from "./messages.js";
+import { leastPatienceMs, type MessageOf } from "./messages.js";
+import { noteDelay } from "./patience.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
 import { confirmReads } from "./reads.js";
 import { beginRound } from "./renewal.js";
@@ -41,6 +42,7 @@ export function becomeLeader(raft: Raft, out: Out): void {
     before.heardMs = silentSinceMs;
     before.signMs = Math.max(silentSinceMs, raft.signMs);
   }
+  if (nowMs - raft.heardMs >= leastPatienceMs(raft.timing)) noteDelay(raft, nowMs - raft.heardMs, nowMs);
   raft.heardFrom = null;
   appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
 }

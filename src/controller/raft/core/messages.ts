@@ -147,10 +147,17 @@ export const TIMING: Timing = {
   replaceAfterMs: 10_000,
 };
 
-/** By default four heartbeats per election timeout, so that three in a row may be lost. */
+const PATIENCE_LEAST_MS = 750;
+
+/** The shortest silence after which a leader is replaced. */
+export function leastPatienceMs({ electionMs }: Pick<Timing, "electionMs">): number {
+  return Math.max(electionMs / 2, Math.min(electionMs, PATIENCE_LEAST_MS));
+}
+
+/** By default at least three heartbeats in that time, so that two in a row may be lost. */
 export function timingOf({
   electionMs = TIMING.electionMs,
-  heartbeatMs = electionMs / 4,
+  heartbeatMs = Math.min(electionMs / 4, leastPatienceMs({ electionMs }) / 3),
   replaceAfterMs = TIMING.replaceAfterMs,
 }: Partial<Timing>): Timing {
   return { ...TIMING, electionMs, heartbeatMs, replaceAfterMs };

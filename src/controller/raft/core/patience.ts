@@ -4,11 +4,9 @@
  * crowded, and silence means little. Nothing here is needed for safety: that is in renewal.ts.
  */
 import { quorumValue } from "../members.js";
-import type { Timing } from "./messages.js";
+import { leastPatienceMs } from "./messages.js";
 import { restartElectionTimer, type LeaderRole, type Raft } from "./state.js";
 
-/** With the defaults this is three heartbeats. */
-const PATIENCE_LEAST_MS = 750;
 /** After a delay, members are patient for so long. */
 const CROWDED_MS = 60_000;
 /** These are in election timeouts: the patience on crowded machines, and the delay that is an outage instead. */
@@ -17,14 +15,9 @@ const OUTAGE_TIMEOUTS = 2;
 /** All followers have lost their patience before the first one asks, and two seldom ask at once. */
 const ASK_MS = { least: 20, spread: 80 };
 
-/** The shortest silence after which a leader is replaced. */
-export function leastPatienceMs({ electionMs }: Timing): number {
-  return Math.max(electionMs / 2, Math.min(electionMs, PATIENCE_LEAST_MS));
-}
-
 const isCrowded = (raft: Raft, nowMs: number): boolean => nowMs < raft.crowdedUntilMs;
 
-function noteDelay(raft: Raft, delayMs: number, nowMs: number): void {
+export function noteDelay(raft: Raft, delayMs: number, nowMs: number): void {
   if (delayMs < OUTAGE_TIMEOUTS * raft.timing.electionMs) raft.crowdedUntilMs = nowMs + CROWDED_MS;
 }
 
@@ -58,7 +51,9 @@ export function keepsMajority(raft: Raft, role: LeaderRole, nowMs: number): bool
   const { timing } = raft;
   const patienceMs = isCrowded(raft, nowMs) ? CROWDED_TIMEOUTS * timing.electionMs : leastPatienceMs(timing);
   raft.trustUntilMs = Math.max(raft.trustUntilMs, heardMs + patienceMs);
-  return nowMs < raft.trustUntilMs;
+  if (nowMs < raft.trustUntilMs || heardMs === nowMs) return true;
+  raft.crowdedUntilMs = nowMs + CROWDED_MS; // if it is elected again, its voters were only late
+  return false;
 }
 
 /** This member did not run for so long: what others sent meanwhile is still to be read, and they may have stood still too. */
@@ -71,6 +66,8 @@ export function onHeldUp(raft: Raft, forMs: number, nowMs: number): void {
     keepsMajority(raft, role, nowMs);
   } else if (raft.leader === null) return;
   else if (!wasCrowded && isCrowded(raft, nowMs)) awaitLeader(raft, raft.heardMs, nowMs);
-  raft.trustUntilMs += forMs;
-  raft.electionAtMs += forMs;
+  // A follower may have read its leader's messages since, and then counts from there already.
+  const excusedMs = role.name === "leader" ? forMs : Math.min(forMs, nowMs - raft.heardMs);
+  raft.trustUntilMs += excusedMs;
+  raft.electionAtMs += excusedMs;
 }

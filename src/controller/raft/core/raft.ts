@@ -5,7 +5,7 @@
  *
  *   follower ──silence──▶ prospective ──pre-votes──▶ candidate ──votes──▶ leader ──quorum silent, disk stalled──▶ follower
  *
- * Imports within: state ◀ patience ◀ renewal ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
+ * Imports within: state ◀ patience renewal ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { LeaderLossCause } from "../../../platform/base/events.js";

@@ -7,8 +7,7 @@
  * This compares no clocks, but needs them to run at about the same rate.
  */
 import { quorumValue } from "../members.js";
-import { leastPatienceMs } from "./patience.js";
-import type { Timing } from "./messages.js";
+import { leastPatienceMs, type Timing } from "./messages.js";
 import type { LeaderRole, Raft } from "./state.js";
 
 /** The leader's clock may run slower than a follower's by so much. */
