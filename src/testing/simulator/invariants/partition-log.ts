@@ -132,7 +132,20 @@ export const noTruncationBelowHw: Invariant = {
   name: "no-truncation-below-hw",
   source: "KIP-101; KIP-279; KIP-595",
   says: "No replica truncates a committed batch.",
-  watch(run, { logs, failedSyncs }, violate) {
+  watch(run, { logs, metadata, failedSyncs }, violate) {
+    /**
+     * A leader that lacked the batch has had it cut, and its successor has committed it before the cut reached a slow
+     * disk. The replica keeps its epoch until then, and nothing counts on it.
+     */
+    const isOvertaken = ({ facts, node }: LogReplica, { epoch }: BatchFact): boolean => {
+      const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
+      if (state === null || [...state.isr, ...state.elr].some((id) => id === node)) return false;
+      const own = run.cluster
+        .node(node)
+        .current?.broker?.inspectReplicas()
+        .partitions.find(({ topic, partition }) => topic === facts.topic && partition === facts.partition);
+      return own !== undefined && epoch < own.epoch && own.epoch < state.leaderEpoch;
+    };
     logs.onCut.on(({ replica, facts: gone }) => {
       const { facts, node } = replica;
       if (facts.unclean || facts.nonDurable || run.isDamaged(node) || failedSyncs.mayLack(node)) return;
@@ -143,7 +156,7 @@ export const noTruncationBelowHw: Invariant = {
           fact.last < facts.committedEnd &&
           facts.committed[facts.committedFrom(fact.base)] === fact,
       );
-      if (lost !== undefined)
+      if (lost !== undefined && !isOvertaken(replica, lost))
         violate(
           `node ${node} truncates offset ${lost.base} of epoch ${lost.epoch} in ${facts.name}, but everything below ${facts.committedEnd} is committed`,
         );
