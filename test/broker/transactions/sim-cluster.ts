@@ -103,6 +103,14 @@ export class TransactionSim extends LiveCluster {
     await this.insist(`reading ${TOPIC}-${partition}`, async () => {
       const leader = this.leaderOf(TOPIC, partition);
       if (leader === null) return null;
+      // A new leader's high watermark may be behind for a moment. A fetch does not say so, but this does.
+      const latest = await (
+        await this.client(leader)
+      ).ask(ListOffsetsRequest, ListOffsetsResponse, {
+        replicaId: -1,
+        topics: [{ name: TOPIC, partitions: [{ partitionIndex: partition, timestamp: -1n }] }],
+      });
+      if (latest.topics[0]?.partitions[0]?.errorCode !== 0) return null;
       const topicId = this.image.topic(TOPIC)?.id;
       const partitions = [{ partition, fetchOffset: BigInt(at), partitionMaxBytes: 1e6 }];
       const answer = await (

@@ -94,6 +94,11 @@ test.each([1, 2, 3])("frozen, killed and cut off, whichever node leads the quoru
 
 test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no ensemble", async () => {
   const stage = await Stage.with({ orders: [[1, 2]], alone: [[3]] }, {}, { "kontiki.coordination": "zookeeper" });
+  // Node 3 becomes the controller: a successor would not know why a broker is gone.
+  for (const id of [1, 2]) stage.down(id);
+  await stage.sim.sleep(6_000);
+  for (const id of [1, 2]) stage.cluster.node(id).start();
+  await stage.sim.sleep(6_000);
   await stage.write("orders", 3);
   for (const id of [2, 1]) {
     stage.down(id);

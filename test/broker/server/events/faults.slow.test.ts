@@ -107,7 +107,9 @@ scenario("without a quorum the last node answers, also after its restart", { ...
   on.kill(3);
   await on.pass(5_000);
   const alone = await ask(on, 2);
-  expect(alone.lines).toContainEqual(line(/^node 2 lost the quorum's leader of term \d+, node 3$/));
+  expect(alone.lines).toContainEqual(
+    line(/^node 2 lost the quorum's leader of term \d+, node 3: its process has ended$/),
+  );
   expect(alone.events).toContainEqual(expect.objectContaining({ kind: "leader-lost", previous: 1, by: 2 }));
   expect([alone.reach(1), alone.reach(3)].flat()).toEqual(Array(4).fill("refused"));
 

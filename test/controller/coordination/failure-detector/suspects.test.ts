@@ -139,7 +139,7 @@ test("a new controller replaces at once whose vote was silent for a whole electi
   for (const id of [2, 3]) votesOf(id, 20_000);
   votedMs.set(nodeId(1), net.nowMs - 2 * VOTE_MS);
   detector.begin();
-  await net.run(99);
+  await net.run(199);
   expect(replaced).toEqual([]);
   await net.run(51);
   expect(replaced.map(({ id, how }) => [id, how])).toEqual([[1, "unheard"]]);
@@ -153,7 +153,7 @@ test("a new controller replaces at once whose vote was silent for a whole electi
     for (const id of [2, 3]) other.votesOf(id, 6_000);
     other.votedMs.set(nodeId(1), other.net.nowMs - 2 * VOTE_MS);
     other.detector.begin();
-    await other.net.run(90);
+    await other.net.run(190);
     if (speaks) other.detector.onHeartbeat(nodeId(1));
     else other.votedMs.set(nodeId(1), other.net.nowMs);
     await other.net.run(500);
