@@ -8,7 +8,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";
 import type { World } from "../../../platform/world/world.js";
-import { coordinatesUntilMs, judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
+import { coordinatesUntilMs, isLate, judge, silentForMs, type Facts, type Signs, type Liveness } from "./verdict.js";
 
 /** A verdict counts once it has stood for so long: heartbeats that came while this node was busy are read meanwhile. */
 const CONFIRM_MS = { suspect: 30, fenced: 100 };
@@ -48,6 +48,7 @@ interface Watched extends Signs {
   isUnheard: boolean;
   renewedUntilMs: number;
   slowUntilMs: number;
+  crowdedUntilMs: number;
   /** Others have been asked to lead in its place. */
   isSuspect: boolean;
   /** A verdict that is to be confirmed. */
@@ -95,8 +96,12 @@ export class FailureDetector {
   }
 
   onHeartbeat(id: NodeId): void {
+    const before = this.#watched.get(id);
+    const gapMs = before?.isUnheard === false ? this.world.clock.nowMs() - before.heardMs : 0;
     const watched = this.#watch(id);
     const broker = this.parts.image()?.broker(id) ?? null;
+    if (isLate(gapMs, broker?.patienceMs ?? Infinity, this.parts.leaseMs()))
+      watched.crowdedUntilMs = watched.heardMs + SLOW_MS;
     if (watched.isSuspect && broker?.fenced === false && broker.stopping)
       watched.slowUntilMs = watched.heardMs + SLOW_MS;
     watched.isSuspect = false;
@@ -147,6 +152,7 @@ export class FailureDetector {
       isUnheard: false,
       renewedUntilMs: Infinity,
       slowUntilMs: 0,
+      crowdedUntilMs: 0,
       isSuspect: false,
       doubt: null,
     };
@@ -220,15 +226,15 @@ export class FailureDetector {
     };
   }
 
-  #isSilent({ id, patienceMs = Infinity }: BrokerState): boolean {
+  #isSilent({ id, patienceMs = Infinity }: BrokerState, assumed: Partial<Signs> = {}): boolean {
     const watched = this.#watched.get(id);
-    return watched === undefined || silentForMs(patienceMs, watched, this.#facts(id)) <= 0;
+    return watched === undefined || silentForMs(patienceMs, { ...watched, ...assumed }, this.#facts(id)) <= 0;
   }
 
-  /** Else it is more likely that this controller is cut off. */
+  /** Else it is more likely that this controller is cut off. A broker whose silence is excused is not heard. */
   #hearsMajority({ id }: BrokerState): boolean {
     const up = (this.parts.image()?.brokers() ?? []).filter((one) => !one.fenced);
-    const heard = up.filter((one) => one.id !== id && !this.#isSilent(one));
+    const heard = up.filter((one) => one.id !== id && !this.#isSilent(one, { crowdedUntilMs: 0 }));
     return heard.length * 2 > up.length;
   }
 

@@ -23,6 +23,8 @@ export interface Signs {
   readonly renewedUntilMs: number;
   /** It was a suspect and came back, so it is slow: until then only the end of its lease counts. */
   readonly slowUntilMs: number;
+  /** A heartbeat came late, so its machine or this one is crowded: until then its silence means less. */
+  readonly crowdedUntilMs: number;
 }
 
 export interface Facts {
@@ -40,6 +42,15 @@ export interface Facts {
 const FIRST_HEARTBEAT_MS = 200;
 /** A broker without a voter on its node has so many times as long. */
 const NO_VOTER_FACTOR = 1.6;
+/** A heartbeat is late once this share of the broker's patience has passed since the last one. */
+const LATE_SHARE = 0.9;
+/** On a crowded machine a broker may be silent for as long as so many votes may take. */
+const CROWDED_VOTES = 4;
+
+/** Whether the time between two heartbeats shows a crowded machine. One that outlasts the lease was an outage. */
+export function isLate(gapMs: number, patienceMs: number, leaseMs: number): boolean {
+  return gapMs > LATE_SHARE * patienceMs && gapMs < leaseMs;
+}
 
 /** @returns `nextMs`: when it may become worse, if nothing is heard until then */
 export function judge(
@@ -72,7 +83,8 @@ export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): num
     const neededMs = Math.min(2 * voteMs, Math.max(voteMs, patienceMs));
     return Math.max(FIRST_HEARTBEAT_MS - silentMs, neededMs - (facts.voteSilentMs() ?? -Infinity));
   }
-  const leftMs = patienceMs - silentMs;
+  const crowdedMs = facts.nowMs < signs.crowdedUntilMs ? CROWDED_VOTES * voteMs : 0;
+  const leftMs = Math.max(patienceMs, crowdedMs) - silentMs;
   if (leftMs > 0) return leftMs;
   const voteSilentMs = facts.voteSilentMs();
   return voteSilentMs === null ? patienceMs * NO_VOTER_FACTOR - silentMs : voteMs - Math.min(voteSilentMs, silentMs);

@@ -74,6 +74,32 @@ test("a broker whose node still votes is busy, and keeps its leaders", async () 
   expect(replaced).toEqual([]);
 });
 
+test("a broker whose heartbeat was late may be silent for 2 s, until it has been punctual for a minute", async () => {
+  for (const [lastMs, patienceMs] of [
+    [5_650, 2_000],
+    [62_650, PATIENCE_MS],
+  ] as const) {
+    const { net, replaced, lives } = watched();
+    for (const id of [1, 3]) lives(id, 70_000);
+    lives(2, 1_000);
+    lives(2, lastMs, 1_650);
+    await net.run(69_000);
+    expect(replaced.map(({ id }) => id)).toEqual([2]);
+    expect((replaced[0]?.atMs ?? 0) - lastMs).toBeGreaterThanOrEqual(patienceMs);
+    expect((replaced[0]?.atMs ?? 0) - lastMs).toBeLessThan(patienceMs + 150);
+  }
+});
+
+test("a silence that is excused does not count as hearing from most", async () => {
+  const { net, replaced, lives } = watched();
+  lives(1, 10_000);
+  lives(2, 5_000);
+  lives(3, 1_000);
+  lives(3, 4_650, 1_650);
+  await net.run(9_000);
+  expect(replaced).toEqual([]);
+});
+
 test("a broker without a vote is given more time", async () => {
   const { net, replaced, lives } = watched({ votes: [] });
   for (const id of [1, 3]) lives(id, 10_000);
