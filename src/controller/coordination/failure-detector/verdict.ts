@@ -44,8 +44,9 @@ const FIRST_HEARTBEAT_MS = 200;
 const NO_VOTER_FACTOR = 1.6;
 /** A heartbeat is late once this share of the broker's patience has passed since the last one. */
 const LATE_SHARE = 0.9;
-/** On a crowded machine a broker may be silent for as long as so many votes may take. */
-const CROWDED_VOTES = 4;
+
+/** How long a broker on a crowded machine may be silent. It is still a suspect before it is fenced. */
+const crowdedPatienceMs = ({ voteMs, leaseMs }: Facts): number => Math.min(4 * voteMs, (2 / 3) * leaseMs);
 
 /** Whether the time between two heartbeats shows a crowded machine. One that outlasts the lease was an outage. */
 export function isLate(gapMs: number, patienceMs: number, leaseMs: number): boolean {
@@ -83,7 +84,7 @@ export function silentForMs(patienceMs: number, signs: Signs, facts: Facts): num
     const neededMs = Math.min(2 * voteMs, Math.max(voteMs, patienceMs));
     return Math.max(FIRST_HEARTBEAT_MS - silentMs, neededMs - (facts.voteSilentMs() ?? -Infinity));
   }
-  const crowdedMs = facts.nowMs < signs.crowdedUntilMs ? CROWDED_VOTES * voteMs : 0;
+  const crowdedMs = facts.nowMs < signs.crowdedUntilMs ? crowdedPatienceMs(facts) : 0;
   const leftMs = Math.max(patienceMs, crowdedMs) - silentMs;
   if (leftMs > 0) return leftMs;
   const voteSilentMs = facts.voteSilentMs();

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeId, type NodeId } from "../../../../src/platform/base/ids.js";
 import { FailureDetector } from "../../../../src/controller/coordination/failure-detector/failure-detector.js";
+import { judge } from "../../../../src/controller/coordination/failure-detector/verdict.js";
 import { Model } from "../model.js";
 import { TestNet } from "../../quorum/world.js";
 
@@ -88,6 +89,19 @@ test("a broker whose heartbeat was late may be silent for 2 s, until it has been
     expect((replaced[0]?.atMs ?? 0) - lastMs).toBeGreaterThanOrEqual(patienceMs);
     expect((replaced[0]?.atMs ?? 0) - lastMs).toBeLessThan(patienceMs + 150);
   }
+});
+
+test("with a short lease, a broker that was late is still a suspect before it is fenced", () => {
+  const signs = { heardMs: 0, isUnheard: false, renewedUntilMs: Infinity, slowUntilMs: 0, crowdedUntilMs: 60_000 };
+  const verdictAt = (nowMs: number) =>
+    judge({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
+      nowMs,
+      awakeMs: 0,
+      leaseMs: 2_000,
+      voteMs: VOTE_MS,
+      voteSilentMs: () => nowMs,
+    }).verdict;
+  expect([1_300, 1_400, 2_000].map(verdictAt)).toEqual(["alive", "suspect", "fenced"]);
 });
 
 test("a silence that is excused does not count as hearing from most", async () => {
