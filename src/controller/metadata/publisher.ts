@@ -2,8 +2,8 @@
  * Sends the metadata to its followers: from a follower's position on where the batches since then are still kept, else a
  * snapshot first. Each follower has its own pace; the image behaves as a value, so a slow one delays no other.
  *
- *     applied batch ──▶ recent (bounded) ──▶ follower: cursor ──▶ sink
- *                       image ── blocks ───▶ follower that stands before `recent`
+ *     committed batch ──▶ recent (bounded) ──▶ follower: cursor ──▶ sink
+ *                         image ── blocks ───▶ follower that stands before `recent`
  */
 import { assert } from "../../platform/base/assert.js";
 import { ClusterImage } from "./cluster-image.js";
@@ -54,10 +54,26 @@ export class Publisher {
 
   /** A committed batch was applied; `image` is what it made. */
   applied(image: ClusterImage, bytes: Uint8Array): void {
-    assert(image.position > this.#image.position, "batches are published in order");
     this.#image = image;
-    this.#recent.push({ position: image.position, bytes });
-    this.#recentBytes += bytes.length;
+    this.#publish({ position: image.position, bytes });
+  }
+
+  /** Followers get a committed batch before `replay` makes its image here, so that they replay it at the same time. */
+  committed(batch: FeedBatch, replay: () => ClusterImage): ClusterImage {
+    this.#publish(batch);
+    this.#image = replay();
+    return this.#image;
+  }
+
+  /** The position of the newest batch, or of the snapshot. */
+  get #end(): Position {
+    return this.#recent.at(-1)?.position ?? this.#floor;
+  }
+
+  #publish(batch: FeedBatch): void {
+    assert(batch.position > this.#end, "batches are published in order");
+    this.#recent.push(batch);
+    this.#recentBytes += batch.bytes.length;
     let drop = 0;
     while (
       this.#recent.length - drop > this.limits.recentMaxCount ||
@@ -99,7 +115,7 @@ export class Publisher {
 
   /** @internal Batches after `position` in pieces of a block's size, null where a snapshot is due. */
   after(position: Position): readonly FeedBatch[] | null {
-    if (position < this.#floor || position > this.#image.position) return null;
+    if (position < this.#floor || position > this.#end) return null;
     const first = this.#recent.findLastIndex((batch) => batch.position <= position) + 1; // most followers are near the end
     const out: FeedBatch[] = [];
     let bytes = 0;

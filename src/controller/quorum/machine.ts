@@ -102,8 +102,10 @@ export class MetadataMachine implements StateMachine, DecisionLog {
     if (entry.kind !== "data") return;
     const changes = new ChangeLog();
     const before = this.#image;
-    this.#image = replay(before, decodeBatch(entry.payload), BigInt(entry.index), changes);
-    this.publisher.applied(this.#image, entry.payload);
+    const position = BigInt(entry.index);
+    this.#image = this.publisher.committed({ position, bytes: entry.payload }, () =>
+      replay(before, decodeBatch(entry.payload), position, changes),
+    );
     this.onApplied(this.#image, changes, before);
     const waiting = this.#pending.findIndex((one) => one.index > entry.index);
     const due = this.#pending.splice(0, waiting < 0 ? this.#pending.length : waiting); // in order of index

@@ -315,6 +315,21 @@ describe("the feed", () => {
     ]);
   });
 
+  test("followers have a committed batch before its replay, also one that needs a snapshot first", () => {
+    const { publisher, say } = published({ recentMaxBytes: 1 << 20, recentMaxCount: 1 });
+    const before = publisher.image;
+    const followers = [follower(publisher, 0n)];
+    const bytes = encodeBatch(topic(1, 4));
+    const after = replay(before, decodeBatch(bytes), before.position + 2n);
+    publisher.committed({ position: after.position, bytes }, () => {
+      followers.push(follower(publisher, 0n));
+      expect(followers.map((one) => imageOf(one.seen).position)).toEqual(followers.map(() => after.position));
+      return after;
+    });
+    say(topic(2, 1));
+    for (const one of followers) expect(bytesOf(imageOf(one.seen)).equals(bytesOf(publisher.image))).toBe(true);
+  });
+
   test("a slow follower holds nobody up, and goes on where it was, even from within a snapshot that is old by then", () => {
     const { publisher, say } = published({ recentMaxBytes: 1 << 20, recentMaxCount: 2 });
     for (let n = 0; n < 40; n++) say(topic(n, 300));
