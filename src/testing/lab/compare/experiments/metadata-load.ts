@@ -76,7 +76,7 @@ async function oneIsrChange(trial: Trial, cluster: MetadataCluster) {
   return measured(trial, "isr-change", phases.decide + phases.apply, { phases });
 }
 
-/** A change is committed when its client or the first broker knows of it. */
+/** A change counts as committed when its client or the first broker knows of it. So this is the lag of the last broker behind the first, without what all of them wait for. */
 async function oneChange(trial: Trial, cluster: MetadataCluster) {
   const lags: number[] = [];
   for (let i = 0; i < PROBES; i++) lags.push(await lagOf(cluster, cluster.running, "change", i));
