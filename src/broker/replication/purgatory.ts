@@ -105,6 +105,12 @@ export class Purgatory {
     if (this.#due.size > 0) this.#lookSoon();
   }
 
+  /** All requests that wait for the replica look again, though it has not moved. */
+  lookAgain(replica: Replica): void {
+    for (const { entry } of this.#watched.get(replica)?.byOffset ?? []) this.#due.add(entry);
+    this.onMove(replica);
+  }
+
   #watch(replica: Replica): Watched {
     const { role, highWatermark } = replica;
     const watched: Watched = { role, highWatermark, byOffset: new Set(), anyMove: new Set() };

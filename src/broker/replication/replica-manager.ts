@@ -331,6 +331,7 @@ export class ReplicaManager {
     assert(!this.#closed, "closed once");
     this.#closed = true;
     this.#proposals.close();
+    this.#appender.close();
     this.#assignments.stop();
     for (const directory of this.directories.online) directory.stopWaiting();
     await this.#assignments.disks.close();

@@ -17,6 +17,7 @@ import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
+import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
@@ -25,6 +26,7 @@ import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transact
 const WRITE_MIN_MS = 100;
 /** If a disk does not catch up within this time, each connection may send one more request. */
 const ROOM_WAIT_MS = 60_000;
+const CUT_OFF = "this broker hears neither a controller nor a follower: another one may lead by now";
 
 export interface Appended {
   /**
@@ -58,6 +60,7 @@ const NOT_TRANSACTIONAL: Admissions = [];
 export class Appender {
   readonly #refused: RefusedSequences;
   readonly #confirmed: Coalesced<boolean>;
+  readonly #isolation: Isolation;
 
   constructor(
     readonly world: World,
@@ -69,6 +72,11 @@ export class Appender {
   ) {
     this.#refused = new RefusedSequences(world.clock);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
+    this.#isolation = new Isolation(world, parts.coordination, waiting);
+  }
+
+  close(): void {
+    this.#isolation.close();
   }
 
   append(items: readonly ProduceItem[], options: ProduceOptions): Appended {
@@ -178,6 +186,7 @@ export class Appender {
   ): Pending {
     const { role, traffic } = replica;
     if (role.name !== "leader") return refused("NOT_LEADER_OR_FOLLOWER", null, [], null);
+    if (this.#isolation.isCutOff(replica)) return refused("NOT_LEADER_OR_FOLLOWER", CUT_OFF);
     const refusal = refusedOutright(replica, options);
     if (refusal !== null) return explained(refusal, replica, this.parts.coordination.image);
     if (!admission.ok) return refused(admission.error, admission.message);
@@ -199,6 +208,7 @@ export class Appender {
     if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
       return { ...refused(result.error, result.message), doubted: { replica, role } };
     if (!result.ok) return refused(result.error, result.message);
+    this.#isolation.onAppend(replica);
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
     traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
@@ -245,7 +255,9 @@ export class Appender {
       for (let i = 0; i < open.length; i++) {
         const wait = open[i];
         if (wait == null) continue;
-        const verdict = acknowledgement(wait, options.acks);
+        let verdict = acknowledgement(wait, options.acks);
+        if (verdict === "waits" && options.acks === -1 && this.#isolation.isCutOff(wait.replica))
+          verdict = "NOT_LEADER_OR_FOLLOWER";
         if (verdict === "waits") isOver = false;
         else open[i] = null;
         if (verdict !== "waits" && verdict !== "NONE") outcomes[i] = failed(verdict);
