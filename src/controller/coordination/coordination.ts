@@ -26,6 +26,8 @@ export interface Coordination {
   readonly leased: boolean;
   /** True while no other broker can have been given what this one leads. Group coordinators check it before they answer reads: a deposed one would return stale offsets. */
   readonly undisputed: boolean;
+  /** True while too many controllers refuse connections for leaders to move. It is a hint: no rule of safety rests on it. */
+  readonly isQuorumDown?: boolean;
   /** Broker id of a node that has the controller role and leads, for DescribeCluster and logs; null when unknown. */
   readonly controller: NodeId | null;
   /** What stands between this broker and its coordinator, in a sentence; null while nothing does. A lease may outlast that for a while. */

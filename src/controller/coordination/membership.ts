@@ -32,6 +32,8 @@ export interface Membership extends Reporter {
   readonly heartbeatMs: number | null;
   /** What keeps the broker from a session with the active controller, in a sentence; null where nothing does. */
   readonly awaits: string | null;
+  /** Too many controllers are known to be gone for any of them to be active. */
+  readonly isQuorumDown?: boolean;
   /** Another part of this node logs `awaits`. */
   readonly isReported: boolean;
   /** How far the metadata is behind, in a sentence; null where it is not. */

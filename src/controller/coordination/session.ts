@@ -118,8 +118,11 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   get undisputed(): boolean {
-    const { ms, undisputedMs } = this.membership.lease;
-    return this.#isWithin(Math.min(ms, undisputedMs));
+    return this.#isWithin(Math.min(this.membership.lease.ms, this.membership.lease.undisputedMs));
+  }
+
+  get isQuorumDown(): boolean {
+    return this.membership.isQuorumDown === true;
   }
 
   get controller(): NodeId | null {
@@ -371,8 +374,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   async #heartbeat(call: CallStream): Promise<void> {
     const applied = this.image.position;
     const sentMs = this.world.clock.nowMs();
-    const said = this.shutdown.says();
-    const hanging = this.#disk.hangs();
+    const [said, hanging] = [this.shutdown.says(), this.#disk.hangs()];
     const ends = this.#ends.awaited(this.image);
     const heartbeat = { kind: "heartbeat", applied, ...said, hanging, ends, takesUnconfirmed: true } as const;
     const response = await call.ask(heartbeat, this.config.leaseMs / 2);

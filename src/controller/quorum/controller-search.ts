@@ -111,6 +111,12 @@ export class ControllerSearch {
     return this.#rejection?.what === "leaderless";
   }
 
+  /** Half of the controllers or more refuse connections: their processes are gone, and the others elect nobody. */
+  get isQuorumDown(): boolean {
+    const gone = this.#controllers.filter(({ id }) => this.#silent.get(id)?.end === "refused");
+    return gone.length * 2 >= this.#controllers.length;
+  }
+
   get awaits(): string {
     if (this.#rejection !== null) return this.#rejection.why;
     if (this.#silent.size === 0) return "the metadata quorum was not reached yet";

@@ -137,6 +137,10 @@ export class QuorumMembership implements Membership {
     return this.#controller === null ? this.#search.awaits : null;
   }
 
+  get isQuorumDown(): boolean {
+    return this.#search.isQuorumDown;
+  }
+
   /** The controller of this node logs that there is no leader. */
   get isReported(): boolean {
     const { controllers, nodeId } = this.config;

@@ -186,7 +186,7 @@ export class Appender {
   ): Pending {
     const { role, traffic } = replica;
     if (role.name !== "leader") return refused("NOT_LEADER_OR_FOLLOWER", null, [], null);
-    if (this.#isolation.isCutOff(replica)) return refused("NOT_LEADER_OR_FOLLOWER", CUT_OFF);
+    if (this.#isolation.isCutOff(replica, "new")) return refused("NOT_LEADER_OR_FOLLOWER", CUT_OFF);
     const refusal = refusedOutright(replica, options);
     if (refusal !== null) return explained(refusal, replica, this.parts.coordination.image);
     if (!admission.ok) return refused(admission.error, admission.message);
@@ -256,7 +256,7 @@ export class Appender {
         const wait = open[i];
         if (wait == null) continue;
         let verdict = acknowledgement(wait, options.acks);
-        if (verdict === "waits" && options.acks === -1 && this.#isolation.isCutOff(wait.replica))
+        if (verdict === "waits" && options.acks === -1 && this.#isolation.isCutOff(wait.replica, "appended"))
           verdict = "NOT_LEADER_OR_FOLLOWER";
         if (verdict === "waits") isOver = false;
         else open[i] = null;

@@ -10,7 +10,7 @@ import type { Replica } from "../replica.js";
 
 const LOOK_EVERY_MS = 250;
 /** Both signs have to last for so many looks after the first. Looks are counted, not time, so that a pause of this process is no silence of the others. */
-const LOOKS = 6;
+const LOOKS = { new: 6, appended: 12 };
 
 interface Silence {
   /** The last fetch of any in-sync follower. */
@@ -26,7 +26,7 @@ export class Isolation {
 
   constructor(
     readonly world: World,
-    readonly coordination: Pick<Coordination, "quorum" | "leased" | "undisputed">,
+    readonly coordination: Pick<Coordination, "quorum" | "leased" | "undisputed" | "isQuorumDown">,
     readonly waiting: Pick<Purgatory, "lookAgain">,
   ) {}
 
@@ -36,10 +36,14 @@ export class Isolation {
     this.#lookLater();
   }
 
-  /** False again with the first fetch of an in-sync follower, or the first response of a controller. */
-  isCutOff(replica: Replica): boolean {
+  /**
+   * False again with the first fetch of an in-sync follower, or the first response of a controller.
+   *
+   * @param batch one that is appended is given up later: it may still be committed, and its retry would be a duplicate
+   */
+  isCutOff(replica: Replica, batch: keyof typeof LOOKS): boolean {
     const silence = this.#watched.get(replica);
-    if (silence == null || silence.looks < LOOKS) return false;
+    if (silence == null || silence.looks < LOOKS[batch]) return false;
     return !this.#isVouchedFor() && unansweredSinceMs(replica) === silence.sinceMs;
   }
 
@@ -48,9 +52,10 @@ export class Isolation {
     this.#timer?.cancel();
   }
 
-  /** With ZooKeeper no broker is ever undisputed. */
+  /** With ZooKeeper no broker is ever undisputed. Where the quorum is down, producers have no other leader to go to. */
   #isVouchedFor(): boolean {
-    return this.coordination.quorum === null ? this.coordination.leased : this.coordination.undisputed;
+    const { quorum, leased, undisputed, isQuorumDown } = this.coordination;
+    return quorum === null ? leased : undisputed || isQuorumDown === true;
   }
 
   #lookLater(): void {
@@ -66,10 +71,8 @@ export class Isolation {
       if (sinceMs === null) this.#watched.delete(replica);
       else if (isVouchedFor) this.#watched.set(replica, null);
       else if (silence?.sinceMs !== sinceMs) this.#watched.set(replica, { sinceMs, looks: 0 });
-      else if (++silence.looks === LOOKS) {
-        partitions++;
-        this.waiting.lookAgain(replica);
-      }
+      else if (++silence.looks === LOOKS.new) partitions++;
+      else if (silence.looks === LOOKS.appended) this.waiting.lookAgain(replica);
     }
     if (partitions > 0)
       this.world.logger.warn({ partitions }, "neither a controller nor a follower responds: producers are sent away");

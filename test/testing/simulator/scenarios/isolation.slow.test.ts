@@ -17,17 +17,19 @@ async function expectTaken(on: Actors, acks: 1 | -1): Promise<void> {
 
 for (const controller of [1, 2])
   scenario(
-    `a leader that is cut off sends producers away within 2.6 s (controller ${controller})`,
+    `a leader that is cut off refuses records within 2.6 s, and ends a wait within 4.1 s (controller ${controller})`,
     { ...THREE, controller },
     async (on) => {
       await on.produce("before");
       on.cut([1], [2, 3]);
       const cutMs = on.stage.sim.nowMs;
-      expect(await sent(on, -1)).toBe("NOT_LEADER_OR_FOLLOWER");
-      expect(on.stage.sim.nowMs - cutMs).toBeLessThan(2_600);
+      const waiting = on.send("during", { to: 1 });
+      await on.pass(2_590);
       const end = on.replica(1)?.end;
       expect([await sent(on, 1), await sent(on, -1)]).toEqual(["NOT_LEADER_OR_FOLLOWER", "NOT_LEADER_OR_FOLLOWER"]);
       expect(on.replica(1)?.end).toBe(end);
+      expect((await on.end("it is answered", waiting)).error).toBe("NOT_LEADER_OR_FOLLOWER");
+      expect(on.stage.sim.nowMs - cutMs).toBeLessThan(4_100);
     },
   );
 
@@ -36,7 +38,7 @@ scenario(
   { nodes: 5, replicas: [1, 2], controller: 1 },
   async (on) => {
     await on.produce("before");
-    for (const id of [3, 4, 5]) on.kill(id);
+    on.freeze(3, 4, 5);
     await expectTaken(on, -1);
     on.freeze(2);
     expect(await sent(on, -1)).toBe("NOT_LEADER_OR_FOLLOWER");
@@ -45,6 +47,12 @@ scenario(
     await expectTaken(on, -1);
   },
 );
+
+scenario("the last of three nodes takes records with acks=1, since no other can lead", THREE, async (on) => {
+  await on.produce("before");
+  for (const id of [2, 3]) on.kill(id);
+  await expectTaken(on, 1);
+});
 
 scenario("the only replica takes records though it is cut off", { ...THREE, replicas: [1], minIsr: 1 }, async (on) => {
   await on.produce("before");
@@ -59,7 +67,7 @@ scenario("a leader whose followers' disks stall takes records while it has a con
 });
 
 for (const [ids, ms] of [
-  [[2, 3], 1_400],
+  [[2, 3], 2_900],
   [[1, 2, 3], 1_800],
 ] as const)
   scenario(
