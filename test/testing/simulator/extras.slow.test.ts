@@ -1,4 +1,4 @@
-/** What only some seeds get: racks, and share groups. */
+/** What only some seeds get: racks, share groups, and skewed clocks. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -27,6 +27,17 @@ test("extras add to a plan, and most seeds keep theirs", () => {
   }
   expect(kept).toBeGreaterThan(25);
   expect(kept).toBeLessThan(50);
+});
+
+test("skewed clocks are almost 15 % apart for as long as there are faults", () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const plan = drawPlan(seed, { extras: ["skewed-clocks"] });
+    const drifts = plan.faults.filter(({ kind }) => kind === "clock-drift");
+    const rates = drifts.map((fault) => Number(fault.with.rate));
+    expect(readPlan(JSON.stringify(plan))).toEqual(plan);
+    expect(drifts.map(({ atMs, forMs }) => [atMs, forMs])).toEqual(Array(plan.nodes).fill([0, plan.phases.faultsMs]));
+    expect(Math.max(...rates) / Math.min(...rates)).toBeCloseTo(1.147, 3);
+  }
 });
 
 test.each([
