@@ -5,6 +5,9 @@ import { step } from "../../../src/controller/raft/core/raft.js";
 import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
 import { Script } from "./transcript.js";
 
+/** The old leader's clock runs at this share of its successor's. */
+const SLOW_CLOCK = 0.88;
+
 /** Node 1 has led for so long that the time of its first, unstated renewal is over. */
 const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
 const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
@@ -66,7 +69,8 @@ describe("a successor outwaits the leases of a leader that still runs", () => {
     s.settle().timeout(2).settle();
     expect([s.inspect(1).role, s.inspect(2).role]).toEqual(["leader", "leader"]);
     expect(mayRenew(s.raft(1), s.cluster.now)).toBe(true);
-    expect(mayRenew(s.raft(1), s.raft(2).renewedUntilMs)).toBe(false);
+    const waitedMs = s.raft(2).renewedUntilMs - s.cluster.now;
+    expect(mayRenew(s.raft(1), s.cluster.now + waitedMs * SLOW_CLOCK)).toBe(false);
   });
 });
 
