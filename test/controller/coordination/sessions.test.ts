@@ -7,7 +7,7 @@ import type { Registering } from "../../../src/controller/coordination/decide/br
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import type { Outcome } from "../../../src/controller/coordination/decision-log.js";
-import type { ControllerResponse } from "../../../src/controller/coordination/wire.js";
+import type { ControllerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
 import { Publisher } from "../../../src/controller/metadata/publisher.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
@@ -17,6 +17,8 @@ import { Model } from "./model.js";
 /** A controller on ZooKeeper whose decisions are committed at once, and a broker that it has called. */
 function controllerOf(model: Model, election: Promise<void> = Promise.resolve()) {
   const committed: MetadataRecord[] = [];
+  /** Whether a majority has acknowledged this controller lately, and whether it would now. */
+  const majority = { isRecent: true, isThere: true };
   const log = {
     publisher: new Publisher(),
     standing: { leader: nodeId(9) },
@@ -27,6 +29,7 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
       return model.image;
     },
     decide<Reply>(decision: (image: Model["image"]) => Decision<Reply>): Promise<Outcome<Reply>> {
+      if (!majority.isThere) return Promise.resolve({ ok: false, leader: null, unknown: false });
       const { records, reply } = decision(model.image);
       committed.push(...records);
       model.commit(records);
@@ -41,7 +44,7 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
     settings: { number: () => 300, flag: () => false },
     host: {
       elected: () => election,
-      mayRenew: () => true,
+      mayRenew: () => majority.isRecent,
       notActive: () => refused,
       voters: () => [],
       answerOnQuorum: () => refused,
@@ -50,9 +53,15 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
     },
     facts: { voters: () => [], newcomers: () => [], leaseMs: () => 3_000, stepMs: () => 0 },
   });
-  const register = async (broker: Registering, epoch: bigint): Promise<ControllerResponse | undefined> => {
-    const responses: ControllerResponse[] = [];
-    let receive: (bytes: Uint8Array) => void = () => undefined;
+  let responses: ControllerResponse[] = [];
+  let receive: (bytes: Uint8Array) => void = () => undefined;
+  const ask = async (request: ControllerRequest): Promise<ControllerResponse | undefined> => {
+    responses = [];
+    receive(encodeCall(1, request));
+    await net.run(10);
+    return responses[0];
+  };
+  const register = (broker: Registering, epoch: bigint): Promise<ControllerResponse | undefined> => {
     const stream: RpcStream = {
       remote: { host: "b1", port: 0 },
       onMessage: (callback) => void (receive = callback),
@@ -63,12 +72,23 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
       send: (bytes) => responses.push(decodeCall<ControllerResponse>(bytes).message) > 0,
     };
     sessions.accept(stream, { id: nodeId(1), epoch, onRegistered: () => undefined, onEnd: () => undefined });
-    receive(encodeCall(1, { kind: "register", broker, applied: 0n }));
-    await net.run(10);
-    return responses[0];
+    return ask({ kind: "register", broker, applied: 0n });
   };
-  return { committed, register, sessions };
+  return { committed, register, ask, majority, sessions };
 }
+
+test("without a recent majority, a broker of an older build gets a response only once the quorum confirms it", async () => {
+  const model = new Model();
+  const { register, ask, majority } = controllerOf(model);
+  await register({ ...model.registering(1), epoch: 77n }, 77n);
+  const heartbeat = { kind: "heartbeat", applied: model.image.position, stopping: false, ends: [] } as const;
+  await ask(heartbeat);
+  majority.isRecent = false;
+  expect(await ask(heartbeat)).toMatchObject({ kind: "heartbeat", fenced: false });
+  majority.isThere = false;
+  expect(await ask({ ...heartbeat, takesUnconfirmed: true })).toMatchObject({ kind: "heartbeat", unconfirmed: true });
+  expect(await ask(heartbeat)).toMatchObject({ error: "NOT_CONTROLLER" });
+});
 
 test("a broker whose stream ends while it waits for an election has no session", async () => {
   const model = new Model();
