@@ -7,7 +7,7 @@ import type { Registering } from "../../../src/controller/coordination/decide/br
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import type { Outcome } from "../../../src/controller/coordination/decision-log.js";
-import type { ControllerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
+import type { BrokerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
 import { Publisher } from "../../../src/controller/metadata/publisher.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
@@ -55,7 +55,7 @@ function controllerOf(model: Model, election: Promise<void> = Promise.resolve())
   });
   let responses: ControllerResponse[] = [];
   let receive: (bytes: Uint8Array) => void = () => undefined;
-  const ask = async (request: ControllerRequest): Promise<ControllerResponse | undefined> => {
+  const ask = async (request: BrokerRequest): Promise<ControllerResponse | undefined> => {
     responses = [];
     receive(encodeCall(1, request));
     await net.run(10);

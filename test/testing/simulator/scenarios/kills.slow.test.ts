@@ -22,7 +22,7 @@ scenario(
     await on.end("it is answered", created);
     const seenBy = (id: number) => {
       const known = on.stage.cluster.node(id).current?.broker?.inspectReplicas().image.topic(topic.name);
-      return PARTITIONS.map((index) => known?.existing(index));
+      return PARTITIONS.map((index) => known?.partition(index));
     };
 
     for (let kill = 0; kill < KILLS; kill++) {
