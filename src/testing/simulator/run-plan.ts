@@ -135,6 +135,7 @@ class Running {
       isDamaged: (node) => this.#damage.isDamaged(node),
       removals: this.#damage.removals,
       uncleanlyLed: new Set(),
+      highestStarts: new Map(),
       violate: (rule, text) => this.#violate(rule, text),
       cover: (point) => void count(this.#sometimes, point),
     };

@@ -27,6 +27,8 @@ export interface Run {
   readonly removals: Removals;
   /** Partitions, as `topic-index`, that had an unclean election, so that acknowledged records may be lost. An invariant checks that it was allowed. */
   readonly uncleanlyLed: Set<string>;
+  /** The highest log start that any leader had, by `topic-index`. */
+  readonly highestStarts: Map<string, number>;
 }
 
 /** Voters that clients remove from the quorum. Together with damaged nodes they must leave a majority. See faults/damage-tracker.ts. */

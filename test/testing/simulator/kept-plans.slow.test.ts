@@ -61,6 +61,7 @@ test.each([
   ["a broker keeps its partitions while its voter, the last leader, asks for votes", "old-leader-asks-for-votes"],
   ["a batch whose offset a power loss has torn off is cut at the start", "offset-torn-off-a-batch"],
   ["a simulated producer sends its last batch after answers that arrive together", "answers-arrive-together"],
+  ["a share group owes no record that an earlier leader's retention has deleted", "deleted-by-an-earlier-leader"],
 ])("%s", async (_, name) => {
   expect((await runPlan(kept(name), PARTS)).violations).toEqual([]);
 });

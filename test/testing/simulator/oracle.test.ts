@@ -1094,7 +1094,10 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.drained(worked(t, ["release"]));
       },
     ],
-    excused: [[{ mayLose: () => true }, (t) => t.drained(t.job())]],
+    excused: [
+      [{ mayLose: () => true }, (t) => t.drained(t.job())],
+      [{ highestStart: () => 1 }, (t) => t.drained(t.job())],
+    ],
   },
   "share-dead-letters": {
     breaks: [

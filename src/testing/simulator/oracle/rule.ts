@@ -18,6 +18,8 @@ export interface Allowances {
   offsetsExpireMs(sinceMs: number): number;
   /** The state of share groups may have gone back, by an unclean election. */
   mayLoseShareState?(): boolean;
+  /** The highest log start of any leader. Each replica deletes by its own clock, so a later leader may still have older records. */
+  highestStart?(partition: Partition): number;
   /** The longest that an OffsetFetch takes, if that is known beforehand. */
   readonly offsetFetchMaxMs?: number;
 }

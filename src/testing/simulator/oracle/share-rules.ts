@@ -1,7 +1,7 @@
 /** Rules for share groups. */
 import { type FinalLog, MARKER, transactionText, valueText } from "./history.js";
 import { dueAt, recordText, mayBe } from "./observed-shares.js";
-import { removableIn, type Rule, mayForget } from "./rule.js";
+import { type Allowances, removableIn, type Rule, mayForget } from "./rule.js";
 import { type Delivery, type SharePartition, shareText, type DeadLetter, type FinalShare } from "./share-history.js";
 
 /** Each delivery is checked as far as it can be at once, and compared with the log at the end. */
@@ -98,6 +98,11 @@ export const shareDeliveryCount: Rule = {
   },
 };
 
+/** A group skips what retention has deleted at the leader of that time. */
+function dueFrom(share: FinalShare, allowances: Allowances): number {
+  return Math.max(share.start, allowances.highestStart?.(share.partition) ?? 0);
+}
+
 /**
  * Each ShareFetch with an unknown outcome may have used up a delivery. So after many faults this rule sees little; the
  * invariant share-settled does not depend on that.
@@ -114,7 +119,7 @@ export const shareLost: Rule = {
       if (log === undefined || mayForget(allowances, share.partition)) return;
       const { unknowns } = shares.of(share);
       const isRemovable = removableIn(log, { allowances, observed });
-      for (let offset = share.start; offset < log.end; offset++) {
+      for (let offset = dueFrom(share, allowances); offset < log.end; offset++) {
         if (dueAt(share, log, offset) === null || isRemovable(offset)) continue;
         const record = shares.record(share, offset);
         const seen = Math.max(0, ...record.deliveries.map(({ count }) => count));
@@ -155,7 +160,7 @@ export const shareDeadLetters: Rule = {
       }
       if (share.letters.length > 0) cover("dead letter written");
       const lettered = new Set(share.letters.map(({ offset }) => offset));
-      for (let offset = share.start; offset < log.end; offset++)
+      for (let offset = dueFrom(share, allowances); offset < log.end; offset++)
         if (
           dueAt(share, log, offset) !== null &&
           !isRemovable(offset) &&

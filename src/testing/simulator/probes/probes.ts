@@ -119,6 +119,7 @@ export class ProbeObserver implements Observer {
       logs.partition(before.topicId, topic, before.index).unclean = true;
       run.uncleanlyLed.add(`${topic}-${before.index}`);
     });
+    this.probes.brokers.onMark.on(({ replica: { facts } }) => run.highestStarts.set(facts.name, facts.start));
     logs.onFirstWritten.on(({ replica }) => {
       if (this.probes.isNonDurable(replica.facts.topic)) replica.facts.nonDurable = true;
     });

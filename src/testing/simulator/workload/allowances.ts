@@ -7,6 +7,7 @@ import { SHARE_STATE_TOPIC } from "../oracle/share-history.js";
 import type { MachineClock } from "../../sim-host/clock.js";
 import type { MachineHalt } from "../../sim-host/machine.js";
 import type { Plan } from "../plan/plan.js";
+import type { Run } from "../run.js";
 import { earliestPassedMs } from "../wall-span.js";
 
 const DAY_MS = 86_400_000;
@@ -34,10 +35,10 @@ export class RunAllowances implements Allowances {
 
   /** @param clocks of the brokers */
   constructor(
-    plan: Plan,
-    readonly uncleanlyLed: ReadonlySet<string>,
+    private readonly run: Pick<Run, "plan" | "uncleanlyLed" | "highestStarts">,
     readonly clocks: readonly MachineClock[],
   ) {
+    const { plan } = run;
     const { settings } = plan;
     this.#producerExpiryMs = producerExpiryMs(plan);
     this.#offsetsExpiryMs = Number(settings["offsets.retention.minutes"] ?? DEFAULT_OFFSETS_MINUTES) * MINUTE_MS;
@@ -75,13 +76,17 @@ export class RunAllowances implements Allowances {
 
   /** Also where each member of the ISR has lost something, as by syncs that failed: then the replica with the longest log is elected. */
   mayLose({ topic, index }: Partition): boolean {
-    if (this.uncleanlyLed.has(`${topic}-${index}`)) return true;
+    if (this.run.uncleanlyLed.has(`${topic}-${index}`)) return true;
     const terms = this.#topics.get(topic);
     return terms !== undefined && (terms.unclean || this.#lost.size > terms.lossesMax);
   }
 
   mayLoseShareState(): boolean {
-    return isShareStateUnclean(this.uncleanlyLed);
+    return isShareStateUnclean(this.run.uncleanlyLed);
+  }
+
+  highestStart({ topic, index }: Partition): number {
+    return this.hasRetention({ topic }) ? (this.run.highestStarts.get(`${topic}-${index}`) ?? 0) : 0;
   }
 
   /** Each broker remembers for itself when it heard of a producer. */
@@ -98,7 +103,7 @@ export class RunAllowances implements Allowances {
     return this.#topics.get(topic)?.compacted ?? false;
   }
 
-  hasRetention({ topic }: Partition): boolean {
+  hasRetention({ topic }: Pick<Partition, "topic">): boolean {
     return this.#topics.get(topic)?.retains ?? false;
   }
 }

@@ -60,8 +60,7 @@ export class Workload {
     const { sim, plan } = run;
     this.#seeded = sim.seeded.fork("clients");
     this.#terms = new RunAllowances(
-      plan,
-      run.uncleanlyLed,
+      run,
       run.cluster.nodes.map(({ machine }) => machine.clock),
     );
     this.oracle = new Oracle({

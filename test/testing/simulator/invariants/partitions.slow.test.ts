@@ -384,7 +384,7 @@ describe("metadata", () => {
 
   test("what was acknowledged may be gone where somebody was elected uncleanly, and only there", () => {
     const stage = new Stage(partitionEpochs);
-    const terms = new RunAllowances(stage.run.plan, stage.run.uncleanlyLed, []);
+    const terms = new RunAllowances(stage.run, []);
     const mayLose = () =>
       [0, 1].map((index) => terms.mayLose({ topic: "t", topicId: TOPIC, index, number: index, text: `t-${index}` }));
     const next = { isr: [2], leader: 2, leaderEpoch: 1, partitionEpoch: 1 };

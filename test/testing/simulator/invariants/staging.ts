@@ -67,6 +67,7 @@ export class Stage {
       isDamaged: (node) => this.damaged.has(node),
       removals: { begin: () => true, end: () => undefined },
       uncleanlyLed: new Set(),
+      highestStarts: new Map(),
     };
     this.#watching = new ProbeObserver(this.run, (error) => {
       throw error;

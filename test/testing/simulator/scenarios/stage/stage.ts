@@ -66,6 +66,7 @@ export class Stage {
       isDamaged: (node) => this.damaged.has(node),
       removals: { begin: () => true, end: () => undefined },
       uncleanlyLed: new Set(),
+      highestStarts: new Map(),
       violate: (rule, what) => void this.#violations.push(`${rule}: ${what}`),
       cover: () => undefined,
     };
