@@ -104,6 +104,20 @@ test("with a short lease, a broker that was late is still a suspect before it is
   expect([1_300, 1_400, 2_000].map(verdictAt)).toEqual(["alive", "suspect", "fenced"]);
 });
 
+test("for a new controller, the time before its election counts only as far as the broker's voter was silent", () => {
+  const signs = { heardMs: 0, isUnheard: true, renewedUntilMs: 0, slowUntilMs: 0, crowdedUntilMs: 0 };
+  const verdictOf = (nowMs: number, voteSilentMs: number | null) =>
+    judge({ patienceMs: PATIENCE_MS, stopping: false }, signs, {
+      nowMs,
+      awakeMs: 0,
+      leaseMs: 2_000,
+      voteMs: VOTE_MS,
+      voteSilentMs: () => voteSilentMs,
+    }).verdict;
+  expect([199, 200].map((nowMs) => verdictOf(nowMs, PATIENCE_MS))).toEqual(["alive", "suspect"]);
+  expect([0, PATIENCE_MS - 1, null].map((silentMs) => verdictOf(1_900, silentMs))).toEqual(["alive", "alive", "alive"]);
+});
+
 test("a silence that is excused does not count as hearing from most", async () => {
   const { net, replaced, lives } = watched();
   lives(1, 10_000);
