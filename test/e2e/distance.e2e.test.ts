@@ -7,10 +7,12 @@ import { afterEach, expect, test } from "vitest";
 import type { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { createRules, setQuotas } from "../broker/server/bulk-requests.js";
 import { withClient } from "../broker/server/client.js";
+import { until } from "./cluster.js";
 import { startFarCluster, type FarCluster } from "./far-cluster.js";
 
 const ITEMS = 5_000;
 const ANSWER_MS = 60_000;
+const ELECTION_MS = 20_000;
 
 const SETTINGS = {
   "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -30,8 +32,9 @@ const elections = () =>
 async function change(command: (client: KafkaClient) => Promise<void>, node = 1): Promise<void> {
   const before = elections().length;
   const ask = () => withClient(far.cluster.ports[node - 1] ?? 0, command, ANSWER_MS);
-  await ask().catch((error: unknown) => {
-    if (elections().length === before) throw error;
+  await ask().catch(async (error: unknown) => {
+    // A leader that steps down refuses at once, before its successor is elected.
+    await until(ELECTION_MS, `an election explains ${String(error)}`, () => elections().length > before);
     return ask();
   });
 }

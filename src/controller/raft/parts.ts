@@ -7,8 +7,8 @@
 import { concatBytes } from "../../platform/base/bytes.js";
 import { decodeEnvelope, encodeEnvelope, MESSAGE_MAX_BYTES, WireError, type Envelope } from "./wire.js";
 
-/** Takes half an election timeout at half a megabit per second. */
-export const PART_BYTES = 32 << 10;
+/** At half a megabit per second this takes about as long as the time between two heartbeats. */
+export const PART_BYTES = 16 << 10;
 
 type Part = Extract<Envelope, { readonly part: unknown }>["part"];
 export type WholeEnvelope = Exclude<Envelope, { readonly part: unknown }>;

@@ -1,8 +1,9 @@
 /** When members give up on each other, what they say of it, and what a successor knows of earlier leaders' leases. */
 import { describe, expect, test } from "vitest";
-import type { Event } from "../../../src/controller/raft/core/messages.js";
+import { leastPatienceMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
+import { PART_BYTES } from "../../../src/controller/raft/parts.js";
 import { Script } from "./transcript.js";
 
 /** The old leader's clock runs at this share of its successor's. */
@@ -11,6 +12,12 @@ const SLOW_CLOCK = 0.88;
 /** Node 1 has led for so long that the time of its first, unstated renewal is over. */
 const calm = () => new Script([1, 2, 3]).elect(1).run(3_000).timeout(1).settle();
 const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.now;
+
+test("at half a megabit a second and 200 ms apart, a part between two heartbeats outlasts nobody's patience", () => {
+  const timing = timingOf({});
+  const partMs = (PART_BYTES * 8) / 500;
+  expect(timing.heartbeatMs + partMs + 200).toBeLessThan(leastPatienceMs(timing));
+});
 
 describe("a follower waits", () => {
   test("for three heartbeats of a leader that was on time", () => {

@@ -2,6 +2,7 @@
 import { expect, test, vi } from "vitest";
 import { nodeId, uuid } from "../../../src/platform/base/ids.js";
 import type { Message } from "../../../src/controller/raft/core/messages.js";
+import { PART_BYTES } from "../../../src/controller/raft/parts.js";
 import { Peers } from "../../../src/controller/raft/peers.js";
 import { memberKey } from "../../../src/controller/raft/types.js";
 import type { Hello } from "../../../src/controller/raft/wire.js";
@@ -134,7 +135,7 @@ test.each([
     commit: 3,
     round: 1,
   });
-  const long = append(Uint8Array.from({ length: 100_000 }, (_, i) => i % 251));
+  const long = append(Uint8Array.from({ length: 3.5 * PART_BYTES }, (_, i) => i % 251));
   a.peers.send(key(2), long, () => append());
   await net.run(10);
   expect(b.messages.map((one) => (one.kind === "append" ? `append ${one.entries.length}` : one.kind))).toEqual(

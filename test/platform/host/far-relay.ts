@@ -14,6 +14,8 @@ export interface Link {
 
 /** Bytes of one direction that wait for the link before the sender is told to wait, as a router's queue does. */
 const QUEUE_BYTES = 256 << 10;
+/** On a slow link the first bytes of a read arrive long before its last. */
+const PACKET_BYTES = 1_500;
 
 export class FarRelay {
   readonly #sockets = new Set<net.Socket>();
@@ -58,7 +60,7 @@ export class FarRelay {
   #carry(from: net.Socket, to: net.Socket, way: Direction): void {
     this.#sockets.add(from);
     let queued = 0;
-    from.on("data", (chunk: Buffer) => {
+    const pass = (chunk: Buffer) => {
       this.bytes += chunk.length;
       queued += chunk.length;
       if (queued > QUEUE_BYTES && this.link.bytesPerSecond !== undefined) from.pause();
@@ -70,6 +72,10 @@ export class FarRelay {
         },
         () => void (to.destroyed || to.write(chunk)),
       );
+    };
+    from.on("data", (read: Buffer) => {
+      const most = this.link.bytesPerSecond === undefined ? read.length : PACKET_BYTES;
+      for (let at = 0; at < read.length; at += most) pass(read.subarray(at, at + most));
     });
     from.on("end", () =>
       way.pass(
@@ -93,6 +99,7 @@ export class FarRelay {
 class Direction {
   /** When the link has carried all that it was given. */
   #freeAtMs = 0;
+  readonly #underWay: (() => void)[] = [];
   #held: (() => void)[] | null = null;
 
   constructor(readonly link: Link) {}
@@ -115,6 +122,15 @@ class Direction {
     const waitMs = this.#freeAtMs - performance.now();
     if (waitMs < 1) sent();
     else setTimeout(sent, waitMs);
-    setTimeout(() => (this.#held === null ? arrived() : this.#held.push(arrived)), waitMs + roundTripMs / 2);
+    this.#underWay.push(arrived);
+    setTimeout(() => this.#arrive(), waitMs + roundTripMs / 2);
+  }
+
+  /** Timers that are due in the same millisecond fire in any order, so each one delivers the oldest. */
+  #arrive(): void {
+    const arrived = this.#underWay.shift();
+    if (arrived === undefined) return;
+    if (this.#held === null) arrived();
+    else this.#held.push(arrived);
   }
 }
