@@ -201,7 +201,7 @@ function became(id: number | null, cause: ReplicaCause | "lagging"): string {
     "disk-failed": `${its("disk")} failed`,
     reassigned: `${its("replica")} was moved`,
     lagging: `${node} fell behind`,
-    unknown: `${node} was fenced or stopping`,
+    unknown: `${node} dropped out (only the active controller of that time knew why)`,
   };
   return texts[cause] ?? `${node} dropped out (${cause})`;
 }

@@ -141,11 +141,15 @@ function faultsTable(faults: readonly FaultOutcome[]): string {
     table(["FAULT", ...arms.map(upper)], rows),
     "The longest time without an acknowledged record, and other effects.",
     ...(faults.some(({ round = 1 }) => round > 1) ? ["Times are medians; an effect counts if any round had it."] : []),
+    ...(faults.some(({ believers }) => believers > 1) ? [BELIEVERS_NOTE] : []),
   ].join("\n");
 }
 
 const WIDE = { labelWidth: LABEL_WIDTH, noteWidth: 26 };
 const NARROW = { labelWidth: 26, noteWidth: 21 };
+
+const BELIEVERS_NOTE =
+  "A replaced controller counts as active until it learns of its successor. It can decide nothing.";
 
 /** Only the gap if nothing else went wrong; a dash if the arm has not met the fault. */
 export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly string[] {

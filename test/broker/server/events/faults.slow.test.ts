@@ -55,7 +55,9 @@ scenario("a killed leader, and its return; followers of the quorum remember it t
   ]);
 
   on.kill(3);
-  expect((await ask(on, 1)).lines).toContain("node 2 was elected, because node 1 was fenced or stopping");
+  expect((await ask(on, 1)).lines).toContain(
+    "node 2 was elected, because node 1 dropped out (only the active controller of that time knew why)",
+  );
 });
 
 scenario("a frozen leader is silent, and notes afterwards that it did not run", THREE, async (on) => {
