@@ -1,7 +1,7 @@
 /** Invariants of idempotent producers. */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { readBatchHeader } from "../../../protocol/records/batch.js";
-import { decodeVersioned } from "../../../protocol/wire/internal/prefix.js";
+import { decodeVersioned, prefixOf } from "../../../protocol/wire/internal/prefix.js";
 import { ProducerSnapshot } from "../../../protocol/wire/internal/producer-snapshot.js";
 import type { FileContent } from "../../sim-host/file-content.js";
 import type { LogReplica } from "../probes/log-replica.js";
@@ -47,6 +47,7 @@ export const sequencesContiguous: Invariant = {
 };
 
 const HEAD_BYTES = 10;
+const VERSION = 1;
 /** Snapshots are checked at every third scan, since the files are rarely written. */
 const EVERY = 3;
 
@@ -66,6 +67,7 @@ export const producerState: Invariant = {
       if (bytes.length < HEAD_BYTES || bytes.readUInt32BE(2) !== crc32c(bytes.subarray(6)) || offset > replica.end)
         return; // incomplete, or obsolete
       judged.add(file);
+      if (prefixOf(bytes) !== VERSION) return; // a flipped bit that the checksum does not cover: the node ignores the file too
       if (replica.start > 0) return; // it may include producers whose batches were deleted
       const { producerEntries } = decodeVersioned(ProducerSnapshot, bytes, "refuse");
       const kept = new Map(
