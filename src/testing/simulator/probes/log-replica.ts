@@ -15,6 +15,8 @@ import { type Placed, RecordFile, type RecordFileEvents, recordsOf } from "./rec
 export class LogEvents {
   /** A new batch, written by the first replica. */
   readonly onFirstWritten = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
+  /** The same, once its bytes can be read. A node that fetches or copies its own batch again does not repeat it. */
+  readonly onFirstAdded = new Listeners<{ readonly replica: LogReplica; readonly fact: BatchFact }>();
   /** `before` is the previous batch; null for the first one. */
   readonly onAdded = new Listeners<{
     readonly replica: LogReplica;
@@ -47,6 +49,8 @@ const EPOCHS_MAX = 65_536;
 export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEvents<BatchFact> {
   /** Files written by compaction. */
   readonly #swapped = new WeakSet<FileContent>();
+  /** Batches that no replica had before, and that are about to be added here. */
+  readonly #unseen = new Set<BatchFact>();
   readonly #names: {
     readonly written: DirectoryView<readonly RecordFile<BatchFact>[]>;
     readonly durable: DirectoryView<readonly RecordFile<BatchFact>[]>;
@@ -212,8 +216,11 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
   added(_file: RecordFile<BatchFact>, fact: BatchFact): void {
     const before = this.#tail;
     this.#tail = fact;
-    if (!this.#quiet) this.unsyncedFrom = Infinity;
-    if (!this.#quiet) this.events.onAdded.emit({ replica: this, fact, before });
+    const isFirst = this.#unseen.delete(fact);
+    if (this.#quiet) return;
+    this.unsyncedFrom = Infinity;
+    if (isFirst) this.events.onFirstAdded.emit({ replica: this, fact });
+    this.events.onAdded.emit({ replica: this, fact, before });
   }
 
   cut(_file: RecordFile<BatchFact>, facts: readonly BatchFact[]): void {
@@ -266,6 +273,7 @@ export class LogReplica extends RecordFolder<BatchFact> implements RecordFileEve
         );
       this.events.onFirstWritten.emit({ replica: this, fact });
     }
+    this.#unseen.add(fact);
     return { record: fact, at, end };
   };
 

@@ -61,8 +61,8 @@ export class ShareProbe {
   readonly onStored = new Listeners<StoredState>();
 
   constructor(logs: LogProbe) {
-    logs.onAdded.on(({ replica, fact }) => {
-      if (replica.facts.topic !== SHARE_STATE_TOPIC || fact.node !== replica.node) return;
+    logs.onFirstAdded.on(({ replica, fact }) => {
+      if (replica.facts.topic !== SHARE_STATE_TOPIC) return;
       for (const { key, value } of eachRecord(replica.bytesOf(fact) ?? new Uint8Array(0)))
         if (key !== null && value !== null) this.#stored(key, value);
     });

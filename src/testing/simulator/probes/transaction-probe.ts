@@ -25,8 +25,8 @@ export class TransactionProbe {
   readonly #ever = new Set<string>();
 
   constructor(logs: LogProbe) {
-    logs.onAdded.on(({ replica, fact }) => {
-      if (replica.facts.topic === TOPIC && fact.node === replica.node && !fact.control) this.#read(replica, fact);
+    logs.onFirstAdded.on(({ replica, fact }) => {
+      if (replica.facts.topic === TOPIC && !fact.control) this.#read(replica, fact);
     });
   }
 

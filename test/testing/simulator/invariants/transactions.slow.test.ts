@@ -42,6 +42,12 @@ class Log {
     this.#next += count;
   }
 
+  /** The node loses its batches, as with its disk. */
+  empty(): void {
+    this.stage.truncate(this.node, this.#path, 0);
+    this.#size = this.#next = 0;
+  }
+
   commit(): void {
     const replica = this.stage.probes.logs.replica(this.node, this.topic, 0);
     if (replica === null) throw new Error("there is no such replica");
@@ -136,6 +142,24 @@ test("markers-decided: a decision that was lost with its coordinator does not co
   };
   expect(play(true)).toEqual([]);
   expect(play(false)[0]).toContain("decided to abort it");
+});
+
+test("markers-decided: an earlier coordinator that fetches its own decision back does not decide again", () => {
+  const play = (commit: boolean) => {
+    const stage = new Stage(markersDecided);
+    const [log, state] = [new Log(stage, 1), new Log(stage, 2, "__transaction_state")];
+    state.add(decision(COMMITS));
+    state.add(decision(ABORTS));
+    state.commit();
+    state.empty();
+    state.add(decision(COMMITS));
+    log.add(data(0));
+    log.add(marker(commit));
+    stage.event();
+    return stage.violations;
+  };
+  expect(play(false)).toEqual([]);
+  expect(play(true).join()).toContain("decided to abort it");
 });
 
 test("stable-decided: a last stable offset is told from beyond an open transaction", () => {
