@@ -1,4 +1,5 @@
 /** What is known of damaged disks. What may be damaged is seen in whole runs. */
+import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { InvariantError } from "../../../src/platform/base/assert.js";
 import type { SimCluster } from "../../../src/testing/simulator/cluster/cluster.js";
@@ -35,6 +36,37 @@ test("a flipped bit is still there after its file was renamed", () => {
   tree.unlink(`${path}.renamed`);
   tree.makeDurable();
   expect(damage.lacks(2)).not.toContain("flipped");
+});
+
+const SEGMENT = "t-0/00000000000000000000.log";
+const EPOCHS = "t-0/leader-epoch-checkpoint";
+
+// A bit of "0123" is flipped, which makes it "0323".
+test.each([
+  ["is in a segment that was moved to another disk", SEGMENT, SEGMENT, "0323", true],
+  ["is in a moved segment whose end has changed since", SEGMENT, SEGMENT, "0399", true],
+  ["is in a compacted segment that got its name and was moved", `${SEGMENT}.swap`, SEGMENT, "0323", true],
+  ["is in a checkpoint that was moved", EPOCHS, EPOCHS, "0323", true],
+  ["is not in a segment that was fetched again", SEGMENT, SEGMENT, "0123", false],
+  ["is not in another segment that has the same byte there", SEGMENT, SEGMENT, "9323", false],
+  ["is not in a checkpoint that only begins alike", EPOCHS, EPOCHS, "0399", false],
+  ["is not in an equal file of another partition", EPOCHS, "t-1/leader-epoch-checkpoint", "0323", false],
+])("a flipped bit whose file is gone %s", (_, from, to, content, remains) => {
+  const { sim, cluster } = new Stage(lineage).run;
+  const { tree } = cluster.node(2).machine.disk;
+  const put = (path: string, text: string) => {
+    tree.makeDirectory(dirname(path));
+    const file = tree.createFile(path);
+    file.write(0, [Buffer.from(text)]);
+    file.completeSync(file.beginSync());
+    tree.makeDurable();
+  };
+  const damage = new DamageTracker(sim, cluster);
+  put(`/disk1/${from}`, "0123");
+  expect(damage.flip(2, `/disk1/${from}`, 1, 1)).toBe(true);
+  tree.unlink(`/disk1/${from}`);
+  put(`/disk2/${to}`, content);
+  expect(damage.lacks(2)).toBe(remains ? `byte 1 of /disk2/${to} of node 2 is still flipped` : "node 2 does not run");
 });
 
 test("a failing disk explains why a process ended, and never a slip of the code", () => {

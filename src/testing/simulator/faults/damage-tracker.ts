@@ -26,6 +26,7 @@ import type { Removals } from "../run.js";
 import type { Simulation } from "../../sim-host/simulation.js";
 
 interface Flip {
+  readonly path: string;
   readonly file: FileContent;
   readonly position: number;
   readonly bit: number;
@@ -136,7 +137,7 @@ export class DamageTracker {
     const file = disk.tree.durableFile(path);
     const before = file?.peekDurable()[position];
     if (file === null || before === undefined) return false;
-    this.#declare(id).flips.push({ file, position, bit, before }); // declared before observers see the change
+    this.#declare(id).flips.push({ path, file, position, bit, before }); // declared before observers see the change
     return disk.flipBit(path, position, bit);
   }
 
@@ -278,11 +279,24 @@ function lacksOfFolders(cluster: SimCluster, id: number, image: MetadataImage): 
   return null;
 }
 
-/** @returns where a flipped bit still is on disk, even if its file was renamed since; null if it is gone */
-function remaining(tree: FileTree, { file, position, before }: Flip): string | null {
-  const at = file.durableSize > position && file.peekDurable()[position] !== before;
-  const found = at ? tree.files("durable").find((one) => one.file === file) : undefined;
+/** @returns where a flipped bit still is on disk, even if its file was renamed or moved to another disk since; null if it is gone */
+function remaining(tree: FileTree, flip: Flip): string | null {
+  const { file, position, before } = flip;
+  if (file.durableSize <= position || file.peekDurable()[position] === before) return null;
+  const found = tree.files("durable").find((one) => one.file === file || isCopy(flip, one.path, one.file));
   return found === undefined ? null : `byte ${position} of ${found.path}`;
+}
+
+/** A move between disks copies damaged bytes as they are. A segment may have been truncated behind them since. */
+function isCopy(flip: Flip, path: string, file: FileContent): boolean {
+  const name = flip.path
+    .replace(/\.swap$/, "")
+    .split("/")
+    .slice(-2)
+    .join("/");
+  if (!path.endsWith(`/${name}`)) return false;
+  const end = name.endsWith(".log") ? flip.position + 1 : flip.file.durableSize;
+  return file.peekDurable().subarray(0, end).equals(flip.file.peekDurable().subarray(0, end));
 }
 
 /** It runs and reaches ZooKeeper but does not join: its disk has another cluster id or node id. */
