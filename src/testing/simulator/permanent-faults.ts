@@ -1,6 +1,6 @@
 /** For the second phase: every node outside of the healthy core gets a permanent fault. */
+import { controllerAmong } from "./controllers.js";
 import type { ActiveFaults } from "./faults/active-faults.js";
-import { NAMES_SILENT } from "./faults/fault-injectors.js";
 import type { FaultListener } from "./faults/fault-schedule.js";
 import { bothWays } from "./faults/link-faults.js";
 import type { Run } from "./run.js";
@@ -9,15 +9,12 @@ const PERMANENT_FAULTS = ["kill", "power-loss", "isolate", "freeze", "disk-stall
 
 /**
  * Nodes outside of the core, and one member of the ensemble, keep their current faults, and get one of the above at random.
- * If the plan has faults of name servers, the core has none in this phase: running nodes must not need them.
  * @returns ends the added faults
  */
 export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: FaultListener): () => void {
   const seeded = run.sim.seeded.fork("outside");
-  const { core, faults } = run.plan;
+  const { core } = run.plan;
   const undos: (() => void)[] = [];
-  if (faults.some(({ kind }) => kind === NAMES_SILENT))
-    undos.push(activeFaults.silentNames(core.map((id) => run.cluster.node(id).machine.name)));
   for (const node of run.cluster.nodes) {
     const { id, machine } = node;
     if (core.includes(id)) continue;
@@ -44,4 +41,15 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: 
   return () => {
     for (const undo of undos) undo();
   };
+}
+
+/**
+ * The nodes of the core that can become ready while the others are still there. A controller outside of the core keeps
+ * its faults, and stays active if they cut it off from a part of the core only. That part waits until it is gone.
+ */
+export function coreWithinReach({ cluster, plan: { core } }: Run, activeFaults: ActiveFaults): readonly number[] {
+  const controller = controllerAmong(cluster);
+  if (controller === null || core.includes(controller.id)) return core;
+  const reached = core.filter((id) => !activeFaults.isCut(cluster.node(controller.id), cluster.node(id)));
+  return reached.length > 0 ? reached : core;
 }

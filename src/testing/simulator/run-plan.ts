@@ -25,7 +25,7 @@ import {
 } from "./health.js";
 import { realMs } from "../sim-host/real-world.js";
 import type { Checker } from "./invariants/invariant.js";
-import { failOutsideCore } from "./permanent-faults.js";
+import { coreWithinReach, failOutsideCore } from "./permanent-faults.js";
 import { count } from "./maps.js";
 import type { Plan } from "./plan/plan.js";
 import { machineOptions } from "./plan/draw.js";
@@ -196,12 +196,16 @@ class Running {
       );
       if (this.#isOver()) return;
     }
-    if (this.plan.faults.some(({ kind }) => kind === NAMES_SILENT)) {
-      await this.#until("core-liveness", phases.coreMs, () => notReadyReason(this.#cluster, core)); // a starting node may need DNS
-      if (this.#isOver()) return;
-    }
+    // If the plan has faults of name servers, the core loses them too: a starting node may need them, a ready one must not.
+    const losesNames = this.plan.faults.some(({ kind }) => kind === NAMES_SILENT);
+    if (losesNames) await this.#untilReady(() => coreWithinReach(this.#run, this.#activeFaults));
+    if (this.#isOver()) return;
     const could = partitionsOfCore(this.#cluster, core);
     const soften = failOutsideCore(this.#run, this.#activeFaults, this.#onFault);
+    if (losesNames) await this.#untilReady(() => core);
+    const answerNames = this.#activeFaults.silentNames(
+      losesNames ? core.map((id) => this.#cluster.node(id).machine.name) : [],
+    );
     const acknowledged = () => this.#counts.acknowledged.all;
     const before = acknowledged();
     const written = new Set(
@@ -215,7 +219,12 @@ class Running {
     await this.#until("core-liveness", phases.coreMs, lacks);
     await this.#runUntil(this.#sim.nowMs + CORE_DWELL_MS);
     this.#endPhase();
+    answerNames();
     soften();
+  }
+
+  #untilReady(ids: () => readonly number[]): Promise<void> {
+    return this.#until("core-liveness", this.plan.phases.coreMs, () => notReadyReason(this.#cluster, ids()));
   }
 
   async #healed(): Promise<void> {

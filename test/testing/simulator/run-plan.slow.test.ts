@@ -82,6 +82,30 @@ test(
   LONG_MS,
 );
 
+test.each([
+  { state: "stalled", way: "out" },
+  { state: "black-hole", way: "in" },
+])("a node of the core that starts cut off from the controller ($way) is ready once that is gone", async (cut) => {
+  const result = await runPlan(
+    {
+      ...plan("outside"),
+      settings: { "offsets.topic.num.partitions": "1" },
+      phases: { faultsMs: 6_000, coreMs: 45_000, healedMs: 40_000 },
+      core: [2, 3],
+      topics: [{ name: "t", partitions: 1, replicas: 3, configs: {} }],
+      clients: [],
+      faults: [
+        { kind: "names-silent", atMs: 3_000, forMs: 100, nodes: [2], with: {} },
+        { kind: "kill", atMs: 4_000, forMs: 1_900, nodes: [2], with: {} },
+        { kind: "one-way", atMs: 5_000, forMs: 60_000, nodes: [1], with: { ...cut, to: "one" } },
+      ],
+    },
+    PARTS,
+  );
+  expect(result.violations).toEqual([]);
+  expect(result.bites["one-way"]).toBe(1);
+});
+
 test(
   "disks that lie about their syncs lose what was acknowledged, and clients alone see it",
   async () => {

@@ -180,7 +180,7 @@ export const halfOpen = ending("half-open");
 
 /**
  * DNS lookups of these nodes hang. Running nodes must not need them, and starting nodes must find the others
- * afterwards. In plans with this fault, the healthy core has no DNS in the second phase (permanent-faults.ts).
+ * afterwards. In plans with this fault, the healthy core has no DNS in the second phase (run-plan.ts).
  */
 export const namesSilent: FaultInjector = {
   effects: ["name-unanswered"],
