@@ -25,11 +25,21 @@ const [HOST, RECORDS, SECURITY, REPORTS] = [
   "protocol/security",
   "protocol/reports",
 ];
+const SCHEMAS = "protocol/schemas";
 const CLIENT = ["client/connection", "client/cluster", "client/admin", "client/producer"];
+const REGISTRY_CLIENT = [SCHEMAS, "client/schemas"];
 const METADATA = ["controller/metadata", "controller/coordination"];
 const COORDINATORS = [...METADATA, "controller/raft", "controller/quorum", "controller/zookeeper"];
 const REPLICAS = [...METADATA, "broker/log", "broker/replication"];
-const BROKER = [...REPLICAS, "broker/shards", "broker/transactions", "broker/share", "broker/groups", "broker/server"];
+const BROKER = [
+  ...REPLICAS,
+  "broker/shards",
+  "broker/transactions",
+  "broker/share",
+  "broker/groups",
+  "broker/schemas",
+  "broker/server",
+];
 
 /** What each part of those folders may import beside itself. What is not listed is forbidden. */
 export const INWARD: { readonly [part: string]: readonly string[] } = {
@@ -41,12 +51,14 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "protocol/wire": PLAIN,
   "protocol/records": WIRE,
   "protocol/security": WIRE,
+  "protocol/schemas": WIRE,
   "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
 
   "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code
   "client/cluster": [...WIRE, SECURITY, REPORTS, "client/connection"],
   "client/admin": [...WIRE, RECORDS, SECURITY, REPORTS, "client/connection", "client/cluster"],
   "client/producer": [...WIRE, RECORDS, SECURITY, "client/connection", "client/cluster", "client/admin"],
+  "client/schemas": [...WIRE, SECURITY, SCHEMAS, "client/connection", "client/cluster"],
   "client/queue": [...WIRE, RECORDS, SECURITY, ...CLIENT],
 
   "controller/raft": [...WORLD, REPORTS], // has not heard of topics
@@ -61,28 +73,41 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "broker/transactions": [...WIRE, ...REPLICAS, "broker/shards"],
   "broker/share": [...WIRE, RECORDS, ...REPLICAS, "broker/shards"],
   "broker/groups": [...WIRE, REPORTS, ...REPLICAS, "broker/shards", "broker/share"],
-  "broker/server": [...WIRE, RECORDS, SECURITY, REPORTS, ...BROKER.filter((part) => part !== "broker/log")],
+  "broker/schemas": [...WIRE, RECORDS, SECURITY, SCHEMAS, ...REPLICAS, "broker/shards"],
+  "broker/server": [...WIRE, RECORDS, SECURITY, SCHEMAS, REPORTS, ...BROKER.filter((part) => part !== "broker/log")],
 
   "node/metrics": [
     ...[...WIRE, RECORDS, REPORTS, "controller/raft", "controller/quorum"],
     ...BROKER.filter((part) => part !== "broker/shards"),
   ],
-  node: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, "client/connection", ...COORDINATORS, ...BROKER, "node/metrics"],
+  node: [
+    ...WIRE,
+    HOST,
+    RECORDS,
+    SECURITY,
+    SCHEMAS,
+    REPORTS,
+    "client/connection",
+    ...COORDINATORS,
+    ...BROKER,
+    "node/metrics",
+  ],
 
   // The file of `kontiki apply`.
-  "tools/cluster-file": [...PLAIN, HOST, SECURITY, "controller/metadata", "node"],
-  tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, "node", "tools/cluster-file"],
+  "tools/cluster-file": [...PLAIN, HOST, SECURITY, SCHEMAS, "controller/metadata", "node"],
+  tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],
   "console/page": [...PLAIN, REPORTS, "console/drawings"], // runs in a browser
   // A client of the cluster, on a thread of its own: nothing imports it.
-  "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, "node", "tools"],
+  "console/server": [...WIRE, HOST, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools"],
 
   "testing/sim-host": WIRE, // the twin of host/: the protocol for the size of a frame alone
   // It looks into everything.
   "testing/simulator": [
     ...WIRE,
     RECORDS,
+    SCHEMAS,
     REPORTS,
     "client/connection",
     ...COORDINATORS,
@@ -92,7 +117,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   ],
   // A cluster inside a test: simulated machines, real clients.
   "testing/kit": [
-    ...[...WIRE, HOST, RECORDS, SECURITY, "controller/quorum", ...BROKER, "node", "tools/cluster-file"],
+    ...[...WIRE, HOST, RECORDS, SECURITY, SCHEMAS, "controller/quorum", ...BROKER, "node", "tools/cluster-file"],
     ...["testing/sim-host", "testing/simulator"],
   ],
   // Comparisons and demonstrations.
@@ -116,6 +141,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
       SECURITY,
       REPORTS,
       ...CLIENT,
+      ...REGISTRY_CLIENT,
       "node",
       "tools",
       "tools/cluster-file",
