@@ -14,7 +14,7 @@ const SILENT_DISK_MS = 3_000;
  * `troubles` may name addresses, so they are only sent to clients that may describe the cluster.
  */
 export function brokerStateOf(
-  { admission, authorizer, coordination, nodeId, world }: BrokerServices,
+  { admission, authorizer, coordination, nodeId, settings, world }: BrokerServices,
   { connection }: Pick<RequestContext, "connection">,
 ) {
   const { silentMs } = world.disk;
@@ -29,7 +29,13 @@ export function brokerStateOf(
     isServing: admission.isOpen,
     controllerId: coordination.controller ?? -1,
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["its log has the reason"],
+    registry: isRegistryOn(settings) ? "on" : "off",
   };
+}
+
+/** Whether clients may call the schema registry at this broker. */
+export function isRegistryOn(settings: BrokerServices["settings"]): boolean {
+  return (settings.text("kontiki.schemas.listener") ?? "") !== "";
 }
 
 // The versions of Kafka's features (KIP-584) in this cluster follow from our own feature level, and cannot be changed.

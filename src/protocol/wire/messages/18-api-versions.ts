@@ -42,6 +42,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
     isServing: bool(), // false: requests wait
     controllerId: int32(), // as this broker knows it; -1: none
     troubles: array(string()), // what keeps it from its cluster, each in a sentence
+    registry: tagged(0, string()), // the schema registry on this broker: "on" or "off"; empty from a build that has none
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;
