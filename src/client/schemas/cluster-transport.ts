@@ -1,0 +1,37 @@
+/** The cluster's own registry, over Kafka's protocol and with the connection's login. */
+import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
+import { CallRegistryRequest, CallRegistryResponse } from "../../protocol/wire/internal/call-registry.js";
+import type { ClusterClient } from "../cluster/cluster-client.js";
+import { Retriable, UserError } from "../cluster/errors.js";
+import type { KafkaClient } from "../cluster/kafka-client.js";
+import { SHORT } from "../cluster/retry.js";
+import type { RegistryTransport } from "./transport.js";
+
+/** A broker looks for the registry's leader for 30 s before it answers with an error. */
+const RESPONSE_MS = 40_000;
+
+/** By the handshake, so it costs no request. */
+export const hasRegistry = (client: KafkaClient): boolean => client.broker.greeting.state?.registry === "on";
+
+export function clusterTransport(cluster: ClusterClient): RegistryTransport {
+  return {
+    name: "the cluster's registry",
+    call: (call) => cluster.anyBroker((broker) => callAt(broker, call).catch(failed(call)), SHORT.forMs),
+  };
+}
+
+async function callAt(broker: KafkaClient, { method, target, body }: RegistryCall): Promise<RegistryResponse | null> {
+  if (!hasRegistry(broker)) return null;
+  const request = { method, target, body: Buffer.from(body), forwarded: [] };
+  const response = await broker.askOwn(CallRegistryRequest, CallRegistryResponse, request, RESPONSE_MS);
+  if (response === null) throw new Retriable("the broker closed the connection during a request to its registry");
+  return response.isOff ? null : { status: response.status, body: Buffer.from(response.body).toString() };
+}
+
+/** A deletion is not sent twice: the second would be refused because of the first. */
+function failed({ method }: RegistryCall): (error: unknown) => never {
+  return (error) => {
+    if (method !== "DELETE" || !(error instanceof Retriable)) throw error;
+    throw new UserError(`${error.message}; the deletion may have been carried out`, error.fault);
+  };
+}

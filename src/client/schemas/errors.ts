@@ -1,0 +1,49 @@
+/** Why a registry has not done what it was asked. */
+import { UserError } from "../cluster/errors.js";
+
+/** Confluent's codes that callers decide by. */
+export const REGISTRY_CODES = {
+  noSubject: 40401,
+  noVersion: 40402,
+  noSchema: 40403,
+  subjectSoftDeleted: 40404,
+  versionSoftDeleted: 40406,
+  noLevel: 40408,
+  noMode: 40409,
+  referenced: 42206,
+} as const;
+
+/** The registry has answered with an error. */
+export class RegistryRefusal extends UserError {
+  /**
+   * @param code   Confluent's; the status where the response has none
+   * @param detail the registry's own message
+   */
+  constructor(
+    message: string,
+    readonly status: number,
+    readonly code: number,
+    readonly detail: string,
+  ) {
+    super(message);
+  }
+}
+
+export class NoRegistry extends UserError {
+  constructor() {
+    super(
+      "this cluster has no schema registry: turn it on with the brokers' setting kontiki.schemas.listener, or name another with --registry URL",
+    );
+  }
+}
+
+export const isRefusal = (error: unknown, ...codes: readonly number[]): error is RegistryRefusal =>
+  error instanceof RegistryRefusal && codes.includes(error.code);
+
+/** @returns null where the registry says that it has no such thing. A bare 404 is from another kind of server */
+export function unlessMissing<T>(work: Promise<T>): Promise<T | null> {
+  return work.catch((error: unknown) => {
+    if (error instanceof RegistryRefusal && error.status === 404 && error.code !== 404) return null;
+    throw error;
+  });
+}

@@ -1,0 +1,178 @@
+/**
+ * Confluent's REST API with types, for any registry.
+ *
+ * Each method throws NoRegistry where the cluster has none, RegistryRefusal for an error of the registry, and the
+ * errors of its transport. `unlessMissing` turns "not found" into null.
+ */
+import type { RegistryResponse } from "../../protocol/schemas/call.js";
+import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
+import { UserError } from "../cluster/errors.js";
+import { NoRegistry, RegistryRefusal, unlessMissing } from "./errors.js";
+import * as shapes from "./responses.js";
+import type { Compatibility, Level, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
+import type { RegistryTransport } from "./transport.js";
+
+export type Version = number | "latest";
+
+interface Deleted {
+  /** Also what is soft-deleted. */
+  readonly deleted?: boolean | undefined;
+}
+
+interface Normalize {
+  readonly normalize?: boolean | undefined;
+}
+
+const { field, integer, listOf, text } = shapes;
+
+export class RegistryClient {
+  constructor(readonly transport: RegistryTransport) {}
+
+  // ---- Reading
+
+  /** Whether there is a registry at all. */
+  async exists(): Promise<boolean> {
+    return (await this.transport.call({ method: "GET", target: "/schemas/types", body: "" })) !== null;
+  }
+
+  subjects({ deleted }: Deleted = {}): Promise<readonly string[]> {
+    return this.#get(`/subjects${query({ deleted })}`, listOf(text));
+  }
+
+  versions(subject: string, { deleted }: Deleted = {}): Promise<readonly number[]> {
+    return this.#get(`${pathOf(subject)}/versions${query({ deleted })}`, listOf(integer));
+  }
+
+  version(subject: string, version: Version, { deleted }: Deleted = {}): Promise<RegisteredSchema> {
+    return this.#get(`${pathOf(subject)}/versions/${version}${query({ deleted })}`, shapes.registeredSchema);
+  }
+
+  schemaById(id: number): Promise<Schema> {
+    return this.#get(`/schemas/ids/${id}`, shapes.schema);
+  }
+
+  schemaByGuid(guid: string): Promise<Schema> {
+    return this.#get(`/schemas/guids/${encodeURIComponent(guid)}`, shapes.schema);
+  }
+
+  /** The versions that have this id. */
+  versionsOfId(id: number): Promise<readonly SubjectVersion[]> {
+    return this.#get(`/schemas/ids/${id}/versions`, listOf(shapes.subjectVersion));
+  }
+
+  /** The ids of the schemas that refer to this version. */
+  referencedBy(subject: string, version: Version): Promise<readonly number[]> {
+    return this.#get(`${pathOf(subject)}/versions/${version}/referencedby`, listOf(integer));
+  }
+
+  /** @returns null if the subject does not have this schema */
+  lookUp(subject: string, schema: Schema, { normalize }: Normalize = {}): Promise<RegisteredSchema | null> {
+    const target = `${pathOf(subject)}${query({ normalize })}`;
+    return unlessMissing(this.#call("POST", target, bodyOf(schema), shapes.registeredSchema));
+  }
+
+  /** Compares as a registration would, by the subject's level. @param version compares with this one alone */
+  async check(subject: string, schema: Schema, version?: Version): Promise<Compatibility> {
+    const target = `/compatibility${pathOf(subject)}/versions${version === undefined ? "" : `/${version}`}`;
+    return this.#call("POST", `${target}?verbose=true`, bodyOf(schema), shapes.compatibility);
+  }
+
+  /** The level of subjects that have none of their own. */
+  defaultLevel(): Promise<Level> {
+    return this.#get("/config", shapes.level);
+  }
+
+  /** @returns null if the subject has no level of its own */
+  levelOf(subject: string): Promise<Level | null> {
+    return unlessMissing(this.#get(`/config/${encodeURIComponent(subject)}`, shapes.level));
+  }
+
+  /** The mode in force. @param subject null: of the whole registry */
+  mode(subject: string | null): Promise<string> {
+    const target = subject === null ? "/mode" : `/mode/${encodeURIComponent(subject)}?defaultToGlobal=true`;
+    return this.#get(target, (json) => text(field(json, "mode")));
+  }
+
+  /** The schema with the texts of all that it refers to, as a SchemaFormat parses it. */
+  async sourceOf(schema: Pick<Schema, "text" | "references">): Promise<SchemaSource> {
+    const imports: SchemaImport[] = [];
+    const seen = new Set<string>();
+    const visit = async ({ references }: Pick<Schema, "references">): Promise<void> => {
+      for (const { name, subject, version } of references) {
+        if (seen.has(name)) continue;
+        if (seen.add(name).size > SCHEMA_LIMITS.imports)
+          throw new UserError(`the schema refers to more than ${SCHEMA_LIMITS.imports} others`);
+        const imported = await this.version(subject, version, { deleted: true });
+        await visit(imported);
+        imports.push({ name, text: imported.text });
+      }
+    };
+    await visit(schema);
+    return { text: schema.text, imports };
+  }
+
+  // ---- Changing
+
+  /** @returns its id, also if the subject has it already */
+  register(subject: string, schema: Schema, { normalize }: Normalize = {}): Promise<number> {
+    const target = `${pathOf(subject)}/versions${query({ normalize })}`;
+    return this.#call("POST", target, bodyOf(schema), (json) => integer(field(json, "id")));
+  }
+
+  setLevel(subject: string, level: Level): Promise<void> {
+    return this.#call("PUT", `/config/${encodeURIComponent(subject)}`, { compatibility: level }, () => undefined);
+  }
+
+  /** The subject follows the default level again. */
+  removeLevel(subject: string): Promise<void> {
+    return this.#call("DELETE", `/config/${encodeURIComponent(subject)}`, null, () => undefined);
+  }
+
+  /** For good only after a soft deletion. @returns the versions */
+  deleteSubject(subject: string, { permanent = false } = {}): Promise<readonly number[]> {
+    return this.#call("DELETE", `${pathOf(subject)}${query({ permanent })}`, null, listOf(integer));
+  }
+
+  deleteVersion(subject: string, version: number, { permanent = false } = {}): Promise<number> {
+    return this.#call("DELETE", `${pathOf(subject)}/versions/${version}${query({ permanent })}`, null, integer);
+  }
+
+  #get<T>(target: string, shape: Shape<T>): Promise<T> {
+    return this.#call("GET", target, null, shape);
+  }
+
+  async #call<T>(method: string, target: string, body: object | null, shape: Shape<T>): Promise<T> {
+    const { name } = this.transport;
+    const response = await this.transport.call({ method, target, body: body === null ? "" : JSON.stringify(body) });
+    if (response === null) throw new NoRegistry();
+    if (response.status < 200 || response.status >= 300) throw refusalOf(name, response);
+    try {
+      return shape(JSON.parse(response.body));
+    } catch {
+      throw new UserError(`${name} does not answer as a schema registry does (${method} ${target})`);
+    }
+  }
+}
+
+const pathOf = (subject: string) => `/subjects/${encodeURIComponent(subject)}`;
+
+function query(flags: { readonly [name: string]: boolean | undefined }): string {
+  const set = Object.keys(flags).filter((name) => flags[name] === true);
+  return set.length === 0 ? "" : `?${set.map((name) => `${name}=true`).join("&")}`;
+}
+
+/** Registries from before Protobuf refuse the fields that came with it. */
+function bodyOf({ type, text, references }: Schema): object {
+  return { schema: text, ...(type !== "AVRO" && { schemaType: type }), ...(references.length > 0 && { references }) };
+}
+
+function refusalOf(name: string, { status, body }: RegistryResponse): RegistryRefusal {
+  try {
+    const json: unknown = JSON.parse(body);
+    const [code, detail] = [integer(field(json, "error_code")), text(field(json, "message"))];
+    return new RegistryRefusal(`${name}: ${detail}`, status, code, detail);
+  } catch {
+    const detail = `HTTP status ${status}`;
+    return new RegistryRefusal(`${name} does not answer as a schema registry does: ${detail}`, status, status, detail);
+  }
+}

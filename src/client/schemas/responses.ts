@@ -1,0 +1,88 @@
+/** What a registry answers, checked and typed: it may be any server that a user has named. Pure. */
+import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/format.js";
+
+export const LEVELS = [
+  "NONE",
+  "BACKWARD",
+  "BACKWARD_TRANSITIVE",
+  "FORWARD",
+  "FORWARD_TRANSITIVE",
+  "FULL",
+  "FULL_TRANSITIVE",
+] as const;
+export type Level = (typeof LEVELS)[number];
+
+export interface SubjectVersion {
+  readonly subject: string;
+  readonly version: number;
+}
+
+export interface SchemaReference extends SubjectVersion {
+  /** Avro's full name, Protobuf's import path, or JSON Schema's `$ref`. */
+  readonly name: string;
+}
+
+export interface Schema {
+  readonly type: SchemaType;
+  readonly text: string;
+  readonly references: readonly SchemaReference[];
+}
+
+export interface RegisteredSchema extends Schema, SubjectVersion {
+  readonly id: number;
+}
+
+export interface Compatibility {
+  readonly isCompatible: boolean;
+  /** As the registry words them. */
+  readonly messages: readonly string[];
+}
+
+/** The response does not have the shape of Confluent's API. */
+export class Malformed extends Error {}
+
+export type Shape<T> = (json: unknown) => T;
+
+function malformed(): never {
+  throw new Malformed();
+}
+
+export const text: Shape<string> = (json) => (typeof json === "string" ? json : malformed());
+export const integer: Shape<number> = (json) =>
+  typeof json === "number" && Number.isSafeInteger(json) ? json : malformed();
+
+export function listOf<T>(item: Shape<T>): Shape<readonly T[]> {
+  return (json) => (Array.isArray(json) ? json.map(item) : malformed());
+}
+
+export function field(json: unknown, name: string): unknown {
+  return typeof json === "object" && json !== null ? Reflect.get(json, name) : malformed();
+}
+
+export const subjectVersion: Shape<SubjectVersion> = (json) => ({
+  subject: text(field(json, "subject")),
+  version: integer(field(json, "version")),
+});
+
+const reference: Shape<SchemaReference> = (json) => ({ name: text(field(json, "name")), ...subjectVersion(json) });
+
+export const schema: Shape<Schema> = (json) => ({
+  type: SCHEMA_TYPES.find((type) => type === (field(json, "schemaType") ?? "AVRO")) ?? malformed(),
+  text: text(field(json, "schema")),
+  references: listOf(reference)(field(json, "references") ?? []),
+});
+
+export const registeredSchema: Shape<RegisteredSchema> = (json) => ({
+  ...subjectVersion(json),
+  id: integer(field(json, "id")),
+  ...schema(json),
+});
+
+export const level: Shape<Level> = (json) =>
+  LEVELS.find((known) => known === field(json, "compatibilityLevel")) ?? malformed();
+
+export const compatibility: Shape<Compatibility> = (json) => {
+  const isCompatible = field(json, "is_compatible");
+  if (typeof isCompatible !== "boolean") malformed();
+  return { isCompatible, messages: listOf(text)(field(json, "messages") ?? []) };
+};

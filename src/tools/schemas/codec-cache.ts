@@ -1,0 +1,53 @@
+/** What a decoder has learnt of a registry, within limits. Rights differ, so users must not share one. */
+import type { RecordCodec, SchemaType } from "../../protocol/schemas/format.js";
+import type { SchemaId } from "../../protocol/schemas/framing.js";
+
+export const CACHE_LIMITS = { schemas: 1_000, textBytes: 16 << 20, failures: 1_000 } as const;
+
+export interface KnownSchema {
+  readonly type: SchemaType;
+  readonly codec: RecordCodec;
+  /** Of its text and its imports. */
+  readonly textBytes: number;
+}
+
+export interface Failure {
+  /** "unknown" is what other binary data mostly gets that starts like a schema's id. */
+  readonly cause: "no-registry" | "unknown" | "unavailable" | "denied" | "invalid-schema";
+  readonly reason: string;
+  /** The registry is asked again from then on. */
+  readonly untilMs: number;
+}
+
+export class CodecCache {
+  /** The oldest is first, and goes first. An id never gets another schema, so these do not expire. */
+  readonly #schemas = new Map<SchemaId, KnownSchema>();
+  readonly #failures = new Map<SchemaId, Failure>();
+  #textBytes = 0;
+  /** Holds for every id that is not known. */
+  outage: Failure | null = null;
+
+  get(id: SchemaId, nowMs: number): KnownSchema | Failure | null {
+    const known = this.#schemas.get(id);
+    if (known !== undefined) return known;
+    return [this.#failures.get(id), this.outage].find((failure) => failure != null && nowMs < failure.untilMs) ?? null;
+  }
+
+  add(id: SchemaId, schema: KnownSchema): void {
+    if (this.#schemas.has(id)) return;
+    this.#textBytes += schema.textBytes;
+    for (const [oldest, { textBytes }] of this.#schemas) {
+      if (this.#schemas.size < CACHE_LIMITS.schemas && this.#textBytes <= CACHE_LIMITS.textBytes) break;
+      this.#schemas.delete(oldest);
+      this.#textBytes -= textBytes;
+    }
+    this.#schemas.set(id, schema);
+  }
+
+  addFailure(id: SchemaId, failure: Failure): void {
+    this.#failures.delete(id);
+    const [oldest] = this.#failures.keys();
+    if (oldest !== undefined && this.#failures.size >= CACHE_LIMITS.failures) this.#failures.delete(oldest);
+    this.#failures.set(id, failure);
+  }
+}
