@@ -1,6 +1,9 @@
+import { AVRO } from "./avro/avro.js";
 import { SchemaError, type SchemaFormat, type SchemaType } from "./format.js";
 
-const FORMATS: { readonly [type in SchemaType]?: SchemaFormat } = {};
+const FORMATS: { readonly [type in SchemaType]?: SchemaFormat } = {
+  AVRO,
+};
 
 export function formatOf(type: SchemaType): SchemaFormat {
   const format = FORMATS[type];

@@ -1,0 +1,26 @@
+/**
+ * Avro for the registry and the tools. Confluent's registry calls Apache Avro for Java, so that library decides what
+ * is valid, how it is printed and what is compatible: test/foreign/avro.sh compares the two.
+ *
+ *   text ─ parse ─▶ types ─┬─ print ─────────▶ stored or normalized text
+ *                          ├─ compatibility ─▶ reasons
+ *                          └─ decode, encode ─ bytes ◀─▶ JSON
+ */
+
+import type { SchemaFormat } from "../format.js";
+import { avroIncompatibilities } from "./compatibility.js";
+import { decodeAvro } from "./decode.js";
+import { encodeAvro } from "./encode.js";
+import { parseAvro } from "./parse.js";
+import { printAvro } from "./print.js";
+import type { AvroSchema } from "./types.js";
+
+export const AVRO: SchemaFormat<AvroSchema> = {
+  parse: parseAvro,
+  print: printAvro,
+  incompatibilities: (reader, writer) => avroIncompatibilities(reader.root, writer.root),
+  codec: ({ root }) => ({
+    decode: (payload) => decodeAvro(root, payload),
+    encode: (json) => encodeAvro(root, json),
+  }),
+};

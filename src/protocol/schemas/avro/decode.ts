@@ -1,0 +1,192 @@
+/** Avro's binary encoding to JSON. Time and memory are bounded by the size of the payload, whatever it claims. */
+
+import { asBuffer } from "../../../platform/base/bytes.js";
+import { ProtocolError, Reader } from "../../wire/reader.js";
+import { SCHEMA_LIMITS } from "../format.js";
+import { type Json, JsonNumber, printJson } from "../json-text.js";
+import { isTemporal, logicalTypeOf } from "./logical-types.js";
+import { printDecimal, printTemporal, printUuid } from "./logical-values.js";
+import { unwrap, valueError, type ValuePath } from "./record-json.js";
+import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
+
+/** Nulls and empty records take no bytes, so a few bytes can stand for any number of them. */
+const VALUES = { free: 100_000, perByte: 8, max: 8_000_000 } as const;
+/** The same for the names of fields, symbols and branches, which the schema supplies, and for strings. */
+const MAX_CHARACTERS = 64 * 1024 * 1024;
+
+export function decodeAvro(type: AvroType, payload: Uint8Array): string {
+  const text = printJson(new Decoder(payload).document(type));
+  // Bytes often have these control characters, which JSON would let through to a terminal.
+  return text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
+}
+
+class Decoder {
+  readonly #reader: Reader;
+  readonly #path: ValuePath = [];
+  readonly #maxValues: number;
+  #values = 0;
+  #characters = 0;
+
+  constructor(payload: Uint8Array) {
+    this.#reader = new Reader(payload);
+    this.#maxValues = Math.min(VALUES.max, VALUES.free + VALUES.perByte * payload.length);
+  }
+
+  document(type: AvroType): Json {
+    try {
+      // Confluent's serializers write the value of the schema "bytes" without a length.
+      const json = type.kind === "bytes" ? this.#bytes(type, this.#reader.remaining) : this.#value(type);
+      if (this.#reader.remaining > 0)
+        throw this.#error(`the value ends before the last ${this.#reader.remaining} bytes`);
+      return json;
+    } catch (error) {
+      throw error instanceof ProtocolError ? this.#error(error.message) : error;
+    }
+  }
+
+  #value(type: AvroType): Json {
+    this.#checkRoomFor(1);
+    this.#values++;
+    switch (type.kind) {
+      case "null":
+        return null;
+      case "boolean": {
+        const byte = this.#reader.int8() & 0xff;
+        if (byte > 1) throw this.#error(`${byte} is not a boolean`);
+        return byte === 1;
+      }
+      case "int":
+      case "long":
+        return this.#integer(type);
+      case "float":
+        return floatJson(shortestFloat(asBuffer(this.#reader.view(4)).readFloatLE()));
+      case "double":
+        return floatJson(asBuffer(this.#reader.view(8)).readDoubleLE());
+      case "bytes":
+        return this.#bytes(type, this.#length());
+      case "fixed":
+        return this.#bytes(type, type.size);
+      case "string":
+        return this.#string();
+      case "enum":
+        return this.#counted(this.#pick(type.symbols, "enum's symbols"));
+      case "union":
+        return this.#union(type);
+      case "record":
+        return this.#record(type);
+      case "array":
+      case "map":
+        return this.#collection(type);
+    }
+  }
+
+  #integer(type: AvroType): Json {
+    const value = this.#reader.varlong();
+    if (type.kind === "int" && BigInt.asIntN(32, value) !== value) throw this.#error(`${value} is not an int`);
+    const logical = logicalTypeOf(type);
+    return (isTemporal(logical) ? printTemporal(value, logical) : undefined) ?? new JsonNumber(String(value));
+  }
+
+  #bytes(type: AvroType, length: number): Json {
+    const bytes = this.#reader.view(length);
+    const logical = logicalTypeOf(type);
+    if (logical?.name === "uuid") return printUuid(bytes);
+    const decimal = logical?.name === "decimal" ? printDecimal(bytes, logical) : undefined;
+    this.#counted(decimal?.text ?? "");
+    return decimal ?? this.#counted(asBuffer(bytes).toString("latin1"));
+  }
+
+  #string(): string {
+    return this.#counted(this.#reader.text(this.#length()));
+  }
+
+  /** The branch is named unless it is null, or the only other one and its value does not look like a name itself. */
+  #union(union: UnionType): Json {
+    const branch = this.#pick(union.branches, "union's branches");
+    const value = this.#value(branch);
+    const isOnly = union.branches.length === (union.indexes.has("null") ? 2 : 1);
+    if (value === null || (isOnly && unwrap(union, value) === undefined)) return value;
+    return new Map([[this.#counted(typeName(branch)), value]]);
+  }
+
+  #record(record: RecordType): Json {
+    const json = new Map<string, Json>();
+    for (const { name, type } of record.fields.values()) json.set(this.#counted(name), this.#inside(name, type));
+    return json;
+  }
+
+  #collection({ kind, element }: CollectionType): Json {
+    const items: Json[] = [];
+    const entries = new Map<string, Json>();
+    for (let count = this.#blockCount(); count > 0; count = this.#blockCount()) {
+      for (; count > 0; count--) {
+        if (kind === "array") {
+          items.push(this.#inside(items.length, element));
+        } else {
+          const key = this.#string();
+          entries.set(key, this.#inside(key, element));
+        }
+      }
+    }
+    return kind === "array" ? items : entries;
+  }
+
+  /** A negative count is followed by the block's size in bytes. */
+  #blockCount(): number {
+    const count = Number(this.#reader.varlong());
+    if (count < 0) this.#length();
+    this.#checkRoomFor(Math.abs(count));
+    return Math.abs(count);
+  }
+
+  #inside(step: string | number, type: AvroType): Json {
+    if (this.#path.push(step) > SCHEMA_LIMITS.depth)
+      throw this.#error(`nested deeper than ${SCHEMA_LIMITS.depth} levels`);
+    const json = this.#value(type);
+    this.#path.pop();
+    return json;
+  }
+
+  #pick<Item>(items: readonly Item[], what: string): Item {
+    const index = this.#reader.varlong();
+    const item = items[Number(index)];
+    if (item === undefined) throw this.#error(`${index} is not an index of the ${what}, which are ${items.length}`);
+    return item;
+  }
+
+  #length(): number {
+    const length = this.#reader.varlong();
+    if (length < 0 || length > this.#reader.remaining)
+      throw this.#error(`a length of ${length} bytes, where ${this.#reader.remaining} are left`);
+    return Number(length);
+  }
+
+  #checkRoomFor(values: number): void {
+    if (this.#values + values > this.#maxValues)
+      throw this.#error(`more than ${this.#maxValues} values, the limit for a record of this size`);
+  }
+
+  #counted(text: string): string {
+    this.#characters += text.length;
+    if (this.#characters > MAX_CHARACTERS) throw this.#error(`more than ${MAX_CHARACTERS} characters as JSON`);
+    return text;
+  }
+
+  #error(reason: string): Error {
+    return valueError(this.#path, reason);
+  }
+}
+
+function floatJson(value: number): Json {
+  if (!Number.isFinite(value)) return String(value);
+  return new JsonNumber(Object.is(value, -0) ? "-0.0" : String(value));
+}
+
+/** The number of fewest digits that is the same float: 0.1, not 0.10000000149011612. */
+function shortestFloat(value: number): number {
+  for (let digits = 1; digits <= 9; digits++) {
+    const short = Number(value.toPrecision(digits));
+    if (Object.is(Math.fround(short), value)) return short;
+  }
+  return value;
+}

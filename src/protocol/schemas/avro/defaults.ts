@@ -1,0 +1,62 @@
+/** Whether a field's default is of its type. As in Java, any string will do for an enum or a fixed. */
+
+import { SCHEMA_LIMITS, SchemaError } from "../format.js";
+import { isJsonArray, isJsonObject, type Json, JsonNumber } from "../json-text.js";
+import { integerOf } from "./numbers.js";
+import type { AvroType, RecordType } from "./types.js";
+
+/** Of the values that are looked at in one schema. Large unions and records multiply them. */
+const MAX_STEPS = 5_000_000;
+
+export class DefaultChecker {
+  /** Without these, unions of records would be tried in exponential time. */
+  readonly #records = new Map<RecordType, Map<Json, boolean>>();
+  #steps = 0;
+
+  /** A default that contains itself, through the defaults of the fields that it leaves out, is too deep. */
+  fits(type: AvroType, json: Json | undefined, depth = 0): boolean {
+    if (++this.#steps > MAX_STEPS) throw new SchemaError("The schema's defaults are too complex to be checked");
+    if (json === undefined || depth > SCHEMA_LIMITS.depth) return false;
+    switch (type.kind) {
+      case "null":
+        return json === null;
+      case "boolean":
+        return typeof json === "boolean";
+      case "int":
+      case "long":
+        return integerOf(json, type.kind) !== undefined;
+      case "float":
+      case "double":
+        return json instanceof JsonNumber;
+      case "bytes":
+      case "string":
+      case "enum":
+      case "fixed":
+        return typeof json === "string";
+      case "array":
+        return isJsonArray(json) && json.every((item) => this.fits(type.element, item, depth + 1));
+      case "map":
+        return isJsonObject(json) && [...json.values()].every((value) => this.fits(type.element, value, depth + 1));
+      case "union":
+        return type.branches.some((branch) => this.fits(branch, json, depth));
+      case "record":
+        return this.#fitsRecord(type, json, depth);
+    }
+  }
+
+  #fitsRecord(type: RecordType, json: Json, depth: number): boolean {
+    if (!isJsonObject(json)) return false;
+    const known = this.#records.get(type) ?? new Map<Json, boolean>();
+    this.#records.set(type, known);
+    const fits =
+      known.get(json) ??
+      [...type.fields.values()].every((field) => {
+        const value = json.has(field.name) ? json.get(field.name) : field.default;
+        const isFloat = field.type.kind === "float" || field.type.kind === "double";
+        const isNotFinite = isFloat && typeof value === "string" && !json.has(field.name);
+        return isNotFinite || this.fits(field.type, value, depth + 1);
+      });
+    known.set(json, fits);
+    return fits;
+  }
+}
