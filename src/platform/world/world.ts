@@ -35,7 +35,7 @@ export interface World {
    */
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */
-  worker(): OwnWorker;
+  worker(limits?: WorkerLimits): OwnWorker;
   /** This is left out where time is simulated, since work takes none there. */
   watchThread?(onPause: (pause: Pause) => void): ThreadWatch;
   /** Takes a promise that is not awaited: its rejection halts this node. */
@@ -49,6 +49,12 @@ export interface World {
 }
 
 export type OffloadParameters = { readonly [name: string]: string | number | boolean };
+
+/** They hold where the worker has a thread of its own. */
+export interface WorkerLimits {
+  /** A job that needs more is rejected with the code ERR_WORKER_OUT_OF_MEMORY. */
+  readonly heapMaxMb: number;
+}
 
 /** Runs the same jobs as `offload`, in order. `input` is lent until the promise settles. */
 export interface OwnWorker {

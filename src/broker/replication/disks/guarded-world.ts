@@ -41,7 +41,7 @@ export class DiskGuard {
       events: parent.events,
       meter: parent.meter,
       offload: (...job) => parent.offload(...job),
-      worker: () => parent.worker(),
+      worker: (limits) => parent.worker(limits),
       own: (promise, what) =>
         parent.own(
           promise.catch((error: unknown) => this.#rethrowUnlessOurs(error)),

@@ -5,7 +5,7 @@
 import { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import { workerHere } from "../../world/worker-here.js";
-import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, World } from "../../world/world.js";
+import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
 import type { Life } from "../process/life.js";
 import { setImmediate } from "../real-timers.js";
 
@@ -22,13 +22,13 @@ const QUEUE_MAX_JOBS = 10_000;
 
 export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "worker"> {
   if (isModule(jobs)) {
-    const begin = (threads: number, keepsMemory: boolean) => {
-      const pool = new JobThreads(jobs.module, threads, keepsMemory);
+    const begin = (threads: number, keepsMemory: boolean, limits?: WorkerLimits) => {
+      const pool = new JobThreads(jobs.module, threads, keepsMemory, limits);
       const forget = life.keep(() => pool.end());
       const run: RunJob = (job, input, parameters) => life.living(() => pool.run(job, input, parameters));
       return { run, end: () => (forget(), pool.end()) };
     };
-    return { offload: begin(THREADS, false).run, worker: () => begin(1, true) };
+    return { offload: begin(THREADS, false).run, worker: (limits) => begin(1, true, limits) };
   }
   const runWith =
     (memory: OffloadMemory): RunJob =>
@@ -84,6 +84,7 @@ class JobThreads {
     private readonly module: string,
     private readonly most: number,
     private readonly keepsMemory: boolean,
+    private readonly limits: WorkerLimits | undefined,
   ) {}
 
   run(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
@@ -113,8 +114,9 @@ class JobThreads {
   }
 
   #start(): Worker {
-    const { module, keepsMemory } = this;
-    const worker = new Worker(WORKER, { eval: true, workerData: { module, keepsMemory } });
+    const { module, keepsMemory, limits } = this;
+    const resourceLimits = limits === undefined ? {} : { maxOldGenerationSizeMb: limits.heapMaxMb };
+    const worker = new Worker(WORKER, { eval: true, workerData: { module, keepsMemory }, resourceLimits });
     worker.on("message", (outcome: Outcome) => {
       const order = this.#busy.get(worker);
       this.#busy.delete(worker);
