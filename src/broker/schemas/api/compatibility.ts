@@ -1,0 +1,80 @@
+/** Whether a schema may follow a subject's versions, by the subject's level. */
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import type { Incompatibility } from "../../../protocol/schemas/format.js";
+import { refuse } from "../refusal.js";
+import { configInForce } from "../state/settings.js";
+import type { Version } from "../state/state.js";
+import { type Posted, readPosted } from "./posted.js";
+import { type ApiRequest, demand, flag, ok, refuseVersion, versionNumber } from "./request.js";
+
+/** Without a version it checks what a registration would. */
+export async function checkCompatibility(
+  request: ApiRequest,
+  subject: string,
+  number?: string,
+): Promise<RegistryResponse> {
+  demand(request, "read", subject);
+  const versions = versionsToCheck(request, subject, number);
+  const posted = readPosted(request, subject);
+  const { flaw } = await posted.print();
+  if (flaw !== null) refuse("invalidSchema", `Invalid schema: ${flaw}`);
+  const messages = await incompatibilities(request, posted, versions);
+  return ok({ is_compatible: messages.length === 0, messages: flag(request, "verbose") ? messages : undefined });
+}
+
+/**
+ * The reasons against the newest version that the schema breaks with, worded as Confluent's registry does.
+ *
+ * @param versions ascending; all but the last count only at a transitive level
+ */
+export async function incompatibilities(
+  request: ApiRequest,
+  posted: Posted,
+  versions: readonly Version[],
+): Promise<readonly string[]> {
+  const level = configInForce(request.state, posted.subject).compatibilityLevel;
+  if (level === "NONE") return [];
+  const directions = { backward: !level.startsWith("FORWARD"), forward: !level.startsWith("BACKWARD") };
+  for (const { content, version } of versions.slice(level.endsWith("_TRANSITIVE") ? 0 : -1).reverse()) {
+    const reasons: string[] = [];
+    if (content.type === posted.content.type) {
+      const answer = await request.parser.compare(request, posted, content, directions);
+      if ("invalid" in answer)
+        reasons.push(reason("SCHEMA_NOT_COMPARABLE", `The schemas cannot be compared: ${answer.invalid}`));
+      else {
+        reasons.push(...answer.value.backward.map((found) => worded(found, { reader: "new", writer: "old" })));
+        reasons.push(...answer.value.forward.map((found) => worded(found, { reader: "old", writer: "new" })));
+      }
+    } else
+      reasons.push(
+        reason(
+          "SCHEMA_TYPE_CHANGED",
+          `The new schema is ${posted.content.type}, and the old schema is ${content.type}`,
+        ),
+      );
+    if (reasons.length > 0) return [...reasons, `{oldSchemaVersion: ${version}}`, `{compatibility: '${level}'}`];
+  }
+  return [];
+}
+
+function versionsToCheck({ state }: ApiRequest, subject: string, text: string | undefined): readonly Version[] {
+  if (text === undefined) return state.liveVersions(subject);
+  const number = versionNumber(text);
+  if (number === "latest") return state.liveVersions(subject).slice(-1);
+  const version = state.version(subject, number);
+  return version === undefined || version.deleted ? refuseVersion(number) : [version];
+}
+
+function worded(
+  { kind, path, message }: Incompatibility,
+  ages: { readonly reader: string; readonly writer: string },
+): string {
+  const description = message
+    .replaceAll("reader's schema", `${ages.reader} schema`)
+    .replaceAll("writer's schema", `${ages.writer} schema`);
+  return reason(kind, description, path);
+}
+
+function reason(kind: string, description: string, path = ""): string {
+  return `{errorType:'${kind}', description:'${description}', additionalInfo:'${path}'}`;
+}

@@ -1,0 +1,114 @@
+/** Deleting is soft first: the id still resolves. Only what is soft-deleted can be deleted for good. */
+import { refuse } from "../refusal.js";
+import type { RegistryRecord } from "../state/records.js";
+import { checkWritable } from "../state/settings.js";
+import type { RegistryState, Version } from "../state/state.js";
+import {
+  type Answer,
+  type ApiRequest,
+  type Decision,
+  demand,
+  flag,
+  ok,
+  refuseSubject,
+  refuseVersion,
+  versionNumber,
+} from "./request.js";
+
+type Deletion = "soft" | "permanent";
+
+export function deleteVersion(request: ApiRequest, subject: string, text: string): Answer {
+  demand(request, "delete", subject);
+  const number = versionNumber(text);
+  return request.write(() => decideVersionDeletion(request.state, subject, number, deletionOf(request)));
+}
+
+export function deleteSubject(request: ApiRequest, subject: string): Answer {
+  demand(request, "delete", subject);
+  return request.write(() => decideSubjectDeletion(request.state, subject, deletionOf(request)));
+}
+
+function decideVersionDeletion(
+  state: RegistryState,
+  subject: string,
+  number: number | "latest",
+  how: Deletion,
+): Decision {
+  const last = state.versions(subject).at(-1) ?? refuseSubject(subject);
+  const latest = how === "soft" ? state.latest(subject) : last;
+  const found =
+    number === "latest"
+      ? (latest ?? refuseSubject(subject))
+      : (state.version(subject, number) ?? refuseVersion(number));
+  const { version } = found;
+  checkWritable(state, subject);
+  const name = `Subject '${subject}' Version ${version}`;
+  if (how === "soft" && found.deleted)
+    refuse("versionSoftDeleted", `${name} was soft deleted. Set permanent=true to delete permanently`);
+  if (how === "permanent" && !found.deleted)
+    refuse("versionNotSoftDeleted", `${name} was not deleted first before being permanently deleted`);
+  checkUnreferenced(state, [found], how);
+
+  if (how === "permanent") return { records: [tombstone(subject, version)], response: ok(version) };
+  const settings = state.liveVersions(subject).length === 1 ? settingsTombstones(state, subject) : [];
+  return {
+    records: [{ type: "SCHEMA", subject, version, value: { ...found, deleted: true } }, ...settings],
+    response: ok(version),
+  };
+}
+
+function decideSubjectDeletion(state: RegistryState, subject: string, how: Deletion): Decision {
+  const [all, live] = [state.versions(subject), state.liveVersions(subject)];
+  const last = all.at(-1) ?? refuseSubject(subject);
+  checkWritable(state, subject);
+  if (how === "soft" && live.length === 0)
+    refuse("subjectSoftDeleted", `Subject '${subject}' was soft deleted. Set permanent=true to delete permanently`);
+  if (how === "permanent" && live.length > 0)
+    refuse("subjectNotSoftDeleted", `Subject '${subject}' was not deleted first before being permanently deleted`);
+  const versions = how === "soft" ? live : all;
+  checkUnreferenced(state, versions, how);
+
+  const numbers = versions.map(({ version }) => version);
+  // This DELETE_SUBJECT replaces an earlier one in compaction. So it covers the soft-deleted versions too, and what
+  // another registry has cleared after the earlier one gets its tombstone.
+  const records: readonly RegistryRecord[] =
+    how === "soft"
+      ? [
+          ...state.clearedVersions(subject).map((version) => tombstone(subject, version)),
+          { type: "DELETE_SUBJECT", subject, version: last.version },
+        ]
+      : numbers.map((version) => tombstone(subject, version));
+  return { records: [...records, ...settingsTombstones(state, subject)], response: ok(numbers) };
+}
+
+/** A soft-deleted schema is still read by its id, so what it refers to is not deleted for good either. */
+function checkUnreferenced(state: RegistryState, versions: readonly Version[], how: Deletion): void {
+  const leaving = new Set(versions);
+  for (const version of versions) {
+    const referrers = state
+      .referrers(version)
+      .filter((other) => !leaving.has(other) && (how === "permanent" || !other.deleted));
+    const [first] = referrers;
+    if (first === undefined) continue;
+    const by = first.deleted ? `the soft-deleted schema with id ${first.id}` : `the schema with id ${first.id}`;
+    refuse(
+      "referenced",
+      `One or more references exist to version ${version.version} of subject '${version.subject}', such as from ${by}`,
+    );
+  }
+}
+
+/** A subject's level and mode go with it. */
+function settingsTombstones(state: RegistryState, subject: string): readonly RegistryRecord[] {
+  return (["CONFIG", "MODE"] as const)
+    .filter((type) => state.setting(type, subject) !== undefined)
+    .map((type) => ({ type, subject, value: null }));
+}
+
+function tombstone(subject: string, version: number): RegistryRecord {
+  return { type: "SCHEMA", subject, version, value: null };
+}
+
+function deletionOf(request: ApiRequest): Deletion {
+  return flag(request, "permanent") ? "permanent" : "soft";
+}

@@ -1,0 +1,163 @@
+/** The routes that read subjects, versions and schemas. */
+import { refuse } from "../refusal.js";
+import type { JsonObject } from "../state/content.js";
+import type { Version } from "../state/state.js";
+import {
+  type Answer,
+  type ApiRequest,
+  checkResponseSize,
+  deletionFilter,
+  demand,
+  flag,
+  ok,
+  page,
+  plainSubject,
+  refuseSubject,
+  refuseVersion,
+  versionNumber,
+} from "./request.js";
+
+export function listSubjects(request: ApiRequest): Answer {
+  const { state } = request;
+  const isWanted = flag(request, "deletedOnly")
+    ? (subject: string) => state.latest(subject) === undefined
+    : (subject: string) => flag(request, "deleted") || state.latest(subject) !== undefined;
+  return ok(page(request, readableSubjects(request).filter(isWanted)));
+}
+
+export function listVersions(request: ApiRequest, subject: string): Answer {
+  demand(request, "read", subject);
+  const versions = request.state.versions(subject).filter(deletionFilter(request));
+  if (versions.length === 0) refuseSubject(subject);
+  return ok(page(request, versions).map(({ version }) => version));
+}
+
+export function listSchemas(request: ApiRequest): Answer {
+  const [isWanted, latestOnly] = [deletionFilter(request), flag(request, "latestOnly")];
+  const all = readableSubjects(request).flatMap((subject) =>
+    request.state
+      .versions(subject)
+      .filter(isWanted)
+      .slice(latestOnly ? -1 : 0),
+  );
+  const versions = page(request, all);
+  checkResponseSize(versions.reduce((sum, { content }) => sum + content.text.length, 0));
+  return ok(versions.map((version) => versionFields(version)));
+}
+
+export function getVersion(request: ApiRequest, subject: string, number: string): Answer {
+  return versionResponse(request, findVersion(request, subject, number));
+}
+
+export function versionResponse(request: ApiRequest, version: Version): Answer {
+  return withText(request, version, (text) => ok(versionFields(version, text)));
+}
+
+export function getVersionText(request: ApiRequest, subject: string, number: string): Answer {
+  return withText(request, findVersion(request, subject, number), (body) => ({ status: 200, body }));
+}
+
+export function listReferrers(request: ApiRequest, subject: string, number: string): Answer {
+  const referrers = request.state
+    .referrers(findVersion(request, subject, number, true))
+    .filter((referrer) => !referrer.deleted && request.may("read", referrer.subject));
+  return ok(page(request, distinctIds(referrers)));
+}
+
+export function getById(request: ApiRequest, id: string): Answer {
+  const version = firstReadable(request, withId(request, id), id);
+  const maxId = flag(request, "fetchMaxId") ? request.state.highestId : undefined;
+  return withText(request, version, (text) => ok({ ...schemaFields(version, text), maxId }));
+}
+
+export function getTextById(request: ApiRequest, id: string): Answer {
+  return withText(request, firstReadable(request, withId(request, id), id), (body) => ({ status: 200, body }));
+}
+
+export function listSubjectsOfId(request: ApiRequest, id: string): Answer {
+  return ok(page(request, [...new Set(usesOfId(request, id).map(({ subject }) => subject))]));
+}
+
+export function listVersionsOfId(request: ApiRequest, id: string): Answer {
+  return ok(page(request, usesOfId(request, id)).map(({ subject, version }) => ({ subject, version })));
+}
+
+export function getByGuid(request: ApiRequest, guid: string): Answer {
+  const version = firstReadable(request, request.state.withGuid(guid.toLowerCase()), guid);
+  return withText(request, version, (text) => ok(schemaFields(version, text)));
+}
+
+export function listIdsOfGuid(request: ApiRequest, guid: string): Answer {
+  const versions = request.state.withGuid(guid.toLowerCase());
+  firstReadable(request, versions, guid);
+  const ids = distinctIds(versions.filter(({ subject }) => request.may("read", subject)));
+  return ok(ids.map((id) => ({ context: ".", id })));
+}
+
+export function schemaFields({ guid, content }: Pick<Version, "guid" | "content">, text = content.text): JsonObject {
+  const { type, references, metadata, ruleSet } = content;
+  return {
+    guid,
+    schemaType: type,
+    references: references.length === 0 ? undefined : references,
+    metadata,
+    ruleSet,
+    schema: text,
+  };
+}
+
+function versionFields(found: Version, text?: string): JsonObject {
+  const { subject, version, id, deleted } = found;
+  return { subject, version, id, ...schemaFields(found, text), deleted: deleted ? true : undefined };
+}
+
+/** Only Protobuf has a second form, and only that needs the parser. */
+function withText(request: ApiRequest, { content }: Version, respond: (text: string) => Answer): Answer {
+  if (content.type !== "PROTOBUF" || request.query.get("format")?.toLowerCase() !== "serialized")
+    return respond(content.text);
+  return request.parser.serialized(request, content).then(respond);
+}
+
+function readableSubjects({ state, query, may }: ApiRequest): readonly string[] {
+  const prefix = plainSubject(query.get("subjectPrefix") ?? "");
+  return state.subjects().filter((subject) => subject.startsWith(prefix) && may("read", subject));
+}
+
+function findVersion(
+  request: ApiRequest,
+  subject: string,
+  text: string,
+  withDeleted = flag(request, "deleted"),
+): Version {
+  demand(request, "read", subject);
+  const { state } = request;
+  const number = versionNumber(text);
+  const latest = state.latest(subject) ?? (withDeleted ? state.versions(subject).at(-1) : undefined);
+  if (latest === undefined) refuseSubject(subject);
+  const version = number === "latest" ? latest : state.version(subject, number);
+  return version !== undefined && (withDeleted || !version.deleted) ? version : refuseVersion(number);
+}
+
+function withId({ state }: ApiRequest, id: string): readonly Version[] {
+  return /^-?\d+$/.test(id) ? state.withId(Number(id)) : refuse("noRoute", "HTTP 404 Not Found");
+}
+
+/** A schema may be read if one of its subjects may, also a soft-deleted one: its records are still there. */
+function firstReadable({ may }: ApiRequest, versions: readonly Version[], name: string): Version {
+  if (versions.length === 0) refuse("noSchema", `Schema ${name} not found`);
+  const version = versions.find(({ subject }) => may("read", subject));
+  return version ?? refuse("denied", `User is denied operation read on every subject of schema ${name}`);
+}
+
+function usesOfId(request: ApiRequest, id: string): readonly Version[] {
+  const versions = withId(request, id);
+  firstReadable(request, versions, id);
+  return versions
+    .filter(deletionFilter(request))
+    .filter(({ subject }) => request.may("read", subject))
+    .sort((a, b) => Number(a.subject > b.subject) - Number(a.subject < b.subject) || a.version - b.version);
+}
+
+function distinctIds(versions: readonly Version[]): readonly number[] {
+  return [...new Set(versions.map(({ id }) => id))].sort((a, b) => a - b);
+}

@@ -1,0 +1,142 @@
+/** Registering a schema, and looking one up. The order is: known already, mode, valid, compatible, version, id. */
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { HIGHEST_NUMBER } from "../limits.js";
+import { refuse } from "../refusal.js";
+import { canonical, type Content, guidOf, isSameContent } from "../state/content.js";
+import { refuseReference } from "../state/imports.js";
+import { checkWritable, modeInForce } from "../state/settings.js";
+import type { RegistryState, Version } from "../state/state.js";
+import { incompatibilities } from "./compatibility.js";
+import { checkSchemaSize, findPosted, type Posted, readPosted } from "./posted.js";
+import { schemaFields, versionResponse } from "./reads.js";
+import { type ApiRequest, checkSubjectName, type Decision, demand, flag, ok, refuseSubject } from "./request.js";
+
+export async function lookUp(request: ApiRequest, subject: string): Promise<RegistryResponse> {
+  demand(request, "read", subject);
+  const live = request.state.liveVersions(subject);
+  const deleted = flag(request, "deleted") ? request.state.versions(subject).filter((version) => version.deleted) : [];
+  if (live.length + deleted.length === 0) refuseSubject(subject);
+  const posted = readPosted(request, subject);
+  const found = (await findPosted(request, posted, live)) ?? (await findPosted(request, posted, deleted));
+  return versionResponse(request, found ?? refuse("noSchema", "Schema not found"));
+}
+
+/** Producers register at every start. What the subject has is answered in every mode, and waits for no write. */
+export async function register(request: ApiRequest, subject: string): Promise<RegistryResponse> {
+  demand(request, "register", subject);
+  const { state } = request;
+  const first = readPosted(request, subject);
+  const known = await findKnown(request, first);
+  if (known !== undefined) return registered(known);
+  checkSubjectName(subject);
+  checkMode(state, first);
+  // A schema that is slow to parse holds up no other write.
+  await first.print();
+
+  return request.write(async () => {
+    const isCurrent = first.imports.every(({ version }) => state.version(version.subject, version.version) === version);
+    const posted = isCurrent ? first : readPosted(request, subject);
+    const meanwhile = await findKnown(request, posted);
+    if (meanwhile !== undefined) return { records: [], response: registered(meanwhile) };
+    checkMode(state, posted);
+    const { text, flaw } = await posted.print();
+    checkSchemaSize(text);
+    if (posted.id !== null) return decideImport(state, posted, posted.id, text);
+
+    if (flaw !== null) refuse("invalidSchema", `Invalid schema: ${flaw}`);
+    const reasons = await incompatibilities(request, posted, state.liveVersions(subject));
+    if (reasons.length > 0) {
+      const details = `details: [${reasons.join(", ")}]`;
+      refuse(
+        "incompatible",
+        `Schema being registered is incompatible with an earlier schema for subject "${subject}", ${details}`,
+      );
+    }
+    return decideRegistration(state, posted, text);
+  });
+}
+
+function findKnown(request: ApiRequest, posted: Posted): Promise<Version | undefined> {
+  const versions = request.state
+    .liveVersions(posted.subject)
+    .filter(({ id, version }) => id === (posted.id ?? id) && version === (posted.version ?? version));
+  return findPosted(request, posted, versions);
+}
+
+function checkMode(state: RegistryState, { subject, id }: Posted): void {
+  checkWritable(state, subject);
+  const isImporting = modeInForce(state, subject) === "IMPORT";
+  if (id !== null && !isImporting) refuse("notPermitted", `Subject ${subject} is not in import mode`);
+  if (id === null && isImporting)
+    refuse("notPermitted", `Subject ${subject} is in import mode, where a schema needs an id`);
+}
+
+/** For a schema that is valid, compatible and new to its subject. */
+function decideRegistration(state: RegistryState, posted: Posted, text: string): Decision {
+  const { subject } = posted;
+  for (const reference of posted.content.references)
+    if (state.version(reference.subject, reference.version)?.deleted !== false) refuseReference(reference);
+  const version = nextVersion(state, subject);
+  if (version !== (posted.version ?? version))
+    refuse("invalidSchema", `Version is not one more than previous version: the next is ${version}`);
+
+  // A client that knows nothing of rules must not drop them, such as one that encrypts a field.
+  const latest = state.latest(subject)?.content;
+  const { metadata = latest?.metadata, ruleSet = latest?.ruleSet } = posted.content;
+  const content = { ...posted.content, text, metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
+  const guid = guidOf(content);
+  const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
+  const id = twin?.id ?? state.highestId + 1;
+  if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
+  return added({ subject, version, id, content, guid: twin?.guid ?? guid, deleted: false, unknown: undefined });
+}
+
+/** Takes the caller's id and version, and never changes what either stands for. */
+function decideImport(state: RegistryState, posted: Posted, id: number, printed: string): Decision {
+  const { subject, form } = posted;
+  // The text stays as it is, and with it the GUID that records may carry. A descriptor is stored as text.
+  const isDescriptor = posted.content.type === "PROTOBUF" && /^[\w+/=]+$/.test(posted.content.text);
+  const asPrinted = { ...posted.content, text: printed };
+  const given = isDescriptor || form === "normalized" ? asPrinted : posted.content;
+
+  const [twin] = state.withId(id);
+  if (twin !== undefined && ![posted.content, asPrinted].some((content) => isSameContent(twin.content, content)))
+    refuse("notPermitted", `Overwrite new schema with id ${id} is not permitted.`);
+  const version = posted.version ?? nextVersion(state, subject);
+  const taken = state.version(subject, version);
+  if (taken !== undefined && taken.id !== id)
+    refuse(
+      "idDiffers",
+      `Version ${version} of subject '${subject}' has id ${taken.id} instead of input id ${id}. Delete it permanently first.`,
+    );
+  const content: Content = twin?.content ?? given;
+  return added({
+    subject,
+    version,
+    id,
+    content,
+    guid: twin?.guid ?? guidOf(content),
+    deleted: false,
+    unknown: taken?.unknown,
+  });
+}
+
+function nextVersion(state: RegistryState, subject: string): number {
+  const version = (state.versions(subject).at(-1)?.version ?? 0) + 1;
+  return version <= HIGHEST_NUMBER ? version : refuse("notPermitted", `No version is left in subject '${subject}'`);
+}
+
+function added(value: Version): Decision {
+  return {
+    records: [{ type: "SCHEMA", subject: value.subject, version: value.version, value }],
+    response: registered(value),
+  };
+}
+
+function registered(found: Version): RegistryResponse {
+  return ok({ id: found.id, version: found.version, ...schemaFields(found) });
+}
+
+function unlessEmpty<Value>(value: Value): Value | undefined {
+  return canonical(value) === "" ? undefined : value;
+}

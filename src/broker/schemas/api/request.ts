@@ -1,0 +1,106 @@
+/** A call as a route sees it, and the parts that many routes read from it. */
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
+import type { SchemaParser } from "../parsing/parser.js";
+import type { PendingCall } from "../queue.js";
+import { refuse } from "../refusal.js";
+import type { RegistryAction, Rights } from "../registry.js";
+import { type JsonObject, parseObject } from "../state/content.js";
+import { isInContext, type RegistryRecord } from "../state/records.js";
+import type { RegistryState, Version } from "../state/state.js";
+
+export interface Decision {
+  readonly records: readonly RegistryRecord[];
+  /** Is sent once the records are committed. */
+  readonly response: RegistryResponse;
+}
+
+export interface ApiRequest extends PendingCall {
+  readonly state: RegistryState;
+  readonly parser: SchemaParser;
+  readonly may: Rights;
+  readonly query: URLSearchParams;
+  readonly body: string;
+  /** Decides when no other write is under way, and again if another writer's records have come meanwhile. */
+  write(decide: () => Decision | Promise<Decision>): Promise<RegistryResponse>;
+}
+
+export type Answer = RegistryResponse | Promise<RegistryResponse>;
+
+export function ok(value: unknown): RegistryResponse {
+  const body = JSON.stringify(value);
+  checkResponseSize(Buffer.byteLength(body));
+  return { status: 200, body };
+}
+
+export function checkResponseSize(bytes: number): void {
+  const { responseBytes } = REGISTRY_LIMITS;
+  if (bytes > responseBytes)
+    refuse("tooLarge", `The response has more than ${responseBytes} bytes. Ask for a part with offset and limit.`);
+}
+
+export function demand({ may }: ApiRequest, action: RegistryAction, subject: string | null): void {
+  if (may(action, subject)) return;
+  refuse(
+    "denied",
+    `User is denied operation ${action} on ${subject === null ? "the registry" : `subject '${subject}'`}`,
+  );
+}
+
+export function flag({ query }: ApiRequest, name: string): boolean {
+  return query.get(name)?.toLowerCase() === "true";
+}
+
+export function bodyOf({ body }: ApiRequest): JsonObject {
+  return parseObject(body) ?? refuse("badRequest", "The request's body is not a JSON object");
+}
+
+/** The part that `offset` and `limit` ask for. A negative limit is none. */
+export function page<Item>({ query }: ApiRequest, items: readonly Item[]): readonly Item[] {
+  const [offset = 0, limit = -1] = ["offset", "limit"].map((name) => {
+    const text = query.get(name) ?? "";
+    if (text === "") return undefined;
+    return /^-?\d+$/.test(text) ? Number(text) : refuse("badRequest", `The parameter ${name} is not a whole number`);
+  });
+  const start = Math.max(0, offset);
+  return items.slice(start, limit < 0 ? undefined : start + limit);
+}
+
+/** Which versions `deleted` and `deletedOnly` ask for. */
+export function deletionFilter(request: ApiRequest): (version: Version) => boolean {
+  if (flag(request, "deletedOnly")) return ({ deleted }) => deleted;
+  return flag(request, "deleted") ? () => true : ({ deleted }) => !deleted;
+}
+
+/** Clients may name the default context, which is the only one here. */
+export function plainSubject(subject: string): string {
+  return subject.replace(/^:[.*]:/, "");
+}
+
+/** For subjects that are about to be written. One that another registry wrote can be read whatever its name. */
+export function checkSubjectName(subject: string): void {
+  const { subjectChars } = REGISTRY_LIMITS;
+  if (isInContext(subject))
+    refuse("invalidSubject", `The subject '${subject}' names a context. This registry has none.`);
+  if (subject === "" || subject.length > subjectChars || /\p{Cc}/u.test(subject))
+    refuse("invalidSubject", `A subject has 1 to ${subjectChars} characters, and no control characters.`);
+  if (subject === "__GLOBAL" || subject === "__EMPTY")
+    refuse("invalidSubject", `The subject '${subject}' is reserved.`);
+}
+
+export function versionNumber(text: string): number | "latest" {
+  if (text.toLowerCase() === "latest" || text === "-1") return "latest";
+  if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= HIGHEST_NUMBER) return Number(text);
+  refuse(
+    "invalidVersion",
+    `The specified version '${text}' is not a valid version id. Allowed values are between [1, 2^31-1] and the string "latest"`,
+  );
+}
+
+export function refuseSubject(subject: string): never {
+  refuse("noSubject", `Subject '${subject}' not found.`);
+}
+
+export function refuseVersion(version: number | "latest"): never {
+  refuse("noVersion", `Version ${version} not found.`);
+}

@@ -1,0 +1,153 @@
+/**
+ * The registry during one leader epoch of `_schemas`.
+ *
+ *   call ──▶ api/ ──▶ reads state/ ─────────────────────────────────────────▶ response
+ *             │ ▲                                                                ▲
+ *             ▼ │     one at a time: decide ──▶ log.write ──▶ replay into state/ ┘
+ *           parsing/ (a thread)
+ *
+ * The state holds committed records only, so a read never waits for a write and never shows what may yet be lost.
+ */
+import { isPromise } from "../../platform/base/realm.js";
+import type { World } from "../../platform/world/world.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import type { ApiRequest, Decision } from "./api/request.js";
+import { route } from "./api/routes.js";
+import { REGISTRY_LIMITS } from "./limits.js";
+import { textOf } from "./parsing/job.js";
+import { SchemaParser } from "./parsing/parser.js";
+import { ParserThread } from "./parsing/thread.js";
+import { CallQueue, type PendingCall } from "./queue.js";
+import { refuse, RegistryRefusal } from "./refusal.js";
+import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
+import { batchOf } from "./state/batch.js";
+import { RegistryState } from "./state/state.js";
+
+const DECISIONS_MAX = 5;
+const WARNINGS_MAX = 10;
+const NOT_LEADER = "This broker no longer leads the registry. Nothing was written: try again.";
+
+export function createRegistryLeader(world: World, log: RegistryLog): RegistryLeader {
+  return new Leader(world, log);
+}
+
+class Call implements PendingCall {
+  isAnswered = false;
+  /** Its records are with the log, and may be committed whatever happens here. */
+  isWriting = false;
+
+  constructor(readonly bytes: number) {}
+
+  readonly checkWanted = (): void => {
+    if (this.isAnswered) refuse("timeOut", "The call has been answered");
+  };
+}
+
+class Leader implements RegistryLeader {
+  readonly #state = new RegistryState();
+  readonly #writes = new CallQueue("write");
+  readonly #thread: ParserThread;
+  readonly #parser: SchemaParser;
+  /** The calls that wait, each with the function that answers it. */
+  readonly #pending = new Map<Call, (response: RegistryResponse) => void>();
+  #warnings = 0;
+  #isClosed = false;
+
+  constructor(
+    private readonly world: World,
+    private readonly log: RegistryLog,
+  ) {
+    this.#thread = new ParserThread(world);
+    this.#parser = new SchemaParser(this.#state, this.#thread);
+  }
+
+  replay(key: Uint8Array, value: Uint8Array | null): void {
+    const keyText = textOf(key);
+    const reason = this.#state.replay(keyText, value === null ? null : textOf(value));
+    if (reason === null || ++this.#warnings > WARNINGS_MAX) return;
+    this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "record of _schemas skipped");
+  }
+
+  answer({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
+    try {
+      if (this.#isClosed) refuse("noLeader", NOT_LEADER);
+      const call = new Call(Buffer.byteLength(body));
+      if (call.bytes > REGISTRY_LIMITS.bodyBytes)
+        refuse("bodyTooLarge", `The request has more than ${REGISTRY_LIMITS.bodyBytes} bytes.`);
+      const [path = ""] = target.split("?", 1);
+      const request: ApiRequest = {
+        state: this.#state,
+        parser: this.#parser,
+        may,
+        query: new URLSearchParams(target.slice(path.length)),
+        body,
+        bytes: call.bytes,
+        checkWanted: call.checkWanted,
+        write: (decide) => this.#writes.run(call, () => this.#write(call, decide)),
+      };
+      const answer = route(request, method, path);
+      return isPromise(answer) ? this.#inTime(call, answer) : Promise.resolve(answer);
+    } catch (error) {
+      return Promise.resolve(this.#responseTo(error));
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#thread.end();
+    // The log answers those that are writing: it knows whether they were committed.
+    for (const [call, respond] of this.#pending)
+      if (!call.isWriting) respond(this.#responseTo(new RegistryRefusal("noLeader", NOT_LEADER)));
+  }
+
+  async #write(call: Call, decide: () => Decision | Promise<Decision>): Promise<RegistryResponse> {
+    for (let attempt = 0; attempt < DECISIONS_MAX; attempt++) {
+      const { replayed } = this.log;
+      const { records, response } = await decide();
+      if (records.length === 0) return response;
+      call.checkWanted();
+      const batch = batchOf(this.#state, records);
+      call.isWriting = true;
+      const outcome = await this.log.write(batch, replayed);
+      if (outcome !== "outdated") return outcome === "committed" ? response : outcome;
+      call.isWriting = false;
+      if (this.#isClosed) refuse("noLeader", NOT_LEADER);
+    }
+    refuse(
+      "store",
+      "Another client keeps writing to the topic _schemas. Nothing was written: try again when it has ended.",
+    );
+  }
+
+  #inTime(call: Call, answer: Promise<RegistryResponse>): Promise<RegistryResponse> {
+    const { answerMs } = REGISTRY_LIMITS;
+    return new Promise((resolve) => {
+      const respond = (response: RegistryResponse): void => {
+        call.isAnswered = true;
+        this.#pending.delete(call);
+        timer.cancel();
+        resolve(response);
+      };
+      const timer = this.world.clock.after(answerMs, () => {
+        const outcome = call.isWriting ? "The change may still take effect." : "Nothing was written.";
+        respond(
+          this.#responseTo(
+            new RegistryRefusal("timeOut", `The operation timed out after ${answerMs / 1000} s. ${outcome}`),
+          ),
+        );
+      });
+      this.#pending.set(call, respond);
+      this.world.own(
+        answer.then(respond, (error: unknown) => respond(this.#responseTo(error))),
+        "answering a call of the registry",
+      );
+    });
+  }
+
+  /** A fault in a route has changed nothing, since the state changes by `replay` alone. So the node goes on. */
+  #responseTo(error: unknown): RegistryResponse {
+    if (error instanceof RegistryRefusal) return registryError(error.code, error.message);
+    this.world.logger.error({ cause: error }, "call of the schema registry failed");
+    return registryError(500, "Internal Server Error");
+  }
+}

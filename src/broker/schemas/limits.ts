@@ -1,0 +1,24 @@
+/** The limits of the registry's API. Those of a schema's text are in protocol/schemas/format.ts. */
+const MIB = 1024 * 1024;
+
+export const REGISTRY_LIMITS = {
+  subjectChars: 1_000,
+  /** Of a request's body, and of a record's value. JSON's escapes make both larger than the schema in them. */
+  bodyBytes: 8 * MIB,
+  /** Of a schema's metadata, and of its rule set. */
+  metadataBytes: 64 * 1024,
+  /** Of all the texts that one schema refers to. */
+  importsBytes: 16 * MIB,
+  responseBytes: 16 * MIB,
+  /** Of the calls that wait to write, and likewise of those that wait for the parser. */
+  waitingCalls: 1_000,
+  waitingBytes: 64 * MIB,
+  /** Of parsing one schema or comparing two, with the start of the thread. */
+  parseMs: 10_000,
+  parseHeapMb: 512,
+  /** Of a whole call, with its waiting. */
+  answerMs: 20_000,
+} as const;
+
+/** Ids and versions are int32 in records and in clients. */
+export const HIGHEST_NUMBER = 2 ** 31 - 1;

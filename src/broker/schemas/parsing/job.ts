@@ -1,0 +1,113 @@
+/** Parses, prints and compares schemas on a worker thread. Questions and answers are JSON. */
+import { createHash } from "node:crypto";
+import { errorMessage, isErrorNamed } from "../../../platform/base/realm.js";
+import type { Job } from "../../../platform/world/world.js";
+import type {
+  Incompatibility,
+  SchemaForm,
+  SchemaFormat,
+  SchemaSource,
+  SchemaType,
+} from "../../../protocol/schemas/format.js";
+
+export const SCHEMA_JOB = "schema";
+
+/** SHA-256 of the printed forms: equal for two texts of one schema. */
+export interface Fingerprints {
+  readonly stored: string;
+  readonly normalized: string;
+}
+
+export interface Printed {
+  readonly fingerprints: Fingerprints;
+  /** In the form that was asked for, or empty. */
+  readonly text: string;
+  /** Why a strict parser refuses it, if that was asked. */
+  readonly flaw: string | null;
+}
+
+export interface Compared {
+  /** Why the new schema cannot read the old one's data, and the reverse. */
+  readonly backward: readonly Incompatibility[];
+  readonly forward: readonly Incompatibility[];
+}
+
+export interface PrintQuestion {
+  readonly ask: "print";
+  readonly type: SchemaType;
+  readonly source: SchemaSource;
+  readonly form: SchemaForm | null;
+  readonly how: "strict" | "lenient";
+}
+
+export interface CompareQuestion {
+  readonly ask: "compare";
+  readonly type: SchemaType;
+  readonly source: SchemaSource;
+  readonly old: SchemaSource;
+  readonly backward: boolean;
+  readonly forward: boolean;
+}
+
+export type JobAnswer<Value> = { readonly value: Value } | { readonly invalid: string };
+
+const MESSAGE_CHARS = 2_000;
+
+export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
+  return (input) => {
+    // Only the parser of this folder asks.
+    const question = JSON.parse(textOf(input)) as PrintQuestion | CompareQuestion;
+    let answer: JobAnswer<Printed | Compared>;
+    try {
+      const format = formatOf(question.type);
+      answer = { value: question.ask === "print" ? print(format, question) : compare(format, question) };
+    } catch (error) {
+      answer = { invalid: reasonOf(error) };
+    }
+    return Buffer.from(JSON.stringify(answer));
+  };
+}
+
+export function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+}
+
+function print(format: SchemaFormat, { source, form, how }: PrintQuestion): Printed {
+  let [schema, flaw]: [unknown, string | null] = [null, null];
+  try {
+    schema = format.parse(source, how);
+  } catch (error) {
+    if (how === "lenient") throw error;
+    // A subject may have this schema from a registry that was less strict.
+    flaw = reasonOf(error);
+    schema = format.parse(source, "lenient");
+  }
+  const forms = { stored: format.print(schema, "stored"), normalized: format.print(schema, "normalized") };
+  const text = form === null ? "" : form === "serialized" ? format.print(schema, form) : forms[form];
+  return { fingerprints: { stored: sha256(forms.stored), normalized: sha256(forms.normalized) }, text, flaw };
+}
+
+function compare(format: SchemaFormat, question: CompareQuestion): Compared {
+  const [next, old] = [format.parse(question.source, "lenient"), format.parse(question.old, "lenient")];
+  const short = (all: readonly Incompatibility[]) =>
+    all.map(({ kind, path, message }) => ({ kind, path: cut(path), message: cut(message) }));
+  return {
+    backward: question.backward ? short(format.incompatibilities(next, old)) : [],
+    forward: question.forward ? short(format.incompatibilities(old, next)) : [],
+  };
+}
+
+/** Any other error is a fault of the format, and fails the job. */
+function reasonOf(error: unknown): string {
+  if (isErrorNamed(error, "SchemaError")) return cut(errorMessage(error));
+  if (isErrorNamed(error, "RangeError")) return `it is nested too deeply or too large (${errorMessage(error)})`;
+  throw error;
+}
+
+function cut(text: string): string {
+  return text.length <= MESSAGE_CHARS ? text : `${text.slice(0, MESSAGE_CHARS)}…`;
+}
+
+function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("base64");
+}

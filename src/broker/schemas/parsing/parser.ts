@@ -1,0 +1,120 @@
+/** What decisions need to know of a schema's text. It remembers fingerprints, so that a known schema needs no thread. */
+import { createHash } from "node:crypto";
+import type { SchemaForm, SchemaType } from "../../../protocol/schemas/format.js";
+import type { PendingCall } from "../queue.js";
+import { refuse, RegistryRefusal } from "../refusal.js";
+import { type Content, isSchemaType } from "../state/content.js";
+import { type Import, importsOf, sourceOf } from "../state/imports.js";
+import type { RegistryState } from "../state/state.js";
+import type { Compared, Fingerprints, JobAnswer, Printed } from "./job.js";
+import type { ParserThread } from "./thread.js";
+
+/** A schema from a request, with what its references lead to. */
+export interface Candidate {
+  readonly content: Content & { readonly type: SchemaType };
+  readonly imports: readonly Import[];
+}
+
+const POSTED_MAX = 10_000;
+
+export class SchemaParser {
+  /** By the digest of what was posted. The first is the one that was used longest ago. */
+  readonly #posted = new Map<string, Fingerprints>();
+  /** Null if the stored text cannot be parsed. */
+  readonly #stored = new WeakMap<Content, Fingerprints | null>();
+
+  constructor(
+    private readonly state: RegistryState,
+    private readonly thread: ParserThread,
+  ) {}
+
+  /** Asks the thread once at most, and not for the fingerprints of a text that it has seen. */
+  posted(call: PendingCall, candidate: Candidate, form: "stored" | "normalized"): PostedSchema {
+    const { content, imports } = candidate;
+    let digest: string | undefined;
+    let printing: Promise<Printed> | undefined;
+    const print = async (): Promise<Printed> => {
+      const source = sourceOf(content, imports);
+      const printed = valueOf(
+        await this.thread.ask(call, { ask: "print", type: content.type, source, form, how: "strict" }),
+      );
+      const { fingerprints, text } = printed;
+      this.#remember((digest ??= digestOf(content, imports)), fingerprints);
+      // The printed text is the one that a registration stores, and printing it again changes nothing.
+      if (form === "stored") this.#remember(digestOf({ ...content, text }, imports), fingerprints);
+      return printed;
+    };
+    return {
+      print: () => (printing ??= print()),
+      fingerprints: async () =>
+        this.#recall((digest ??= digestOf(content, imports))) ?? (await (printing ??= print())).fingerprints,
+    };
+  }
+
+  /** Prints a stored schema again, once: the registry that stored it may have printed it in another way. */
+  async fingerprintsOf(call: PendingCall, content: Content): Promise<Fingerprints | null> {
+    const known = this.#stored.get(content);
+    if (known !== undefined) return known;
+    try {
+      let fingerprints = this.#recall(digestOf(content, importsOf(this.state, content.references))) ?? null;
+      if (fingerprints === null) {
+        const answer = await this.#printStored(call, content, null);
+        if ("value" in answer) fingerprints = answer.value.fingerprints;
+      }
+      this.#stored.set(content, fingerprints);
+      return fingerprints;
+    } catch (error) {
+      // One version that is beyond a limit, or whose references are gone, must not block its subject.
+      if (error instanceof RegistryRefusal && error.kind === "invalidSchema") return null;
+      throw error;
+    }
+  }
+
+  async serialized(call: PendingCall, content: Content): Promise<string> {
+    return valueOf(await this.#printStored(call, content, "serialized")).text;
+  }
+
+  compare(
+    call: PendingCall,
+    { content, imports }: Candidate,
+    old: Content,
+    directions: { readonly backward: boolean; readonly forward: boolean },
+  ): Promise<JobAnswer<Compared>> {
+    const sources = { source: sourceOf(content, imports), old: sourceOf(old, importsOf(this.state, old.references)) };
+    return this.thread.ask(call, { ask: "compare", type: content.type, ...sources, ...directions });
+  }
+
+  async #printStored(call: PendingCall, content: Content, form: SchemaForm | null): Promise<JobAnswer<Printed>> {
+    const { type, references } = content;
+    if (!isSchemaType(type)) return { invalid: `Invalid schema type ${type}` };
+    const source = sourceOf(content, importsOf(this.state, references));
+    return this.thread.ask(call, { ask: "print", type, source, form, how: "lenient" });
+  }
+
+  #recall(digest: string): Fingerprints | undefined {
+    const fingerprints = this.#posted.get(digest);
+    if (fingerprints !== undefined) this.#remember(digest, fingerprints);
+    return fingerprints;
+  }
+
+  #remember(digest: string, fingerprints: Fingerprints): void {
+    this.#posted.delete(digest);
+    this.#posted.set(digest, fingerprints);
+    if (this.#posted.size > POSTED_MAX) this.#posted.delete(this.#posted.keys().next().value ?? digest);
+  }
+}
+
+/** Both refuse a schema that not even a lenient parser takes. */
+export interface PostedSchema {
+  fingerprints(): Promise<Fingerprints>;
+  print(): Promise<Printed>;
+}
+
+function digestOf(content: Content, imports: readonly Import[]): string {
+  const head = JSON.stringify([content.type, imports.map(({ name, version }) => [name, version.id, version.guid])]);
+  return createHash("sha256").update(head).update(content.text).digest("base64");
+}
+
+function valueOf<Value>(answer: JobAnswer<Value>): Value {
+  return "value" in answer ? answer.value : refuse("invalidSchema", `Invalid schema: ${answer.invalid}`);
+}

@@ -1,0 +1,70 @@
+/** The thread that parses. It starts with the first question, and ends when it is idle or takes too long. */
+import { errorCode, errorMessage } from "../../../platform/base/realm.js";
+import type { Timer } from "../../../platform/world/clock.js";
+import type { OwnWorker, World } from "../../../platform/world/world.js";
+import { REGISTRY_LIMITS } from "../limits.js";
+import { CallQueue, type PendingCall } from "../queue.js";
+import { RegistryRefusal } from "../refusal.js";
+import {
+  type Compared,
+  type CompareQuestion,
+  type JobAnswer,
+  type Printed,
+  type PrintQuestion,
+  SCHEMA_JOB,
+  textOf,
+} from "./job.js";
+
+const IDLE_MS = 60_000;
+
+export class ParserThread {
+  readonly #queue = new CallQueue("be parsed");
+  #worker: OwnWorker | null = null;
+  /** The time limit while a job runs, and else the end of the idle time. */
+  #timer: Timer | null = null;
+
+  constructor(private readonly world: World) {}
+
+  /** @throws RegistryRefusal "invalidSchema" also if the job fails or reaches a limit */
+  ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
+  ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
+  async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
+    const output = await this.#queue.run(call, () => this.#run(question));
+    return JSON.parse(textOf(output));
+  }
+
+  /** A job that is running never settles. */
+  end(): void {
+    this.#timer?.cancel();
+    this.#worker?.end();
+    this.#worker = null;
+  }
+
+  #run(question: PrintQuestion | CompareQuestion): Promise<Uint8Array> {
+    const { clock, logger } = this.world;
+    const { parseMs, parseHeapMb } = REGISTRY_LIMITS;
+    const work = question.ask === "print" ? "parsing it" : "comparing it with an earlier version";
+    const worker = (this.#worker ??= this.world.worker({ heapMaxMb: parseHeapMb }));
+    this.#timer?.cancel();
+
+    return new Promise((resolve, reject) => {
+      const fail = (reason: string): void => {
+        if (this.#worker !== worker) return;
+        this.end();
+        logger.warn({ type: question.type, reason }, "schema refused: its job failed");
+        reject(new RegistryRefusal("invalidSchema", `Invalid schema: ${work} ${reason}`));
+      };
+      const done = (output: Uint8Array): void => {
+        if (this.#worker !== worker) return;
+        this.#timer?.cancel();
+        this.#timer = clock.after(IDLE_MS, () => this.end());
+        resolve(output);
+      };
+      this.#timer = clock.after(parseMs, () => fail(`takes more than ${parseMs / 1000} s`));
+      worker.run(SCHEMA_JOB, Buffer.from(JSON.stringify(question)), {}).then(done, (error: unknown) => {
+        const isMemory = errorCode(error) === "ERR_WORKER_OUT_OF_MEMORY";
+        fail(isMemory ? `needs more than ${parseHeapMb} MB` : `failed: ${errorMessage(error)}`);
+      });
+    });
+  }
+}

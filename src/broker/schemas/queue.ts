@@ -1,0 +1,37 @@
+import { Semaphore } from "../../platform/base/semaphore.js";
+import { REGISTRY_LIMITS } from "./limits.js";
+import { refuse } from "./refusal.js";
+
+/** A call while it is being answered. */
+export interface PendingCall {
+  /** What it holds in memory while it waits. */
+  readonly bytes: number;
+  /** @throws RegistryRefusal once the call has been answered, so that no more is done for it */
+  checkWanted(): void;
+}
+
+/** Runs the work of one call at a time, in order, and refuses when too much waits. */
+export class CallQueue {
+  readonly #turns = new Semaphore(1);
+  #calls = 0;
+  #bytes = 0;
+
+  /** @param purpose ends the sentence "Too many requests wait to …" */
+  constructor(private readonly purpose: string) {}
+
+  async run<T>(call: PendingCall, work: () => Promise<T>): Promise<T> {
+    if (this.#calls >= REGISTRY_LIMITS.waitingCalls || this.#bytes + call.bytes > REGISTRY_LIMITS.waitingBytes)
+      refuse("busy", `Too many requests wait to ${this.purpose}. Try again later.`);
+    this.#calls++;
+    this.#bytes += call.bytes;
+    try {
+      return await this.#turns.run(() => {
+        call.checkWanted();
+        return work();
+      });
+    } finally {
+      this.#calls--;
+      this.#bytes -= call.bytes;
+    }
+  }
+}

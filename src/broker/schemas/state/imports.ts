@@ -1,0 +1,49 @@
+/** Follows references to the texts that a parser needs. */
+import { SCHEMA_LIMITS, type SchemaSource } from "../../../protocol/schemas/format.js";
+import { REGISTRY_LIMITS } from "../limits.js";
+import { refuse } from "../refusal.js";
+import type { Content, Reference } from "./content.js";
+import type { RegistryState, Version } from "./state.js";
+
+export interface Import {
+  readonly name: string;
+  readonly version: Version;
+}
+
+/**
+ * All that the references lead to, each after those that it needs. The first schema of a name is the one that counts.
+ *
+ * @param onSubject is called before a subject is looked at
+ */
+export function importsOf(
+  state: RegistryState,
+  references: readonly Reference[],
+  onSubject?: (subject: string) => void,
+): readonly Import[] {
+  const [imports, seen] = [new Array<Import>(), new Set<string>()];
+  let size = 0;
+  const follow = (reference: Reference): void => {
+    const { name, subject } = reference;
+    if (seen.has(name)) return;
+    seen.add(name);
+    onSubject?.(subject);
+    const version = state.version(subject, reference.version) ?? refuseReference(reference);
+    size += version.content.text.length;
+    if (seen.size > SCHEMA_LIMITS.imports || size > REGISTRY_LIMITS.importsBytes) {
+      const limits = `${SCHEMA_LIMITS.imports} schemas or ${REGISTRY_LIMITS.importsBytes} bytes`;
+      refuse("invalidSchema", `Invalid schema: its references lead to more than ${limits}`);
+    }
+    version.content.references.forEach(follow);
+    imports.push({ name, version });
+  };
+  references.forEach(follow);
+  return imports;
+}
+
+export function refuseReference({ subject, version }: Reference): never {
+  refuse("invalidSchema", `Invalid schema: No schema reference found for subject "${subject}" and version ${version}`);
+}
+
+export function sourceOf({ text }: Content, imports: readonly Import[]): SchemaSource {
+  return { text, imports: imports.map(({ name, version }) => ({ name, text: version.content.text })) };
+}

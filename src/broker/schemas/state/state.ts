@@ -1,0 +1,204 @@
+/** What the records of `_schemas` add up to. It changes by `replay` alone, and parses no schema. */
+import { unreachable } from "../../../platform/base/assert.js";
+import { guidOf, isSameContent, type JsonObject } from "./content.js";
+import { keyOf, readRecord, type RegistryRecord, type SchemaValue, statedGuid } from "./records.js";
+
+export interface Version extends SchemaValue {
+  readonly guid: string;
+}
+
+interface Entry extends Version {
+  deleted: boolean;
+  /** By our own count, which finds the content again. It differs from `guid` only if another registry stated that. */
+  readonly ownGuid: string;
+}
+
+const NONE: readonly never[] = [];
+
+export class RegistryState {
+  /** Each subject's versions, ascending, with the soft-deleted ones. */
+  readonly #subjects = new Map<string, Entry[]>();
+  readonly #byId = new Map<number, Entry[]>();
+  readonly #byGuid = new Map<string, Entry[]>();
+  /** By the place of the version that they refer to. */
+  readonly #referrers = new Map<string, Entry[]>();
+  readonly #settings = { CONFIG: new Map<string | null, JsonObject>(), MODE: new Map<string | null, JsonObject>() };
+  /** By our key: the same key in the bytes of other writers, where the log still has a value for it. */
+  readonly #spellings = new Map<string, string[]>();
+  /** By subject: the versions that CLEAR_SUBJECT has dropped, whose records the log still has. */
+  readonly #cleared = new Map<string, number[]>();
+  #sortedSubjects: readonly string[] | null = null;
+  #highestId = 0;
+  #storedHighestId = 0;
+
+  /** Of all that were ever given, deleted or not. */
+  get highestId(): number {
+    return this.#highestId;
+  }
+
+  /** What the record of the highest id says. */
+  get storedHighestId(): number {
+    return this.#storedHighestId;
+  }
+
+  subjects(): readonly string[] {
+    return (this.#sortedSubjects ??= [...this.#subjects.keys()].sort());
+  }
+
+  versions(subject: string): readonly Version[] {
+    return this.#subjects.get(subject) ?? NONE;
+  }
+
+  liveVersions(subject: string): readonly Version[] {
+    return this.versions(subject).filter(({ deleted }) => !deleted);
+  }
+
+  latest(subject: string): Version | undefined {
+    return this.versions(subject).findLast(({ deleted }) => !deleted);
+  }
+
+  version(subject: string, version: number): Version | undefined {
+    const versions = this.versions(subject);
+    const found = versions[indexOf(versions, version)];
+    return found?.version === version ? found : undefined;
+  }
+
+  withId(id: number): readonly Version[] {
+    return this.#byId.get(id) ?? NONE;
+  }
+
+  withGuid(guid: string): readonly Version[] {
+    return this.#byGuid.get(guid) ?? NONE;
+  }
+
+  referrers(to: Version): readonly Version[] {
+    return this.#referrers.get(placeOf(to)) ?? NONE;
+  }
+
+  setting(type: "CONFIG" | "MODE", subject: string | null): JsonObject | undefined {
+    return this.#settings[type].get(subject);
+  }
+
+  otherSpellings(key: string): readonly string[] {
+    return this.#spellings.get(key) ?? NONE;
+  }
+
+  clearedVersions(subject: string): readonly number[] {
+    return this.#cleared.get(subject) ?? NONE;
+  }
+
+  /** @returns why the record is left out, if that is worth a warning */
+  replay(key: string, value: string | null): "unreadable" | "id-taken" | null {
+    const record = readRecord(key, value);
+    if (record === "skipped") return null;
+    if (record === "unreadable") return record;
+    const ownKey = keyOf(record);
+    if (key !== ownKey) {
+      drop(this.#spellings, ownKey, key);
+      if (value !== null) add(this.#spellings, ownKey, key);
+    }
+    return this.#apply(record) ? null : "id-taken";
+  }
+
+  #apply(record: RegistryRecord): boolean {
+    switch (record.type) {
+      case "SCHEMA":
+        drop(this.#cleared, record.subject, record.version);
+        if (record.value !== null) return this.#put(record.value);
+        this.#remove(record.subject, record.version);
+        return true;
+      case "CONFIG":
+      case "MODE":
+        if (record.value === null) this.#settings[record.type].delete(record.subject);
+        else this.#settings[record.type].set(record.subject, record.value);
+        return true;
+      case "DELETE_SUBJECT":
+        for (const entry of this.#subjects.get(record.subject) ?? NONE)
+          entry.deleted ||= entry.version <= record.version;
+        return true;
+      case "CLEAR_SUBJECT":
+        for (const subject of record.subject === null ? this.subjects() : [record.subject]) this.#clear(subject);
+        return true;
+      case "HIGHEST_ID":
+        this.#storedHighestId = record.id;
+        this.#highestId = Math.max(this.#highestId, record.id);
+        return true;
+      default:
+        return unreachable(record);
+    }
+  }
+
+  /** An id keeps its first schema, as in Confluent's registry: records have been written with that one. */
+  #put(value: SchemaValue): boolean {
+    const { subject, version, id, deleted, unknown } = value;
+    const twin = this.#byId.get(id)?.find((other) => other.subject !== subject || other.version !== version);
+    if (twin !== undefined && twin.content.text !== value.content.text) return false;
+    this.#remove(subject, version);
+
+    const isShared = twin !== undefined && isSameContent(twin.content, value.content);
+    const [content, ownGuid] = isShared ? [twin.content, twin.ownGuid] : [value.content, guidOf(value.content)];
+    const guid = statedGuid(value) ?? (isShared ? twin.guid : ownGuid);
+    const entry: Entry = { subject, version, id, content, deleted, unknown, guid, ownGuid };
+
+    const versions = this.#subjects.get(subject);
+    if (versions === undefined) {
+      this.#subjects.set(subject, [entry]);
+      this.#sortedSubjects = null;
+    } else versions.splice(indexOf(versions, version), 0, entry);
+    this.#index(entry, add);
+    this.#highestId = Math.max(this.#highestId, id);
+    return true;
+  }
+
+  #remove(subject: string, version: number): void {
+    const versions = this.#subjects.get(subject) ?? NONE;
+    const entry = versions[indexOf(versions, version)];
+    if (entry?.version !== version) return;
+    drop(this.#subjects, subject, entry);
+    if (!this.#subjects.has(subject)) this.#sortedSubjects = null;
+    this.#index(entry, drop);
+  }
+
+  #clear(subject: string): void {
+    for (const { version } of this.versions(subject).filter(({ deleted }) => deleted)) {
+      this.#remove(subject, version);
+      add(this.#cleared, subject, version);
+    }
+  }
+
+  #index(entry: Entry, change: typeof add): void {
+    change(this.#byId, entry.id, entry);
+    change(this.#byGuid, entry.ownGuid, entry);
+    if (entry.guid !== entry.ownGuid) change(this.#byGuid, entry.guid, entry);
+    for (const reference of entry.content.references) change(this.#referrers, placeOf(reference), entry);
+  }
+}
+
+function placeOf({ subject, version }: { readonly subject: string; readonly version: number }): string {
+  return `${version}/${subject}`;
+}
+
+/** Where that version stands, or would stand. */
+function indexOf(versions: readonly Version[], version: number): number {
+  let [low, high] = [0, versions.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((versions[middle]?.version ?? version) < version) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function add<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}
+
+function drop<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
+  const list = lists.get(key);
+  const at = list?.indexOf(item) ?? -1;
+  if (list === undefined || at < 0) return;
+  list.splice(at, 1);
+  if (list.length === 0) lists.delete(key);
+}

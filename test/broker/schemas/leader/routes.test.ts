@@ -1,0 +1,422 @@
+import { createHash } from "node:crypto";
+import { describe, expect, test } from "vitest";
+import type { RegistryAction, Rights } from "../../../../src/broker/schemas/registry.js";
+import { formatOf } from "../../../../src/protocol/schemas/formats.js";
+import { RegistryStage } from "./stage.js";
+
+/** A call, its body if it has one, and the answer: an error's code, or what the body holds. */
+type Step = readonly [line: string, answer: unknown] | readonly [line: string, body: unknown, answer: unknown];
+
+async function play(steps: readonly Step[], stage = new RegistryStage(), may?: Rights): Promise<RegistryStage> {
+  for (const step of steps) {
+    const answer = await stage.ask(step[0], step.length === 3 ? step[1] : undefined, may);
+    expect({ call: step.slice(0, -1), answer }).toMatchObject({ answer: step.at(-1) });
+  }
+  return stage;
+}
+
+const refer = (schema: string, subject: string, version = 1) => ({
+  schema,
+  references: [{ name: subject, subject, version }],
+});
+const guid = (text: string) =>
+  createHash("md5")
+    .update(text)
+    .digest("hex")
+    .replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+
+const TWO_SUBJECTS: readonly Step[] = [
+  ["POST /subjects/s/versions", "a", { id: 1, version: 1 }],
+  ["POST /subjects/s/versions", "a b?", { id: 2, version: 2 }],
+  ["POST /subjects/t%2Fu/versions", " a ", { id: 1, version: 1, schema: "a" }],
+];
+
+const STORIES: { readonly [name: string]: readonly Step[] } = {
+  "an id belongs to the content, and a version to the subject": [
+    ...TWO_SUBJECTS,
+    [
+      "POST /subjects/s/versions",
+      { schema: " a", later: 1, id: -1, version: 0, references: null, metadata: null },
+      { id: 1, version: 1 },
+    ],
+    ["POST /subjects/j/versions", { schema: "a", schemaType: "JSON" }, { id: 3, schemaType: "JSON" }],
+    ["POST /subjects/s/versions", { schema: "a c?", version: 7 }, 42201],
+    ["POST /subjects/s/versions", { schema: "a c?", version: 3 }, { id: 4, version: 3 }],
+  ],
+  "subjects, versions and schemas are read": [
+    ...TWO_SUBJECTS,
+    ["GET /subjects", ["s", "t/u"]],
+    ["GET /subjects/?subjectPrefix=:*:t", ["t/u"]],
+    ["GET /subjects?offset=1&limit=-1", ["t/u"]],
+    ["GET /subjects?limit=1", ["s"]],
+    ["GET /subjects?limit=few", 400],
+    ["GET /subjects/s/versions", [1, 2]],
+    ["GET /subjects/:.:s/versions?offset=1", [2]],
+    ["GET /subjects/x/versions", 40401],
+    ["GET /subjects/s/versions/latest", { subject: "s", version: 2, id: 2, schema: "a b?" }],
+    ["GET /subjects/s/versions/-1", { version: 2 }],
+    ["GET /subjects/s/versions/1/schema", "a"],
+    ["GET /subjects/s/versions/3", 40402],
+    ["GET /subjects/x/versions/1", 40401],
+    ["GET /subjects/s/versions/0", 42202],
+    ["GET /subjects/s/versions/2147483648", 42202],
+    ["GET /schemas", [{ id: 1 }, { id: 2 }, { id: 1 }]],
+    ["GET /schemas?latestOnly=true&subjectPrefix=s", [{ id: 2 }]],
+    ["GET /schemas/ids/1?subject=other&fetchMaxId=True", { schema: "a", maxId: 2 }],
+    ["GET /schemas/ids/2/schema", "a b?"],
+    ["GET /schemas/ids/1/subjects", ["s", "t/u"]],
+    ["GET /schemas/ids/1/versions?offset=1", [{ subject: "t/u", version: 1 }]],
+    ["GET /schemas/ids/3", 40403],
+    ["GET /schemas/ids/3/versions", 40403],
+    ["GET /schemas/ids/one", 404],
+    [`GET /schemas/guids/${guid("a b?")}`, { schema: "a b?" }],
+    [`GET /schemas/guids/${guid("a")}/ids`, [{ context: ".", id: 1 }]],
+    [`GET /schemas/guids/${guid("z")}`, 40403],
+    ["GET /schemas/types", ["AVRO", "PROTOBUF", "JSON"]],
+    ["GET /contexts", ["."]],
+    ["GET /", {}],
+  ],
+  "a lookup finds a schema however it is spaced, and sorted only with normalize": [
+    ...TWO_SUBJECTS,
+    ["POST /subjects/s", "a  b?", { subject: "s", version: 2, id: 2, schema: "a b?" }],
+    ["POST /subjects/s", "b? a", 40403],
+    ["POST /subjects/s?normalize=true", "b? a", { id: 2 }],
+    ["POST /subjects/x", "a", 40401],
+    ["POST /subjects/n/versions?normalize=true", "z y", { schema: "y z" }],
+    ["PUT /config", { normalize: true }, { normalize: true }],
+    ["POST /subjects/s", "b? a", { id: 2 }],
+    ["PUT /config/s", { normalize: false }, { normalize: false }],
+    ["POST /subjects/s", "b? a", 40403],
+  ],
+  "Protobuf alone has a serialized form": [
+    ["POST /subjects/p/versions", { schema: "a b", schemaType: "PROTOBUF" }, { id: 1 }],
+    ["POST /subjects/s/versions", "a b", { id: 2 }],
+    ["GET /schemas/ids/1?format=serialized", { schema: "a+b" }],
+    ["GET /subjects/p/versions/1?format=serialized", { schema: "a+b" }],
+    ["POST /subjects/p?format=serialized", { schema: "a b", schemaType: "PROTOBUF" }, { schema: "a+b" }],
+    ["GET /schemas/ids/2?format=serialized", { schema: "a b" }],
+  ],
+  "what is malformed is refused": [
+    ["POST /subjects/s/versions", "(", 42201],
+    ["POST /subjects/s/versions", "A", 42201],
+    ["POST /subjects/s/versions", "", 42201],
+    ["POST /subjects/s/versions", { schema: {} }, 42201],
+    ["POST /subjects/s/versions", { schema: "a", schemaType: "XML" }, 42201],
+    ["POST /subjects/s/versions", { schema: "a", references: [{ name: "a" }] }, 42201],
+    ["POST /subjects/s/versions", { schema: "a", metadata: 1 }, 42201],
+    ["POST /subjects/s/versions", { schema: "a", metadata: { a: "a".repeat(65_536) } }, 42209],
+    ["POST /subjects/s/versions", { schema: "a", id: "1" }, 400],
+    ["POST /subjects/s/versions", [], 400],
+    ["POST /subjects/s/versions", 400],
+    ["POST /subjects/a%0Ab/versions", "a", 42208],
+    ["POST /subjects/:.context:s/versions", "a", 42208],
+    ["POST /subjects/__GLOBAL/versions", "a", 42208],
+    [`POST /subjects/${"s".repeat(1_001)}/versions`, "a", 42208],
+    ["GET /subjects/%E0/versions", 400],
+    ["GET /subjects", []],
+    [`POST /subjects/${"s".repeat(1_000)}/versions`, "a", { id: 1 }],
+    ["POST /subjects/__proto__/versions", "a", { id: 1 }],
+  ],
+  "a version is deleted softly first, and its id is not given again": [
+    ...TWO_SUBJECTS,
+    ["DELETE /subjects/s/versions/2?permanent=true", 40407],
+    ["DELETE /subjects/s/versions/latest", 2],
+    ["DELETE /subjects/s/versions/2", 40406],
+    ["DELETE /subjects/s/versions/3", 40402],
+    ["DELETE /subjects/x/versions/1", 40401],
+    ["GET /subjects/s/versions", [1]],
+    ["GET /subjects/s/versions?deleted=true", [1, 2]],
+    ["GET /subjects/s/versions?deletedOnly=true", [2]],
+    ["GET /subjects/s/versions/2", 40402],
+    ["GET /subjects/s/versions/2?deleted=true", { id: 2, deleted: true }],
+    ["POST /subjects/s", "a b?", 40403],
+    ["POST /subjects/s?deleted=true", "a b?", { version: 2 }],
+    ["GET /schemas/ids/2", { schema: "a b?" }],
+    ["GET /schemas/ids/2/subjects", []],
+    ["DELETE /subjects/s/versions/2?permanent=true", 2],
+    ["GET /schemas/ids/2", 40403],
+    ["POST /subjects/s/versions", "a c?", { id: 3, version: 2 }],
+  ],
+  "a subject is deleted softly first, with its level": [
+    ...TWO_SUBJECTS,
+    ["PUT /config/s", { compatibility: "NONE" }, { compatibility: "NONE" }],
+    ["DELETE /subjects/s?permanent=true", 40405],
+    ["DELETE /subjects/s", [1, 2]],
+    ["DELETE /subjects/s", 40404],
+    ["GET /config/s", 40408],
+    ["GET /subjects", ["t/u"]],
+    ["GET /subjects?deleted=true", ["s", "t/u"]],
+    ["GET /subjects?deletedOnly=true", ["s"]],
+    ["GET /subjects/s/versions/latest", 40401],
+    ["POST /subjects/s/versions", "a b?", { id: 2, version: 3 }],
+    ["DELETE /subjects/s", [3]],
+    ["DELETE /subjects/s?permanent=true", [1, 2, 3]],
+    ["DELETE /subjects/s", 40401],
+    ["GET /schemas/ids/1/subjects?deleted=true", ["t/u"]],
+  ],
+  "what is referenced stays": [
+    ["POST /subjects/s/versions", refer("@r", "r"), 42201],
+    ["POST /subjects/r/versions", "a", { id: 1 }],
+    ["POST /subjects/s/versions", "@r", 42201],
+    [
+      "POST /subjects/s/versions",
+      refer("@r", "r", -1),
+      { id: 2, references: [{ name: "r", subject: "r", version: 1 }] },
+    ],
+    ["POST /subjects/t/versions", refer("@s @r", "s"), { id: 3 }],
+    ["GET /subjects/r/versions/1/referencedby", [2]],
+    ["DELETE /subjects/r", 42206],
+    ["DELETE /subjects/s/versions/1", 42206],
+    ["DELETE /subjects/t", [1]],
+    ["GET /subjects/s/versions/1/referencedby", []],
+    ["DELETE /subjects/s", [1]],
+    ["POST /subjects/u/versions", refer("@s", "s"), 42201],
+    ["DELETE /subjects/s?permanent=true", 42206],
+    ["DELETE /subjects/t?permanent=true", [1]],
+    ["DELETE /subjects/s?permanent=true", [1]],
+  ],
+  "metadata and rules are given back, belong to the id, and pass to the next version": [
+    ["POST /subjects/s/versions", "a", { id: 1 }],
+    [
+      "POST /subjects/s/versions",
+      { schema: "a", metadata: { properties: { x: "1", y: "2" } }, ruleSet: { domainRules: [{ name: "r" }] } },
+      { id: 2 },
+    ],
+    ["POST /subjects/s", { schema: "a", metadata: { tags: {}, properties: { y: "2", x: "1" } } }, { id: 2 }],
+    ["POST /subjects/s", { schema: "a", metadata: {} }, { id: 1 }],
+    ["POST /subjects/s/versions", "a b?", { id: 3 }],
+    ["GET /schemas/ids/3", { metadata: { properties: { x: "1" } }, ruleSet: { domainRules: [{ name: "r" }] } }],
+  ],
+  "a level is the subject's own, or else the registry's": [
+    ["GET /config", { compatibilityLevel: "BACKWARD" }],
+    ["GET /config/s", 40408],
+    ["PUT /config", { compatibility: "full" }, { compatibility: "FULL" }],
+    ["GET /config/s?defaultToGlobal=true", { compatibilityLevel: "FULL" }],
+    ["PUT /config/s", { compatibility: "SOME" }, 42203],
+    ["PUT /config/s", { compatibilityLevel: "NONE" }, 42203],
+    ["PUT /config/s", { compatibility: "NONE" }, { compatibility: "NONE" }],
+    ["PUT /config/s", { normalize: true }, { normalize: true }],
+    ["GET /config/s", { compatibilityLevel: "NONE", normalize: true }],
+    ["DELETE /config/s", { compatibilityLevel: "NONE" }],
+    ["DELETE /config/s", 40401],
+    ["DELETE /config", { compatibilityLevel: "FULL" }],
+    ["GET /config/", { compatibilityLevel: "BACKWARD" }],
+  ],
+  "a check names its reasons, and writes nothing": [
+    ["POST /compatibility/subjects/s/versions/latest", "a", { is_compatible: true }],
+    ["POST /compatibility/subjects/s/versions/1", "a", 40402],
+    ["POST /compatibility/subjects/s/versions/latest", "A", 42201],
+    ["POST /subjects/s/versions", "a b", { id: 1 }],
+    ["POST /subjects/s/versions", "a", { id: 2 }],
+    ["POST /compatibility/subjects/s/versions/1?verbose=true", "b", { is_compatible: true, messages: [] }],
+    [
+      "POST /compatibility/subjects/s/versions?verbose=true",
+      "b",
+      {
+        is_compatible: false,
+        messages: [
+          "{errorType:'MISSING', description:'The new schema needs b, the old schema lacks it', additionalInfo:'/b'}",
+          "{oldSchemaVersion: 2}",
+          "{compatibility: 'BACKWARD'}",
+        ],
+      },
+    ],
+    ["POST /subjects/s/versions", { schema: "a", schemaType: "JSON" }, 409],
+    ["POST /subjects/s/versions", "a  b", { id: 1 }],
+    ["GET /subjects/s/versions", [1, 2]],
+  ],
+  "read-only refuses changes, and still answers a producer's known schema": [
+    ...TWO_SUBJECTS,
+    ["GET /mode", { mode: "READWRITE" }],
+    ["GET /mode/s", 40409],
+    ["PUT /mode", { mode: "ASLEEP" }, 42204],
+    ["PUT /mode", { mode: "readonly" }, { mode: "READONLY" }],
+    ["GET /mode/s?defaultToGlobal=true", { mode: "READONLY" }],
+    ["POST /subjects/s/versions", " a", { id: 1 }],
+    ["POST /subjects/s/versions", "a c?", 42205],
+    ["DELETE /subjects/s", 42205],
+    ["DELETE /subjects/s/versions/1", 42205],
+    ["PUT /config/s", { compatibility: "NONE" }, 42205],
+    ["DELETE /config", 42205],
+    ["PUT /mode/s", { mode: "READWRITE" }, { mode: "READWRITE" }],
+    ["POST /subjects/s/versions", "a c?", { id: 3 }],
+    ["PUT /mode", { mode: "READONLY_OVERRIDE" }, { mode: "READONLY_OVERRIDE" }],
+    ["POST /subjects/s/versions", "a d?", 42205],
+    ["DELETE /mode", { mode: "READONLY_OVERRIDE" }],
+    ["DELETE /mode/s", { mode: "READWRITE" }],
+    ["DELETE /mode/s", 40401],
+  ],
+  "IMPORT takes ids, versions and texts as they are, and overwrites none": [
+    ["POST /subjects/s/versions", "a", { id: 1 }],
+    ["POST /subjects/i/versions", { schema: "b", id: 9 }, 42205],
+    ["PUT /mode", { mode: "IMPORT" }, 42205],
+    ["PUT /mode/i", { mode: "IMPORT" }, { mode: "IMPORT" }],
+    ["POST /subjects/i/versions", "b", 42205],
+    ["POST /subjects/i/versions", { schema: "B  c", id: 90, version: 5 }, { id: 90, version: 5, guid: guid("B  c") }],
+    ["POST /subjects/i/versions", { schema: "B  c", id: 90, version: 5 }, { id: 90, version: 5 }],
+    ["POST /subjects/i/versions", { schema: "d", id: 40, version: 2 }, { id: 40, version: 2 }],
+    ["POST /subjects/i/versions", { schema: "e", id: 1 }, 42205],
+    ["POST /subjects/i/versions", { schema: "e", id: 41, version: 2 }, 42207],
+    ["POST /subjects/i/versions", { schema: " a", id: 1 }, { id: 1, version: 6 }],
+    ["GET /subjects/i/versions", [2, 5, 6]],
+    ["DELETE /mode/i", { mode: "IMPORT" }],
+    ["POST /subjects/i/versions", "B c", { id: 90 }],
+    ["POST /subjects/s/versions", "a b?", { id: 91 }],
+    ["PUT /mode?force=true", { mode: "IMPORT" }, { mode: "IMPORT" }],
+    ["POST /subjects/last/versions", { schema: "z", id: 2 ** 31 - 1 }, { version: 1 }],
+    ["DELETE /mode", { mode: "IMPORT" }],
+    ["POST /subjects/s/versions", "a c?", 42205],
+  ],
+};
+
+describe("the registry's routes", () => {
+  test.each(Object.entries(STORIES))("%s", async (_name, steps) => {
+    const stage = await play(steps);
+    expect(stage.warnings).toEqual([]);
+  });
+
+  test("responses have Confluent's fields and no others", async () => {
+    const stage = await play(TWO_SUBJECTS);
+    const schema = { guid: guid("a"), schemaType: "AVRO", schema: "a" };
+    expect(await stage.ask("POST /subjects/s/versions", "a")).toEqual({ id: 1, version: 1, ...schema });
+    expect(await stage.ask("GET /subjects/s/versions/1")).toEqual({ subject: "s", id: 1, version: 1, ...schema });
+    expect(await stage.ask("GET /schemas/ids/1")).toEqual(schema);
+    expect(await stage.ask("GET /config")).toEqual({ compatibilityLevel: "BACKWARD" });
+    expect(await stage.ask("POST /compatibility/subjects/s/versions", "z")).toEqual({ is_compatible: false });
+  });
+
+  test.each([
+    ["GET /associations/resources/-/orders?resourceType=topic", 404, 404, "HTTP 404 Not Found"],
+    ["GET /subjects//versions", 404, 404, "HTTP 404 Not Found"],
+    ["GET /subjects/s", 405, 405, "HTTP 405 Method Not Allowed"],
+    ["constructor /subjects", 405, 405, "HTTP 405 Method Not Allowed"],
+    ["GET /subjects/s/versions", 404, 40401, "Subject 's' not found."],
+  ])("%s is an error in Confluent's shape", async (line, status, code, message) => {
+    expect(await new RegistryStage().call(line)).toEqual({ status, body: { error_code: code, message } });
+  });
+
+  // The versions are "a x" and "a y".
+  test.each([
+    ["NONE", ["a", "y", "y a", "a y x", "x y z", "z"]],
+    ["BACKWARD", ["a", "y", "y a"]],
+    ["BACKWARD_TRANSITIVE", ["a"]],
+    ["FORWARD", ["a y x", "y a"]],
+    ["FORWARD_TRANSITIVE", ["a y x"]],
+    ["FULL", ["y a"]],
+    ["FULL_TRANSITIVE", []],
+  ])("%s takes %j", async (compatibility, listed) => {
+    const taken = new Set<string>(listed);
+    for (const candidate of ["a", "y", "y a", "a y x", "x y z", "z"])
+      await play([
+        ["PUT /config", { compatibility: "NONE" }, {}],
+        ["POST /subjects/s/versions", "a x", { id: 1 }],
+        ["POST /subjects/s/versions", "a y", { id: 2 }],
+        ["PUT /config/s", { compatibility }, { compatibility }],
+        ["POST /compatibility/subjects/s/versions", candidate, { is_compatible: taken.has(candidate) }],
+        ["POST /subjects/s/versions", candidate, taken.has(candidate) ? { id: 3 } : 409],
+      ]);
+  });
+
+  test("a schema of 4 MiB is the largest, and a list of more than 16 MiB is read in parts", async () => {
+    const [stage, most] = [new RegistryStage(), "a".repeat(4 * 1024 * 1024)];
+    for (const subject of "stuvw")
+      expect((await stage.call(`POST /subjects/${subject}/versions`, most)).status).toBe(200);
+    expect(await stage.ask("POST /subjects/x/versions", `${most}a`)).toBe(42209);
+    expect(await stage.ask("POST /subjects/x/versions", most + most)).toBe(413);
+    expect(await stage.ask("GET /schemas")).toBe(42209);
+    expect(await stage.ask("GET /schemas?offset=4&limit=3")).toHaveLength(1);
+  });
+
+  test("Avro is stored as it is printed, and a refusal names the field", async () => {
+    const record = (...names: string[]) =>
+      JSON.stringify({ type: "record", name: "R", fields: names.map((name) => ({ name, type: "int" })) }, null, 2);
+    const stage = await play(
+      [
+        ["POST /subjects/k/versions", '{"type": "string"}', { id: 1, schema: '"string"' }],
+        ["POST /subjects/v/versions", record("a"), { id: 2 }],
+        ["POST /subjects/v", record("a"), { id: 2 }],
+      ],
+      new RegistryStage(formatOf),
+    );
+    expect(await stage.call("POST /subjects/v/versions", record("a", "price"))).toMatchObject({
+      status: 409,
+      body: { message: expect.stringMatching(/READER_FIELD_MISSING_DEFAULT_VALUE.*price/) as unknown },
+    });
+  });
+});
+
+describe("rights", () => {
+  const allBut =
+    (action: RegistryAction, subject: string | null): Rights =>
+    (a, s) =>
+      a !== action || s !== subject;
+
+  test.each<[string, unknown, RegistryAction, string | null]>([
+    ["GET /subjects/s/versions", undefined, "read", "s"],
+    ["GET /subjects/s/versions/1", undefined, "read", "s"],
+    ["GET /subjects/s/versions/1/schema", undefined, "read", "s"],
+    ["GET /subjects/s/versions/1/referencedby", undefined, "read", "s"],
+    ["GET /subjects/absent/versions/1", undefined, "read", "absent"],
+    ["GET /schemas/ids/2", undefined, "read", "s"],
+    ["GET /schemas/ids/2/schema", undefined, "read", "s"],
+    ["GET /schemas/ids/2/subjects", undefined, "read", "s"],
+    ["GET /schemas/ids/2/versions", undefined, "read", "s"],
+    [`GET /schemas/guids/${guid("a b?")}`, undefined, "read", "s"],
+    [`GET /schemas/guids/${guid("a b?")}/ids`, undefined, "read", "s"],
+    ["POST /subjects/s", "a", "read", "s"],
+    ["POST /compatibility/subjects/s/versions", "a", "read", "s"],
+    ["POST /compatibility/subjects/s/versions/1", "a", "read", "s"],
+    ["POST /subjects/s/versions", "a", "register", "s"],
+    ["POST /subjects/x/versions", refer("@s", "s"), "read", "s"],
+    ["POST /subjects/x/versions", refer("@r", "r"), "read", "s"],
+    ["POST /subjects/x/versions", refer("@absent", "absent"), "read", "absent"],
+    ["POST /compatibility/subjects/x/versions", refer("@s", "s"), "read", "s"],
+    ["DELETE /subjects/r", undefined, "delete", "r"],
+    ["DELETE /subjects/r/versions/1", undefined, "delete", "r"],
+    ...(["s", null] as const).flatMap((subject) =>
+      ["config", "mode"].flatMap((name): [string, unknown, RegistryAction, string | null][] => [
+        [`GET /${name}/${subject ?? ""}`, undefined, "read", subject],
+        [`PUT /${name}/${subject ?? ""}`, { compatibility: "NONE", mode: "READONLY" }, "configure", subject],
+        [`DELETE /${name}/${subject ?? ""}`, undefined, "configure", subject],
+      ]),
+    ),
+  ])("%s %j needs %s on %s", async (line, body, action, subject) => {
+    const stage = await play([...TWO_SUBJECTS, ["POST /subjects/r/versions", refer("@s", "s"), { id: 3 }]]);
+    const written = stage.records.length;
+    expect(await stage.ask(line, body, allBut(action, subject))).toBe(40301);
+    expect(stage.records).toHaveLength(written);
+    expect(await stage.ask(line, body)).not.toBe(40301);
+  });
+
+  test("lists leave out what may not be read", async () => {
+    const stage = await play([
+      ...TWO_SUBJECTS,
+      [
+        "POST /subjects/s/versions",
+        { schema: "a", references: [{ name: "t", subject: "t/u", version: 1 }] },
+        { id: 3 },
+      ],
+    ]);
+    const steps: readonly Step[] = [
+      ["GET /subjects?limit=1", ["t/u"]],
+      ["GET /schemas", [{ subject: "t/u" }]],
+      ["GET /schemas/ids/1", { schema: "a" }],
+      ["GET /schemas/ids/1/subjects", ["t/u"]],
+      ["GET /schemas/ids/1/versions", [{ subject: "t/u" }]],
+      ["GET /subjects/t%2Fu/versions/1/referencedby", []],
+    ];
+    await play(steps, stage, allBut("read", "s"));
+  });
+
+  test("a producer may confirm the level in force, which does not pin it", async () => {
+    const steps: readonly Step[] = [
+      ["PUT /config/s", { compatibility: "BACKWARD" }, { compatibility: "BACKWARD" }],
+      ["PUT /config/s", { compatibility: "BACKWARD", normalize: true }, 40301],
+      ["PUT /config/s", { compatibility: "NONE" }, 40301],
+      ["PUT /config", { compatibility: "BACKWARD" }, 40301],
+      ["GET /config/s", 40408],
+    ];
+    const stage = await play(steps, new RegistryStage(), (action) => action === "read" || action === "register");
+    await play([["PUT /config/s", { compatibility: "BACKWARD" }, 40301]], stage, (action) => action === "read");
+  });
+});
