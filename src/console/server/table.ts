@@ -5,11 +5,13 @@ import { CHANGE_ROUTES } from "./routes/changes.js";
 import { CLUSTER_ROUTES } from "./routes/cluster.js";
 import { GROUP_ROUTES } from "./routes/groups.js";
 import { RECORD_ROUTES } from "./routes/records.js";
+import { SUBJECT_ROUTES } from "./routes/subjects.js";
 
 export const ROUTES: Routes = {
   ...CLUSTER_ROUTES,
   ...GROUP_ROUTES,
   ...RECORD_ROUTES,
+  ...SUBJECT_ROUTES,
   ...CHANGE_ROUTES,
   ...ACCESS_ROUTES,
 };

@@ -13,6 +13,7 @@ import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
 import { groupView } from "../../../src/tools/overview/groups.js";
 import { groupsView } from "../../../src/tools/overview/groups.js";
 import { overview } from "../../../src/tools/overview/overview.js";
+import { subjectsView } from "../../../src/tools/overview/subjects.js";
 import { topicView } from "../../../src/tools/overview/topics.js";
 import { topicsView } from "../../../src/tools/overview/topics.js";
 import {
@@ -101,3 +102,6 @@ test("DescribeActivity tells nothing of what is named without the right", async 
   expect((await ask({ group: "ours" }))?.groups).toMatchObject([{ topics: [{ name: "open" }], progress: [] }]);
   expect((await ask({ span: "a week" }))?.errorCode).toBe(42);
 });
+
+test("a registry that is off is no error", async () =>
+  expect(await subjectsView(alice, {})).toEqual({ subjects: null }));

@@ -15,6 +15,7 @@ export const topicHref = (name: string, tab?: string, query?: Query) =>
 export const partitionHref = (topic: string, partition: number) =>
   href(["topics", topic, "partitions", `${partition}`]);
 export const groupHref = (id: string, tab?: string) => href(tab === undefined ? ["groups", id] : ["groups", id, tab]);
+export const subjectHref = (name: string, query?: Query) => href(["schemas", name], query);
 
 export function go(path: readonly string[], query?: Query): void {
   location.hash = href(path, query);

@@ -16,6 +16,8 @@ import { Session } from "../kit/session.js";
 import { useView } from "../kit/use-view.js";
 import { PlayerPage } from "../quorum/player-page.js";
 import { QuorumPage } from "../quorum/quorum-page.js";
+import { SubjectPage } from "../schemas/subject-page.js";
+import { SubjectsPage } from "../schemas/subjects-page.js";
 import { TopicPage } from "../topics/topic-page.js";
 import { TopicsPage } from "../topics/topics-page.js";
 import { Header } from "./header.js";
@@ -124,6 +126,7 @@ function viewAt([section, name, tab, partition]: readonly string[], { hasCluster
     if (tab === "partitions" && partition) return <PartitionPage key={partition} topic={name} partition={partition} />;
     return <TopicPage name={name} tab={tab} />;
   }
+  if (section === "schemas") return name ? <SubjectPage name={name} /> : <SubjectsPage />;
   if (section === "groups") return name === undefined ? <GroupsPage /> : <GroupPage name={name} tab={tab} />;
   return (
     <Page title="No such page">

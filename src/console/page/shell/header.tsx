@@ -9,6 +9,7 @@ const SECTIONS = [
   ["Cluster", undefined],
   ["Topics", "topics"],
   ["Groups", "groups"],
+  ["Schemas", "schemas"],
   ["Access", "access"],
   ["Quorum", "quorum"],
 ] as const;

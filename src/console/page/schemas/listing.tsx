@@ -1,0 +1,40 @@
+/** Numbered lines of a schema. A changed one has a sign and a word, so that it needs no colour. */
+import { plural } from "../kit/format.js";
+import { Notice } from "../kit/parts.js";
+import { Text } from "../kit/text.js";
+import { first } from "../records/bytes.js";
+import type { Line } from "./difference.js";
+
+/** More makes a browser slow. */
+const DRAWN = { lines: 2_000, letters: 256 << 10, lineLetters: 4_000 };
+const SIGNS = { same: " ", removed: "−", added: "+" };
+
+/** @param lines a number stands for that many equal lines */
+export function Listing({ label, lines }: { label: string; lines: readonly (Line | number)[] }) {
+  let letters = 0;
+  const drawn = lines
+    .slice(0, DRAWN.lines)
+    .filter((line) => (letters += Math.min(lengthOf(line), DRAWN.lineLetters)) <= DRAWN.letters);
+  const isPart = drawn.length < lines.length || drawn.some((line) => lengthOf(line) > DRAWN.lineLetters);
+  return (
+    <>
+      {isPart && <Notice>This is too long to show whole. Save gives all of a version.</Notice>}
+      <ol class="listing mono" aria-label={label}>
+        {drawn.map((line) =>
+          typeof line === "number" ? <li class="skipped">{plural(line, "equal line")}</li> : <Row {...line} />,
+        )}
+      </ol>
+    </>
+  );
+}
+
+const lengthOf = (line: Line | number) => (typeof line === "number" ? 0 : line.text.length);
+
+function Row({ kind, number, text }: Line) {
+  return (
+    <li class={kind} data-number={number} data-sign={SIGNS[kind]}>
+      {kind !== "same" && <span class="unseen">{kind}: </span>}
+      <Text text={text.length > DRAWN.lineLetters ? `${first(text, DRAWN.lineLetters)}…` : text} hasLines />
+    </li>
+  );
+}

@@ -1,0 +1,149 @@
+/** A subject: one of its versions, or the difference between two. The choice lives in the address. */
+import { useMemo } from "preact/hooks";
+import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/subjects.js";
+import { count, plural } from "../kit/format.js";
+import { Card, Empty, Facts, Field, Loaded, Notice, Page } from "../kit/parts.js";
+import { href, setParams, subjectHref, useParam } from "../kit/route.js";
+import { type Column, Table } from "../kit/table.js";
+import { Text } from "../kit/text.js";
+import { useView } from "../kit/use-view.js";
+import { save } from "../records/download.js";
+import { aroundChanges, differenceOf, type Line } from "./difference.js";
+import { Listing } from "./listing.js";
+import { readableLines } from "./readable.js";
+import { RegistryOff, SCHEMAS_EVERY_MS } from "./subjects-page.js";
+import { TYPE_NAMES } from "./type-names.js";
+
+const ENDINGS = { AVRO: "avsc", PROTOBUF: "proto", JSON: "json" };
+/** The newest ones; the address takes any. */
+const CHOICES_MAX = 2_000;
+
+export function SubjectPage({ name }: { name: string }) {
+  const [[version], [against]] = [useParam("version"), useParam("against")];
+  const view = useView<SubjectView>("subject", { name, version, against }, { everyMs: SCHEMAS_EVERY_MS });
+  const versions = view.data?.subject?.versions;
+  return (
+    <Page
+      title={name}
+      crumbs={[["Schemas", href(["schemas"])]]}
+      lead={versions ? plural(versions.length, "version") : "\u00a0"}
+    >
+      <Loaded view={view}>
+        {({ subject }) => (subject === null ? <RegistryOff /> : <Versions name={name} subject={subject} />)}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Versions({ name, subject }: { name: string; subject: Subject }) {
+  const { versions, shown, against, level, isOwnLevel } = subject;
+  const saveShown = () => save(`${name}-${shown.version}.${ENDINGS[shown.type]}`, [shown.schema]);
+  return (
+    <>
+      <div class="card">
+        <div class="row version-choice">
+          <Choice label="Version" param="version" none={`latest (${versions.at(-1)})`} versions={versions} />
+          <Choice label="Compare with" param="against" none="none" versions={versions} />
+        </div>
+        <Facts
+          of={[
+            ["Type", TYPE_NAMES[shown.type]],
+            ["Id", shown.id],
+            ["Compatibility", isOwnLevel ? level : `${level}, the default`],
+          ]}
+        />
+      </div>
+      {shown.references.length > 0 && (
+        <Card title="References">
+          <Table label="References" columns={REFERENCE_COLUMNS} rows={shown.references} rowKey={(one) => one.name} />
+        </Card>
+      )}
+      <Card
+        title={against === null ? `Version ${shown.version}` : `From version ${against.version} to ${shown.version}`}
+        actions={
+          <button type="button" class="quiet" onClick={saveShown}>
+            Save version {shown.version}
+          </button>
+        }
+      >
+        {against === null ? <Whole version={shown} /> : <Changes before={against} after={shown} />}
+      </Card>
+    </>
+  );
+}
+
+function Choice(props: { label: string; param: string; none: string; versions: readonly number[] }) {
+  const [chosen] = useParam(props.param);
+  const { versions } = props;
+  const offered = versions.filter((one, i) => i >= versions.length - CHOICES_MAX || String(one) === chosen).reverse();
+  return (
+    <Field label={props.label}>
+      <select value={chosen} onChange={(event) => setParams({ [props.param]: event.currentTarget.value })}>
+        <option value="">{props.none}</option>
+        {offered.map((one) => (
+          <option key={one} value={one}>
+            {one}
+          </option>
+        ))}
+      </select>
+    </Field>
+  );
+}
+
+const REFERENCE_COLUMNS: readonly Column<SubjectVersion["references"][number]>[] = [
+  {
+    title: "Name",
+    cell: ({ name }) => (
+      <span class="text">
+        <Text text={name} />
+      </span>
+    ),
+  },
+  {
+    title: "Subject",
+    cell: ({ subject, version }) => (
+      <a href={subjectHref(subject, { version })}>
+        <Text text={subject} />
+      </a>
+    ),
+  },
+  { title: "Version", number: true, cell: ({ version }) => version },
+];
+
+/** Each poll brings a new object for the same version. */
+const keyOf = ({ id, version }: SubjectVersion) => `${id} ${version}`;
+
+function Whole({ version }: { version: SubjectVersion }) {
+  return useMemo(() => {
+    const lines = readableLines(version.schema).map((text, i): Line => ({ kind: "same", text, number: i + 1 }));
+    return <Listing label="Schema" lines={lines} />;
+  }, [keyOf(version)]);
+}
+
+function Changes({ before, after }: { before: SubjectVersion; after: SubjectVersion }) {
+  return useMemo(() => {
+    const { lines, isRough } = differenceOf(comparedLines(before), comparedLines(after));
+    const [added = 0, removed = 0] = ["added", "removed"].map(
+      (kind) => lines.filter((one) => one.kind === kind).length,
+    );
+    if (added + removed === 0) return <Empty title="These versions have the same schema" />;
+    return (
+      <>
+        <p role="status">
+          {plural(added, "line")} added (+), {count(removed)} removed (−)
+        </p>
+        {isRough && <Notice>Too much differs: all between the first change and the last is shown as replaced.</Notice>}
+        <Listing label="Difference" lines={aroundChanges(lines)} />
+      </>
+    );
+  }, [keyOf(before), keyOf(after)]);
+}
+
+/** A version may differ from another only in what it refers to, or in its type. */
+function comparedLines({ schema, references, type }: SubjectVersion): readonly string[] {
+  return [
+    ...readableLines(schema),
+    ...references.map(({ name, subject, version }) => `// reference ${name}: ${subject}, version ${version}`),
+    `// type: ${TYPE_NAMES[type]}`,
+  ];
+}

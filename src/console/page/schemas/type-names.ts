@@ -1,0 +1,8 @@
+/** The schema languages as people write them. */
+import type { SchemaTypeName } from "../../../protocol/reports/subjects.js";
+
+export const TYPE_NAMES: { readonly [type in SchemaTypeName]: string } = {
+  AVRO: "Avro",
+  PROTOBUF: "Protobuf",
+  JSON: "JSON Schema",
+};

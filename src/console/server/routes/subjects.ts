@@ -1,0 +1,32 @@
+/** The schema registry's subjects. */
+import { UsageError } from "../../../client/cluster/errors.js";
+import { RegistryRefusal } from "../../../client/schemas/errors.js";
+import { INT32_MOST } from "../../../tools/common/input-values.js";
+import { subjectsView, subjectView, versionOfId } from "../../../tools/overview/subjects.js";
+import { Refusal } from "../responses.js";
+import type { Routes } from "../route.js";
+
+export const SUBJECT_ROUTES: Routes = {
+  subjects: { get: ({ client, query }) => subjectsView(client, query.list(["name"])).catch(refused) },
+  subject: {
+    get: ({ client, query }) =>
+      subjectView(client, query.required("name"), {
+        version: query.integer("version", 1, INT32_MOST) ?? "latest",
+        against: query.integer("against", 1, INT32_MOST),
+      }).catch(refused),
+  },
+  "schema-id": {
+    get: ({ client, query }) => {
+      const id = query.integer("id", 0, INT32_MOST);
+      if (id === null) throw new UsageError("id is missing: add id=... to the address");
+      return versionOfId(client, id, query.text("subject") ?? "").catch(refused);
+    },
+  },
+};
+
+/** The page decides by the status whether to keep what it shows, and when to ask again. */
+function refused(error: unknown): never {
+  if (!(error instanceof RegistryRefusal)) throw error;
+  const { status, message } = error;
+  throw new Refusal(status === 403 || status === 404 ? status : status >= 500 ? 503 : 422, message);
+}

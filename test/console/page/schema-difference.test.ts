@@ -1,0 +1,63 @@
+/** A schema's readable print, and the difference between two. */
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { aroundChanges, differenceOf } from "../../../src/console/page/schemas/difference.js";
+import { readableLines } from "../../../src/console/page/schemas/readable.js";
+
+const SIGNS = { same: " ", removed: "-", added: "+" };
+const order = (...fields: readonly string[]) => `{"type":"record","name":"Order","fields":[${fields.join(",")}]}`;
+
+function commonLength(a: readonly string[], b: readonly string[]): number {
+  let row = Array.from({ length: b.length + 1 }, () => 0);
+  for (const line of a) {
+    const next = [0];
+    for (const [j, other] of b.entries())
+      next.push(line === other ? (row[j] ?? 0) + 1 : Math.max(row[j + 1] ?? 0, next[j] ?? 0));
+    row = next;
+  }
+  return row.at(-1) ?? 0;
+}
+
+test("a new field is one new line, with all digits of its default, and far lines are left out", () => {
+  const id = '{"name":"id","type":["null","long"]}';
+  const added = '{"name":"n","type":"long","default":9007199254740993}';
+  const { lines } = differenceOf(readableLines(order(id)), readableLines(order(id, added)));
+  expect(aroundChanges(lines).map((one) => (typeof one === "number" ? one : SIGNS[one.kind] + one.text))).toEqual([
+    2,
+    '   "name": "Order",',
+    '   "fields": [',
+    '     {"name": "id", "type": ["null", "long"]},',
+    '+    {"name": "n", "type": "long", "default": 9007199254740993}',
+    "   ]",
+    " }",
+  ]);
+});
+
+test("the readable print changes only white space, and leaves other text as it is", () => {
+  const isSame = (text: string) => void expect(JSON.parse(readableLines(text).join("\n"))).toEqual(JSON.parse(text));
+  fc.assert(fc.property(fc.json(), isSame), { seed: 1, numRuns: 300 });
+  expect(readableLines('syntax = "proto3";\r\n\r\nmessage A {}\n')).toEqual(['syntax = "proto3";', "", "message A {}"]);
+});
+
+test("a difference has both texts, and no more changes than needed", () => {
+  const text = fc.array(fc.constantFrom("a", "b", "c", "d"), { maxLength: 30, size: "max" });
+  const holds = (before: readonly string[], after: readonly string[]) => {
+    const { lines } = differenceOf(before, after);
+    const without = (kind: string) => lines.filter((one) => one.kind !== kind).map((one) => one.text);
+    expect([without("added"), without("removed")]).toEqual([before, after]);
+    expect(lines.filter(({ kind }) => kind === "same")).toHaveLength(commonLength(before, after));
+  };
+  fc.assert(fc.property(text, text, holds), { seed: 1, numRuns: 1_000 });
+});
+
+test("huge texts are compared exactly where little differs, and roughly where much does", () => {
+  const before = Array.from({ length: 50_000 }, (_, i) => `line ${i}`);
+  const changedEvery = (n: number) =>
+    differenceOf(
+      before,
+      before.map((line, i) => (i % n === 1 ? "other" : line)),
+    );
+  const few = changedEvery(500);
+  expect([few.isRough, few.lines.length]).toEqual([false, 50_100]);
+  expect(changedEvery(2).isRough).toBe(true);
+});
