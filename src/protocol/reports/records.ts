@@ -1,4 +1,5 @@
 /** The records of a topic, as the console shows them. */
+import type { SchemaTypeName } from "./subjects.js";
 
 /** Which records, as people type it. Empty: not given. */
 export interface RecordsQuery {
@@ -16,6 +17,11 @@ export interface RecordsQuery {
 
 export type Direction = "older" | "newer";
 
+/** A key or a value through the schema that it names by its id or GUID. The JSON is text: longs keep their digits. */
+export type ShownSchema =
+  | { readonly id: number | string; readonly type: SchemaTypeName; readonly json: string; readonly isCut: boolean }
+  | { readonly id: number | string; readonly problem: string };
+
 /** A key, a value, or the value of a header. */
 export interface ShownBytes {
   /** As in `kontiki consume --json`. Only the beginning where it is cut. */
@@ -23,6 +29,8 @@ export interface ShownBytes {
   /** Of the whole. */
   readonly bytes: number;
   readonly isCut: boolean;
+  /** Only where it names a schema of the cluster's registry. */
+  readonly schema?: ShownSchema;
 }
 
 export interface ShownRecord {

@@ -9,16 +9,20 @@
 import { Semaphore } from "../../platform/base/semaphore.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { Direction, NewRecords, RecordsQuery, RecordsStep, ShownRecord } from "../../protocol/reports/records.js";
+import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { UsageError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
+import { clusterTransport, hasRegistry } from "../../client/schemas/cluster-transport.js";
 import { INT32_MOST, startAt, wholeNumber } from "../common/input-values.js";
+import type { CodecCache } from "../schemas/codec-cache.js";
 import { typed } from "./forms.js";
 import { type Cursor, cursorText, type Place, readCursor } from "./records/cursor.js";
 import { beginnings, type Extent, extentsOf, heldNotes, withBounds } from "./records/extents.js";
 import { Merge } from "./records/merge.js";
 import { searchOf } from "./records/search.js";
-import { IN_LIST, shownRecord, WHOLE } from "./records/shown.js";
+import { IN_LIST, shownRecords, WHOLE } from "./records/shown.js";
+import { ThroughSchemas } from "./records/through-schemas.js";
 import { TopicReader } from "./records/topic-reader.js";
 
 export const RECORDS_MAX = 100;
@@ -40,6 +44,8 @@ export interface StepOptions {
   /** Left out: the default of merge.ts. */
   readonly stepBytes?: number;
   readonly turns?: StepTurns;
+  /** The user's own. Left out: records are not read through their schemas. */
+  readonly codecs?: CodecCache;
 }
 
 /** @throws UsageError, UnknownTopic, UserError where the user may not read the topic */
@@ -49,8 +55,9 @@ export async function recordsStep(
   options: StepOptions,
 ): Promise<RecordsStep> {
   const from = typed("from", query.from, startAt) ?? "latest";
-  const matches = searchOf(query);
-  return withReader(client, query, async (reader, partitions) => {
+  return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
+    const schemas = newSchemas();
+    const matches = searchOf(query, schemas?.jsonOf.bind(schemas));
     const cursor = options.cursor === null ? null : readCursor(options.cursor, reader.leaders.topicId);
     const direction = cursor?.direction ?? (from === "latest" ? "older" : "newer");
     const extents = await extentsOf(reader, partitions);
@@ -62,7 +69,7 @@ export async function recordsStep(
       const { at, bound } = cursor?.places[partition] ?? { at: first.get(partition) ?? 0, bound: -Infinity };
       places.set(partition, { at: within(extent, at), bound });
     }
-    const merge = new Merge(reader, direction, matches, options.most, options.stepBytes);
+    const merge = new Merge(reader, direction, matches, options.most, options.stepBytes, schemas);
     let behind = 0;
     for (const [partition, place] of await withBounds(reader, direction, places, extents)) {
       const { start = 0, end = 0 } = extents.get(partition) ?? {};
@@ -75,12 +82,12 @@ export async function recordsStep(
     const held = await heldNotes(reader, extents);
     return {
       direction,
-      records: hits.map((hit) => shownRecord(hit, IN_LIST)),
+      records: await shownRecords(hits, IN_LIST, newSchemas()),
       next: left === 0 ? null : cursorText(movedTo(reader, direction, cursor, reached)),
       back: cursorText(turned(movedTo(reader, direction, cursor, places))),
       searched: scans.reduce((sum, { begin, place }) => sum + Math.abs(place.at - begin.at), 0),
       ...{ left, behind },
-      notes: [...reader.notes, ...merge.notes, ...held],
+      notes: [...reader.notes, ...merge.notes, ...(schemas?.notes ?? []), ...held],
     };
   });
 }
@@ -91,8 +98,9 @@ export async function newRecords(
   query: RecordsQuery,
   options: StepOptions & { readonly cursor: string; readonly waitMs: number },
 ): Promise<NewRecords> {
-  const matches = searchOf(query);
-  return withReader(client, query, async (reader, partitions) => {
+  return withReader(client, query, options.codecs, async (reader, partitions, newSchemas) => {
+    const schemas = newSchemas();
+    const matches = searchOf(query, schemas?.jsonOf.bind(schemas));
     const { clock } = client.reach;
     const cursor = readCursor(options.cursor, reader.leaders.topicId);
     const lookMs = Math.max(LOOK_MS, partitions.length);
@@ -105,7 +113,7 @@ export async function newRecords(
       }
     }
     const extents = await extentsOf(reader, partitions);
-    const merge = new Merge(reader, "older", matches, options.most, options.stepBytes);
+    const merge = new Merge(reader, "older", matches, options.most, options.stepBytes, schemas);
     for (const [partition, extent] of extents) {
       const isAdded = partition >= cursor.places.length;
       const seen = cursor.places[partition]?.at ?? (isAdded ? extent.start : extent.end);
@@ -118,10 +126,10 @@ export async function newRecords(
     // Where transactions keep ending, one that is open is no news.
     const still = [...extents].filter(([partition, { end }]) => end === cursor.places[partition]?.at);
     return {
-      records: hits.map((hit) => shownRecord(hit, IN_LIST)),
+      records: await shownRecords(hits, IN_LIST, newSchemas()),
       next: cursorText(movedTo(reader, "newer", cursor, new Map(read.map((one) => [one.partition, one.begin])))),
       skipped: read.reduce((sum, { place, stop }) => sum + place.at - stop, 0),
-      notes: [...reader.notes, ...merge.notes, ...(await heldNotes(reader, new Map(still)))],
+      notes: [...reader.notes, ...merge.notes, ...(schemas?.notes ?? []), ...(await heldNotes(reader, new Map(still)))],
     };
   });
 }
@@ -133,14 +141,16 @@ export function wholeRecord(
   partition: number,
   offset: number,
   turns?: StepTurns,
+  codecs?: CodecCache,
 ): Promise<ShownRecord> {
-  return withReader(client, { topic, partition: String(partition), uncommitted: true }, async (reader) => {
+  const query = { topic, partition: String(partition), uncommitted: true };
+  return withReader(client, query, codecs, async (reader, _, newSchemas) => {
     const extent = (await extentsOf(reader, [partition])).get(partition);
     const merge = new Merge(reader, "newer", null, 1);
     if (extent !== undefined && offset >= extent.start && offset < extent.end)
       merge.add(partition, { at: offset, bound: -Infinity }, offset + 1);
-    const [hit] = await inTurn(merge, turns);
-    if (hit !== undefined) return shownRecord(hit, WHOLE);
+    const [record] = await shownRecords(await inTurn(merge, turns), WHOLE, newSchemas());
+    if (record !== undefined) return record;
     const gone = `partition ${partition} of ${topic} has no record at offset ${offset}: retention or compaction may have removed it`;
     throw new UserError([...reader.notes, ...merge.notes][0] ?? gone);
   });
@@ -149,19 +159,28 @@ export function wholeRecord(
 async function withReader<T>(
   client: KafkaClient,
   query: Pick<RecordsQuery, "topic" | "partition" | "uncommitted">,
-  run: (reader: TopicReader, partitions: readonly number[]) => Promise<T>,
+  codecs: CodecCache | undefined,
+  run: (reader: TopicReader, partitions: readonly number[], newSchemas: () => ThroughSchemas | null) => Promise<T>,
 ): Promise<T> {
   const one = typed("partition", query.partition, (text) => wholeNumber(text, [0, INT32_MOST]));
   await initCodecs();
   const leaders = new TopicLeaders(client, query.topic, "Fetch");
+  const { reach, address, timeoutMs } = client;
+  // The registry gets a connection of its own, on first use: no fetch waits behind a request that was given up.
+  const registry = new ClusterClient({ reach, addresses: [address], timeoutMs });
+  const newSchemas = () =>
+    codecs !== undefined && hasRegistry(client)
+      ? new ThroughSchemas(clusterTransport(registry), reach.clock, codecs)
+      : null;
   try {
     await leaders.refresh();
     const all = leaders.partitions.map(({ index }) => index);
     if (one !== null && !all.includes(one))
       throw new UsageError(`${query.topic} has no partition ${one}: it has ${all.length}, numbered from 0`);
-    return await run(new TopicReader(leaders, !query.uncommitted), one === null ? all : [one]);
+    return await run(new TopicReader(leaders, !query.uncommitted), one === null ? all : [one], newSchemas);
   } finally {
     leaders.close();
+    registry.close();
   }
 }
 

@@ -44,6 +44,9 @@ export function schemaOf(bytes: Uint8Array): { readonly id: number; readonly tex
   return { id, text: /^[{[]/.test(rest) && !rest.includes("\ufffd") ? textOf({ data: rest }) : null };
 }
 
+/** Null where the part was not read through a schema. */
+export const decodedOf = ({ schema }: ShownBytes) => (schema !== undefined && "json" in schema ? schema : null);
+
 export const hex = (bytes: Uint8Array, between = " ") =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(between);
 

@@ -2,10 +2,12 @@
 import { useMemo, useState } from "preact/hooks";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 import { count, bytes as sizeText } from "../kit/format.js";
+import { Notice } from "../kit/parts.js";
 import { Text } from "../kit/text.js";
-import { anyTextOf, bytesOf, first, hex, schemaOf, textOf } from "./bytes.js";
+import { anyTextOf, bytesOf, decodedOf, first, hex, schemaOf, textOf } from "./bytes.js";
 import { formsOf } from "./forms.js";
 import { likelyNumberOf, numbersOf } from "./numbers.js";
+import { SchemaLink } from "./schema-link.js";
 
 const BRIEF = { letters: 240, bytes: 24 };
 const HEADERS_DRAWN = 500;
@@ -17,6 +19,14 @@ const Word = ({ text }: { text: string }) => <i class="muted">{text}</i>;
 /** On one line. @param absent the word for null */
 export function Brief(props: { part: ShownBytes | null; absent?: string; hasLines?: boolean; most?: number }) {
   const { part, absent = "null", hasLines = false, most = BRIEF.letters } = props;
+  const decoded = part === null ? null : decodedOf(part);
+  if (decoded !== null)
+    return (
+      <>
+        <Word text={typeof decoded.id === "number" ? `schema ${decoded.id} ` : "schema "} />
+        <Text text={first(decoded.json, most) + (decoded.isCut || decoded.json.length > most ? "…" : "")} />
+      </>
+    );
   if (part === null || part.bytes === 0) return <Word text={part === null ? absent : "empty"} />;
   const text = textOf(part);
   if (text !== null)
@@ -50,10 +60,22 @@ function Choice(props: { names: readonly string[]; chosen: string | undefined; o
   );
 }
 
-export function Content(props: { title: string; part: ShownBytes | null; absent: string; onSave: () => void }) {
-  const { title, part, absent, onSave } = props;
+interface ContentProps {
+  title: string;
+  part: ShownBytes | null;
+  absent: string;
+  /** Where its schema is usually registered. */
+  subject: string;
+  onSave: () => void;
+}
+
+export function Content({ title, part, absent, subject, onSave }: ContentProps) {
+  const schema = part?.schema;
   const [chosen, choose] = useState<string | null>(null);
-  const forms = useMemo(() => (part === null || part.bytes === 0 ? null : formsOf(part)), [part]);
+  const forms = useMemo(
+    () => (part === null || (part.bytes === 0 && schema === undefined) ? null : formsOf(part)),
+    [part],
+  );
   const form = forms?.all.find(({ name }) => name === chosen) ?? forms?.all[0];
   const drawn = useMemo(() => form?.draw(), [form]); // the page is drawn again at each poll
   return (
@@ -64,6 +86,7 @@ export function Content(props: { title: string; part: ShownBytes | null; absent:
           {part === null ? absent : forms === null ? "empty" : `${sizeText(part.bytes)}${forms.what}`}
           {form?.isPart === true && ", only its beginning is shown"}
         </span>
+        {typeof schema?.id === "number" && "json" in schema && <SchemaLink id={schema.id} subject={subject} />}
         {forms !== null && (
           <span class="row record-forms">
             <Choice names={forms.all.map(({ name }) => name)} chosen={form?.name} onChoose={choose} />
@@ -73,6 +96,7 @@ export function Content(props: { title: string; part: ShownBytes | null; absent:
           </span>
         )}
       </div>
+      {schema !== undefined && "problem" in schema && <Notice tone="warn">Shown as bytes: {schema.problem}.</Notice>}
       {form !== undefined && (
         <pre class={form.name === "Hex" ? "hex" : ""} tabIndex={0}>
           {drawn}

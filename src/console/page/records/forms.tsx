@@ -2,7 +2,8 @@
 import type { ComponentChildren } from "preact";
 import type { ShownBytes } from "../../../protocol/reports/records.js";
 import { Text } from "../kit/text.js";
-import { anyTextOf, bytesOf, first, hexDump, schemaOf, textOf } from "./bytes.js";
+import { TYPE_NAMES } from "../schemas/type-names.js";
+import { anyTextOf, bytesOf, decodedOf, first, hexDump, schemaOf, textOf } from "./bytes.js";
 import { blocksOf, layOutJson, type Token } from "./json-layout.js";
 import { likelyNumberOf, numbersOf } from "./numbers.js";
 
@@ -35,6 +36,12 @@ export function formsOf(part: ShownBytes): { readonly what: string; readonly all
   const lines = numbers.map(({ type, digits }) => `${type.padEnd(8)} ${digits}`);
   const asNumber: Form[] = lines.length === 0 ? [] : [{ name: "Number", isPart: false, draw: () => lines.join("\n") }];
 
+  const decoded = decodedOf(part);
+  if (decoded !== null)
+    return {
+      what: `, ${TYPE_NAMES[decoded.type]}, schema ${decoded.id}`,
+      all: [throughSchema(decoded), asHex, asText, ...asNumber],
+    };
   const what = schema === null ? "" : `, begins like schema ${schema.id} of a schema registry`;
   if (text !== null)
     return {
@@ -43,6 +50,15 @@ export function formsOf(part: ShownBytes): { readonly what: string; readonly all
     };
   const all = likelyNumberOf(bytes) === null ? [asHex, asText, ...asNumber] : [...asNumber, asHex, asText];
   return { what: what || ", binary", all };
+}
+
+function throughSchema({ json: text, isCut }: { readonly json: string; readonly isCut: boolean }): Form {
+  const tokens = isCut ? null : layOutJson(text);
+  return {
+    name: "JSON",
+    isPart: tokens === null && (isCut || text.length > DRAWN.letters),
+    draw: () => (tokens === null ? <Text text={first(text, DRAWN.letters)} /> : json(tokens)),
+  };
 }
 
 /** Large JSON has no colours, and stands in blocks that the browser lays out only when they come into view. */

@@ -101,11 +101,12 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
         ]}
       />
       {error !== null && <Notice tone="bad">{error}</Notice>}
-      <Content title="Key" part={key} absent="null" onSave={() => savePart("key")} />
+      <Content title="Key" part={key} absent="null" subject={`${topic}-key`} onSave={() => savePart("key")} />
       <Content
         title="Value"
         part={value}
         absent={key === null ? "null" : "null: a tombstone, which deletes its key from a compacted topic"}
+        subject={`${topic}-value`}
         onSave={() => savePart("value")}
       />
       {headerCount > 0 && <Headers headers={headers} headerCount={headerCount} />}

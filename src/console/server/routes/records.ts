@@ -1,6 +1,7 @@
 /** Records. */
 import { UsageError } from "../../../client/cluster/errors.js";
 import { newRecords, RECORDS_MAX, recordsStep, StepTurns, wholeRecord } from "../../../tools/overview/records.js";
+import { CodecCache } from "../../../tools/schemas/codec-cache.js";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
 import { type Body, required, text, texts } from "../body.js";
 import type { Routes } from "../route.js";
@@ -14,6 +15,7 @@ export const RECORD_ROUTES: Routes = {
         cursor: text(body, "cursor") || null,
         most: mostOf(body),
         turns: kept(StepTurns),
+        codecs: kept(CodecCache),
       }),
   },
   "new-records": {
@@ -22,6 +24,7 @@ export const RECORD_ROUTES: Routes = {
         cursor: required(body, "cursor"),
         most: mostOf(body),
         turns: kept(StepTurns),
+        codecs: kept(CodecCache),
         waitMs: LONG_POLL_MS,
       }),
   },
@@ -29,7 +32,7 @@ export const RECORD_ROUTES: Routes = {
     get: ({ client, query, kept }) => {
       const [partition, offset] = [query.integer("partition"), query.integer("offset")];
       if (partition === null || offset === null) throw new UsageError("a record needs a partition and an offset");
-      return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns));
+      return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns), kept(CodecCache));
     },
   },
 };

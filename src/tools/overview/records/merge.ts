@@ -6,6 +6,7 @@ import type { Place } from "./cursor.js";
 import { PartitionScan, type Step } from "./partition-scan.js";
 import type { Hit } from "./scan-batch.js";
 import type { Matches } from "./search.js";
+import type { ThroughSchemas } from "./through-schemas.js";
 import type { TopicReader, Wanted } from "./topic-reader.js";
 
 /** A step ends after so many bytes or so much time, once it has got anywhere. */
@@ -31,6 +32,7 @@ export class Merge implements Step {
     readonly matches: Matches | null,
     public most: number,
     public leftBytes = STEP_BYTES,
+    readonly schemas: ThroughSchemas | null = null,
   ) {
     const sign = direction === "older" ? -1 : 1;
     this.#turns = new Heap((a, b) => (a.rank === b.rank ? sign * (a.partition - b.partition) < 0 : a.rank < b.rank));
@@ -92,6 +94,7 @@ export class Merge implements Step {
       if (answer !== "damaged") {
         this.leftBytes -= answer.bytes.length;
         scan.onAnswer(answer);
+        await this.schemas?.arrived();
       } else if (scan.onDamage()) await this.#skipDamage(scan);
       await reader.leaders.first.reach.clock.yield();
     }

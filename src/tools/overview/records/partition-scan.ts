@@ -13,6 +13,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import type { Place } from "./cursor.js";
 import { beyond, type Hit, scanBatch } from "./scan-batch.js";
 import type { Matches } from "./search.js";
+import type { ThroughSchemas } from "./through-schemas.js";
 
 /** Of one batch, decompressed. */
 export const BATCH_MAX_BYTES = 32 << 20;
@@ -26,6 +27,8 @@ const FILL = 0.75;
 export interface Step {
   readonly direction: Direction;
   readonly matches: Matches | null;
+  /** What `matches` reads through; null without a registry. */
+  readonly schemas: Pick<ThroughSchemas, "isWaiting" | "isSpent"> | null;
   /** Records that are still wanted. */
   most: number;
   /** Bytes that may still be fetched and decompressed. */
@@ -133,7 +136,8 @@ export class PartitionScan {
     const isRead = batches.every((batch, i) => {
       if (i > 0 && step.leftBytes <= 0) return false;
       hits.push(...this.#readBatch(batch, step.most - hits.length));
-      return hits.length < step.most;
+      if (step.schemas?.isSpent === true) step.leftBytes = 0;
+      return hits.length < step.most && step.schemas?.isWaiting !== true;
     });
     if (isRead) this.#read = { at: end, bound: this.#read.bound };
     this.#hits = hits.reverse();
@@ -149,6 +153,7 @@ export class PartitionScan {
       const section = recordsSection(bytes, header, BATCH_MAX_BYTES);
       if (header.codec !== 0) this.step.leftBytes -= section.length;
       const { hits, at, bound } = scanBatch(header, section, scan);
+      if (this.step.schemas?.isWaiting === true) return []; // it is read again, with its schemas
       this.#read = { at, bound };
       return hits;
     } catch (error) {

@@ -3,10 +3,13 @@ import { latin1TextOf } from "../../../platform/format/latin1.js";
 import type { RecordCursor } from "../../../protocol/records/record.js";
 import { asBuffer } from "../../../protocol/records/batch.js";
 import type { RecordsQuery } from "../../../protocol/reports/records.js";
+import type { RecordPart } from "../../../protocol/schemas/framing.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 
 /** Of the cursor's current record. */
 export type Matches = (record: RecordCursor) => boolean;
+/** The JSON of a part that has a schema. */
+type JsonOf = (part: RecordPart, record: RecordCursor) => string | null;
 
 const TEXT_MAX_LENGTH = 1_000;
 const HEX = /^0x((?:[0-9a-f]{2})*)$/i;
@@ -14,14 +17,17 @@ const HEX = /^0x((?:[0-9a-f]{2})*)$/i;
 export const HEADERS_MAX = 10_000;
 
 /** Null: all records. @throws UsageError */
-export function searchOf({ key, text }: Pick<RecordsQuery, "key" | "text">): Matches | null {
+export function searchOf(
+  { key, text }: Pick<RecordsQuery, "key" | "text">,
+  jsonOf: JsonOf = () => null,
+): Matches | null {
   if (text.length > TEXT_MAX_LENGTH) throw new UsageError(`text: must have at most ${TEXT_MAX_LENGTH} characters`);
-  const tests = [...(key === "" ? [] : [hasKey(key)]), ...(text === "" ? [] : [hasText(text)])];
+  const tests = [...(key === "" ? [] : [hasKey(key, jsonOf)]), ...(text === "" ? [] : [hasText(text, jsonOf)])];
   return tests.length === 0 ? null : (record) => tests.every((test) => test(record));
 }
 
-/** A key is found as the page shows it: as text in UTF-8 or Latin-1, in hex, or as the number of an integer or a long. */
-function hasKey(key: string): Matches {
+/** A key is found as the page shows it: as text in UTF-8 or Latin-1, in hex, as the number of an integer or a long, or as the JSON of its schema, where a string needs no quotes. */
+function hasKey(key: string, jsonOf: JsonOf): Matches {
   const hex = HEX.exec(key)?.[1];
   const inLatin1 = Buffer.from(key, "latin1");
   const forms = [
@@ -30,8 +36,10 @@ function hasKey(key: string): Matches {
     ...(hex === undefined ? [] : [Buffer.from(hex, "hex")]),
     ...numberForms(key),
   ];
-  return ({ section, keyAt, keyBytes }) =>
+  const inJson: readonly (string | null)[] = [key, JSON.stringify(key)];
+  const hasBytes: Matches = ({ section, keyAt, keyBytes }) =>
     forms.some((form) => form.length === keyBytes && form.every((byte, i) => byte === section[keyAt + i]));
+  return (record) => hasBytes(record) || inJson.includes(jsonOf("key", record));
 }
 
 function numberForms(key: string): readonly Buffer[] {
@@ -49,7 +57,7 @@ function numberForms(key: string): readonly Buffer[] {
     );
 }
 
-function hasText(text: string): Matches {
+function hasText(text: string, jsonOf: JsonOf): Matches {
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "iu");
   const isAscii = /^\p{ASCII}*$/u.test(text); // then it has the same bytes in Latin-1
   const isIn = (bytes: Uint8Array, at = 0, length = bytes.length) => {
@@ -61,5 +69,7 @@ function hasText(text: string): Matches {
   return (record) =>
     isIn(record.section, record.valueAt, record.valueBytes) ||
     isIn(record.section, record.keyAt, record.keyBytes) ||
-    record.headers(HEADERS_MAX).some(({ key, value }) => pattern.test(key) || (value !== null && isIn(value)));
+    record.headers(HEADERS_MAX).some(({ key, value }) => pattern.test(key) || (value !== null && isIn(value))) ||
+    pattern.test(jsonOf("value", record) ?? "") ||
+    pattern.test(jsonOf("key", record) ?? "");
 }

@@ -2,9 +2,11 @@
 import { CODECS } from "../../../protocol/records/batch.js";
 import { RecordCursor } from "../../../protocol/records/record.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
+import type { RecordPart } from "../../../protocol/schemas/framing.js";
 import { textOrBase64 } from "../../records/consume.js";
 import type { PartitionHit } from "./merge.js";
 import { HEADERS_MAX } from "./search.js";
+import type { ThroughSchemas } from "./through-schemas.js";
 
 interface Limits {
   readonly keyBytes: number;
@@ -17,10 +19,32 @@ interface Limits {
 export const IN_LIST: Limits = { keyBytes: 1 << 10, valueBytes: 16 << 10, headers: 32, headerBytes: 512 };
 export const WHOLE: Limits = { keyBytes: Infinity, valueBytes: Infinity, headers: HEADERS_MAX, headerBytes: Infinity };
 
-export function shownRecord({ partition, offset, timestamp, batch, bytes }: PartitionHit, limits: Limits): ShownRecord {
+/** Of a whole record's JSON. The page draws less, and its bytes are never cut. */
+const JSON_MAX_LENGTH = 2 << 20;
+
+/** @param schemas null without a registry */
+export async function shownRecords(
+  hits: readonly PartitionHit[],
+  limits: Limits,
+  schemas: ThroughSchemas | null,
+): Promise<readonly ShownRecord[]> {
+  const records: ShownRecord[] = [];
+  for (const hit of hits) records.push(await shownRecord(hit, limits, schemas));
+  return records;
+}
+
+async function shownRecord(hit: PartitionHit, limits: Limits, schemas: ThroughSchemas | null): Promise<ShownRecord> {
+  const { partition, offset, timestamp, batch, bytes } = hit;
   const record = new RecordCursor(bytes, 1);
   record.next();
-  const [key, value] = [shownBytes(record.key(), limits.keyBytes), shownBytes(record.value(), limits.valueBytes)];
+  const shownPart = async (part: RecordPart, maxBytes: number): Promise<ShownBytes | null> => {
+    const shown = shownBytes(record[part](), maxBytes);
+    const schema = await schemas?.shown(part, record, Math.min(maxBytes, JSON_MAX_LENGTH));
+    return shown === null || schema == null ? shown : { ...shown, schema };
+  };
+  const [key, value] = [await shownPart("key", limits.keyBytes), await shownPart("value", limits.valueBytes)];
+  // Read alone, the record may get further through its schema than it has in a list.
+  const lacksJson = [key?.schema, value?.schema].some((one) => one !== undefined && ("problem" in one || one.isCut));
   const some = record.headers(limits.headers).filter((one) => one.key.length <= limits.headerBytes);
   const headers = some.map((one) => ({ key: one.key, value: shownBytes(one.value, limits.headerBytes) }));
   const parts = [key, value, ...headers.map((one) => one.value)];
@@ -30,7 +54,10 @@ export function shownRecord({ partition, offset, timestamp, batch, bytes }: Part
     codec: CODECS[batch.codec] ?? "unknown",
     isTransactional: batch.transactional,
     headerCount: record.headerCount,
-    isCut: headers.length < record.headerCount || parts.some((one) => one?.isCut === true),
+    isCut:
+      headers.length < record.headerCount ||
+      parts.some((one) => one?.isCut === true) ||
+      (lacksJson && limits !== WHOLE),
   };
 }
 

@@ -1,0 +1,121 @@
+/**
+ * Keys and values through their schemas, for one search or one list. Its time and memory are bounded: where the
+ * registry is away, or a schema or a record is too much work, the bytes are still searched and shown.
+ */
+import { isPromise } from "../../../platform/base/realm.js";
+import { sizeText } from "../../../platform/format/sizes.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { within } from "../../../platform/world/within.js";
+import type { RecordCursor } from "../../../protocol/records/record.js";
+import type { ShownSchema } from "../../../protocol/reports/records.js";
+import { SchemaError } from "../../../protocol/schemas/format.js";
+import { readFramed, type RecordPart } from "../../../protocol/schemas/framing.js";
+import { Retriable } from "../../../client/cluster/errors.js";
+import { RegistryClient } from "../../../client/schemas/registry-client.js";
+import type { RegistryTransport } from "../../../client/schemas/transport.js";
+import type { CodecCache } from "../../schemas/codec-cache.js";
+import { type Decoded, RecordDecoder } from "../../schemas/record-decoder.js";
+import { HEADERS_MAX } from "./search.js";
+
+/** Each counts from the first record that names a schema. */
+export const SCHEMA_TIMES = { pauseMs: 400, registryMs: 3_000, allMs: 4_000 } as const;
+const SCHEMAS_MAX_BYTES = 32 << 20;
+const LOOKUPS_AT_ONCE = 16;
+const NOTES_MAX = 3;
+const REASON_MAX_LENGTH = 500;
+const TOO_SLOW = "reading through schemas takes too long here";
+
+export class ThroughSchemas {
+  readonly #decoder: RecordDecoder;
+  readonly #lookups: Promise<unknown>[] = [];
+  readonly #reasons = new Set<string>();
+  #beginMs: number | null = null;
+  #schemaBytes = 0;
+
+  /** @param cache the user's own */
+  constructor(
+    transport: RegistryTransport,
+    private readonly clock: Clock,
+    cache: CodecCache,
+  ) {
+    this.#decoder = new RecordDecoder(new RegistryClient(this.#bounded(transport)), clock, cache);
+  }
+
+  /** A search has met schemas that are still on their way: it repeats the batch after `arrived`. */
+  get isWaiting(): boolean {
+    return this.#lookups.length > 0;
+  }
+
+  /** A search should end its step after this batch. */
+  get isSpent(): boolean {
+    return this.#beginMs !== null && this.#elapsedMs() >= SCHEMA_TIMES.pauseMs;
+  }
+
+  /** What a search may have missed. */
+  get notes(): readonly string[] {
+    return [...this.#reasons].map((reason) => `Some records were searched only as bytes: ${reason}.`);
+  }
+
+  async arrived(): Promise<void> {
+    await Promise.all(this.#lookups.splice(0));
+  }
+
+  /** For a search. Null if the part has no schema, or none that is known yet. */
+  jsonOf(part: RecordPart, record: RecordCursor): string | null {
+    if (this.#lookups.length >= LOOKUPS_AT_ONCE) return null;
+    const decoded = this.#decode(part, record);
+    if (isPromise(decoded)) this.#lookups.push(decoded);
+    else if (decoded?.kind === "decoded") return decoded.json;
+    else {
+      const reason = problemOf(decoded)?.problem;
+      if (reason !== undefined && this.#reasons.size < NOTES_MAX) this.#reasons.add(reason);
+    }
+    return null;
+  }
+
+  /** Null if the part names no schema that exists. */
+  async shown(part: RecordPart, record: RecordCursor, maxLength: number): Promise<ShownSchema | null> {
+    const decoded = await this.#decode(part, record);
+    if (decoded?.kind !== "decoded") return problemOf(decoded);
+    const { id, type, json } = decoded;
+    const isCut = json.length > maxLength;
+    // A copy, since a slice would keep the whole text in memory.
+    return { id, type, isCut, json: isCut ? Buffer.from(json.slice(0, maxLength)).toString() : json };
+  }
+
+  #decode(part: RecordPart, record: RecordCursor): Decoded | Promise<Decoded> | null {
+    const [data, headers] = [record[part](), record.headers(HEADERS_MAX)];
+    const id = data === null ? undefined : readFramed(part, data, headers)?.id;
+    if (id === undefined) return null;
+    if (this.#elapsedMs() >= SCHEMA_TIMES.allMs) return { kind: "unread", id, cause: "unavailable", reason: TOO_SLOW };
+    return this.#decoder.decode(part, data, headers);
+  }
+
+  #elapsedMs(): number {
+    const nowMs = this.clock.nowMs();
+    return nowMs - (this.#beginMs ??= nowMs);
+  }
+
+  #bounded(transport: RegistryTransport): RegistryTransport {
+    const late = () => new Retriable(`${transport.name} has not answered in time`);
+    return {
+      name: transport.name,
+      call: async (call) => {
+        const leftMs = SCHEMA_TIMES.registryMs - this.#elapsedMs();
+        if (this.#schemaBytes > SCHEMAS_MAX_BYTES)
+          throw new SchemaError(`the schemas of these records have more than ${sizeText(SCHEMAS_MAX_BYTES)}`);
+        if (leftMs <= 0) throw late();
+        const response = await within(this.clock, leftMs, transport.call(call), "late" as const);
+        if (response === "late") throw late();
+        this.#schemaBytes += response?.body.length ?? 0;
+        return response;
+      },
+    };
+  }
+}
+
+/** An id that no schema has is mostly other binary data. */
+function problemOf(decoded: Decoded | null): Extract<ShownSchema, { problem: string }> | null {
+  if (decoded?.kind !== "unread" || decoded.cause === "unknown") return null;
+  return { id: decoded.id, problem: decoded.reason.slice(0, REASON_MAX_LENGTH) };
+}
