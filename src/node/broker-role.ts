@@ -17,6 +17,8 @@ import { ClientQuotas, quotaWindows } from "../broker/server/quotas/client-quota
 import { connectionLimits } from "../broker/server/quotas/connection-limits.js";
 import { concernQuotas } from "../broker/server/quotas/kept-quotas.js";
 import { Authenticator } from "../broker/server/sasl/authenticator.js";
+import { RegistryAccess } from "../broker/server/schemas/access.js";
+import { PeerRegistry } from "../broker/server/schemas/peer-registry.js";
 import type { BrokerServices } from "../broker/server/services.js";
 import { ClientTelemetry } from "../broker/server/telemetry/client-telemetry.js";
 import type { Coordination } from "../controller/coordination/coordination.js";
@@ -34,6 +36,7 @@ import type { MetadataImage } from "../controller/metadata/image.js";
 import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
 import { listOf } from "../controller/metadata/setting-value.js";
 import { initCodecs } from "../protocol/records/codecs.js";
+import { RegistryRouter } from "../broker/schemas/router.js";
 import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
 import { SharePartitions } from "../broker/share/share-partitions.js";
 import { ShareCoordinator } from "../broker/share/state/coordinator.js";
@@ -171,13 +174,23 @@ export async function startBroker(
   });
   await replicas.start(); // before registration, which reports data that recovery has lost
   const admission = new Admission(world, nodeId, coordination);
+  const authorizer = createAuthorizer(world, config.access, coordination, admission);
+  const schemas = new RegistryRouter(world, {
+    nodeId,
+    coordination,
+    settings,
+    replicas,
+    admission,
+    access: new RegistryAccess(authorizer),
+    peers: new PeerRegistry(world.clock, { nodeId, coordination, links: peers, groups }),
+  });
   const services: BrokerServices = {
     world,
     nodeId,
     settings,
     coordination,
     admission,
-    authorizer: createAuthorizer(world, config.access, coordination, admission),
+    authorizer,
     authenticator: new Authenticator(world, coordination, config.settings),
     replicas,
     fetchSessions: new FetchSessions(
@@ -189,6 +202,7 @@ export async function startBroker(
     share,
     shareState,
     persister,
+    schemas,
     producerIds,
     peers,
     autoCreation: new AutoTopicCreation(world, coordination, settings),
@@ -270,6 +284,7 @@ export async function startBroker(
     async close() {
       if (config.settings.flag("controlled.shutdown.enable"))
         await coordination.shutdown.leave({ waitMs: config.settings.number("kontiki.stop.wait.ms"), moveMs: MOVE_MS });
+      schemas.close();
       groups.close();
       transactions.close();
       share.close();

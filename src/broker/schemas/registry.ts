@@ -3,7 +3,7 @@ import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call
 import type { Principal } from "../../protocol/security/principal.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 
-export const SCHEMAS_TOPIC = "_schemas";
+export { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 
 /** Who asks, after the login. */
 export interface Caller {

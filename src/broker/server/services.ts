@@ -3,6 +3,7 @@ import type { BufferPool } from "../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { GroupCoordinator } from "../groups/coordinator.js";
+import type { RegistryRouter } from "../schemas/router.js";
 import type { Persister } from "../share/persister.js";
 import type { SharePartitions } from "../share/share-partitions.js";
 import type { ShareCoordinator } from "../share/state/coordinator.js";
@@ -40,6 +41,7 @@ export interface BrokerServices {
   readonly share: SharePartitions;
   readonly shareState: ShareCoordinator;
   readonly persister: Persister;
+  readonly schemas: Pick<RegistryRouter, "call" | "answerHere">;
   readonly producerIds: ProducerIds;
   readonly peers: Pick<PeerLinks, "linkState">;
   readonly autoCreation: AutoTopicCreation;

@@ -85,6 +85,7 @@ import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
 import { describeMetrics } from "./metrics/describe-metrics.js";
+import { callRegistry } from "./schemas/call-registry.js";
 import { describeHeld } from "./share/describe-held.js";
 import { dismissGivenUp } from "./share/dismiss-given-up.js";
 import { traceSlow } from "./trace/trace-slow.js";
@@ -180,6 +181,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   DescribeEvents: describeEvents,
   DescribeRebalances: describeRebalances,
   DescribeActivity: describeActivity,
+  CallRegistry: callRegistry,
 };
 
 export const HANDLERS: ReadonlyMap<number, Handler> = new Map(

@@ -23,6 +23,8 @@ export interface InternalTopic {
   readonly segmentBytes: number;
   /** `min.insync.replicas`, at most the replication factor; left out for the cluster's default. */
   readonly minInSync?: number;
+  /** For a topic that the controller does not know as internal. */
+  readonly settings?: ReadonlyMap<string, string>;
 }
 
 export class InternalTopicCreation {
@@ -48,10 +50,10 @@ export class InternalTopicCreation {
   }
 
   async #create(): Promise<void> {
-    const { name, partitions, segmentBytes, minInSync } = this.topic;
+    const { name, partitions, segmentBytes, minInSync, settings = internalTopicSettings(name) } = this.topic;
     const replicationFactor = this.#factor;
     const configs = [
-      ...[...internalTopicSettings(name)].map(([name, value]) => ({ name, value })),
+      ...[...settings].map(([name, value]) => ({ name, value })),
       { name: "compression.type", value: "producer" },
       // The broker's setting may be as low as 1, a topic's segment.bytes 1 MiB. Smaller ones, for tests, go into Kafka's internal setting.
       {

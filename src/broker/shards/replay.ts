@@ -12,8 +12,10 @@ import { readControlRecord } from "../../protocol/records/control.js";
 import { DECOMPRESSED_MAX_BYTES, readRecords, RecordCursor, recordsSection } from "../../protocol/records/record.js";
 import { type CoordinatorShard, StoredRecord } from "./shard.js";
 
+export type Replayer = Pick<CoordinatorShard, "replay" | "replayMarker">;
+
 /** @returns how many records it has */
-export function replayBatch(shard: CoordinatorShard, bytes: Buffer, { position, bytes: size }: BatchSpan): number {
+export function replayBatch(shard: Replayer, bytes: Buffer, { position, bytes: size }: BatchSpan): number {
   const base = baseOffsetAt(bytes, position);
   const count = recordCountAt(bytes, position);
   const batch = bytes.subarray(position, position + size);
@@ -36,7 +38,7 @@ export function replayBatch(shard: CoordinatorShard, bytes: Buffer, { position, 
 }
 
 function replayRecords(
-  shard: CoordinatorShard,
+  shard: Replayer,
   at: RecordCursor,
   { base, producerId }: { readonly base: number; readonly producerId: bigint | null },
 ): void {

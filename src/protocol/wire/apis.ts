@@ -124,6 +124,7 @@ import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./int
 import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-activity.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
+import { CallRegistryRequest, CallRegistryResponse } from "./internal/call-registry.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
 import { DismissGivenUpRequest, DismissGivenUpResponse } from "./internal/given-up.js";
 import { ReplaceLogDirRequest, ReplaceLogDirResponse } from "./internal/replace-log-dir.js";
@@ -227,6 +228,7 @@ const OWN_APIS = [
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
   api("DescribeActivity", DescribeActivityRequest, DescribeActivityResponse),
+  api("CallRegistry", CallRegistryRequest, CallRegistryResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];
 

@@ -130,6 +130,11 @@ export class Partition {
       get highWatermark() {
         return offset(partition.highWatermark);
       },
+      get lastStable() {
+        return offset(partition.highWatermark);
+      },
+      settings: { cleanupCompact: true, cleanupDelete: false, maxMessageBytes: Infinity },
+      abortedIn: () => [],
       get leading() {
         return leadership.leading;
       },

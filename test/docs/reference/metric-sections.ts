@@ -62,6 +62,11 @@ offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Releas
     rules: [[/^kafka_server_sharegroupmetrics_deadletterqueue|^kontiki_dead_letters_/, "group"]],
   },
   {
+    title: "Schema registry",
+    note: "The broker that a client has called counts the request.",
+    rules: [[/^kontiki_schemas_requests_total$/, "status"]],
+  },
+  {
     title: "Disks",
     note: "`logdirectory` is a folder of `log.dirs`. A disk that does not answer within half a second reports no sizes.",
     rules: [

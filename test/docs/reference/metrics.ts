@@ -3,6 +3,7 @@
  * exist only in the samples of a running node, so metric-sections.ts lists them.
  */
 import { vi } from "vitest";
+import { RegistryMetrics } from "../../../src/broker/schemas/metrics.js";
 import { ClientTelemetry } from "../../../src/broker/server/telemetry/client-telemetry.js";
 import { LetterMetrics } from "../../../src/broker/share/dead-letters/letter-metrics.js";
 import { ShareCoordinator } from "../../../src/broker/share/state/coordinator.js";
@@ -47,6 +48,7 @@ export function declaredMetrics(): readonly Metric[] {
   observeQuorum(part, part);
   new ShareCoordinator(part, part);
   new LetterMetrics(meter, part);
+  new RegistryMetrics(meter);
   new ClientTelemetry(part, part, part);
   new UntrustedNodes().logTo(part, part);
   observeProcess(meter);

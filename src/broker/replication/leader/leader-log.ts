@@ -10,6 +10,7 @@ import {
   type TransactionEnd,
   type VerificationGuard,
 } from "../../log/partition-log.js";
+import type { AbortedTransaction } from "../../log/producers/transactions.js";
 import { hasReserve } from "../disks/room-rules.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
@@ -49,6 +50,18 @@ export class LedPartitionLog {
 
   get highWatermark(): Offset {
     return this.replica.highWatermark;
+  }
+
+  get lastStable(): Offset {
+    return this.replica.lastStable;
+  }
+
+  get settings(): Pick<Replica["rules"]["log"], "cleanupCompact" | "cleanupDelete" | "maxMessageBytes"> {
+    return this.replica.rules.log;
+  }
+
+  abortedIn(from: Offset, upTo: Offset): readonly AbortedTransaction[] {
+    return this.replica.log.abortedIn(from, upTo);
   }
 
   /** Does this broker still lead in this epoch? Asked again after every await. */

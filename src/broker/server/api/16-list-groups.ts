@@ -4,15 +4,16 @@
  *   v4  the groups' states, and a filter by state (KIP-518)
  *   v5  the same for types (KIP-848)
  *
- * With DESCRIBE on the cluster a client sees all groups, otherwise those that it may describe.
+ * With DESCRIBE on the cluster a client sees all groups, otherwise those that it may describe. Other brokers see all: the schema registry looks for another one.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
+import { NODE } from "../../../protocol/security/principal.js";
 import { handler } from "../handler.js";
 
 export const listGroups = handler("ListGroups", async (services, request, context) => {
   const listed = await services.groups.list({ states: request.statesFilter, types: request.typesFilter });
   if (!listed.ok) return { body: { errorCode: errorCode(listed.error), groups: [] } };
-  const mayDescribeAll = context.could("describe", "cluster");
+  const mayDescribeAll = context.connection.principal === NODE || context.could("describe", "cluster");
   const groups = listed.value
     .filter(({ groupId }) => mayDescribeAll || context.could("describe", "group", groupId))
     .map(({ groupId, protocolType, state, type }) => ({ groupId, protocolType, groupState: state, groupType: type }));

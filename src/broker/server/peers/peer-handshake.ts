@@ -9,7 +9,17 @@ import type { ConnectionContext } from "../request-context.js";
 export const PEER_SOFTWARE = "kontiki-broker";
 
 /** The purpose of a link. Links are numbered for each purpose. */
-export type Purpose = "markers" | "questions" | "lookups" | "shares" | "groups" | "letters" | "events";
+export type Purpose =
+  | "markers"
+  | "questions"
+  | "lookups"
+  | "shares"
+  | "groups"
+  | "letters"
+  | "events"
+  | "schemas"
+  | "registrations"
+  | "registries";
 
 export interface PeerClaim {
   readonly from: NodeId;
@@ -27,7 +37,7 @@ export function claimAsText({ from, brokerEpoch, purpose, link, token }: PeerCla
 export function claimOf(connection: Pick<ConnectionContext, "softwareName" | "softwareVersion">): PeerClaim | null {
   if (connection.softwareName !== PEER_SOFTWARE) return null;
   const found =
-    /^(\d{1,10})\/(\d{1,19})\/(markers|questions|lookups|shares|groups|letters|events)\/(\d{1,15})\/([\w-]+)$/.exec(
+    /^(\d{1,10})\/(\d{1,19})\/(markers|questions|lookups|shares|groups|letters|events|schemas|registrations|registries)\/(\d{1,15})\/([\w-]+)$/.exec(
       versionAsToken(connection.softwareVersion),
     );
   if (found === null) return null;

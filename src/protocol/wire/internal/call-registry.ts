@@ -4,7 +4,7 @@
  */
 import { array, bool, bytes, defaults, int16, int32, nullable, request, response, string, struct, type Infer } from "../schema.js";
 
-const CALL_REGISTRY = { key: 31_050, versions: [0, 0], flexibleSince: 0 } as const;
+const CALL_REGISTRY = { key: 31_050, versions: [0, 0], flexibleSince: null } as const;
 
 export const CallRegistryRequest = request(CALL_REGISTRY, {
   method: string(),
@@ -21,7 +21,7 @@ export type CallRegistryRequest = Infer<typeof CallRegistryRequest>;
 
 export const CallRegistryResponse = response(CALL_REGISTRY, {
   throttleTimeMs: int32(),
-  errorCode: int16(), // only if `forwarded` was set; nothing was done
+  errorCode: int16(), // only if `forwarded` was set. After REQUEST_TIMED_OUT the call may have run, after the others it has not
   errorMessage: defaults(null, nullable(string())),
   isOff: bool(), // the registry is off on this broker; nothing was done
   status: int16(), // as in HTTP

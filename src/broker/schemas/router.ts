@@ -1,0 +1,209 @@
+/**
+ * The door of `schemas/`: takes a call to the broker that leads the registry's topic, and waits with it while that broker loads or changes.
+ *
+ *   call ─┬─ no topic ────▶ an empty registry answers; if it wants to write, the topic is created
+ *         ├─ led here ────▶ confirm leadership ─▶ catch up ─▶ RegistryLeader
+ *         └─ led by another broker ──CallRegistry──▶ the same there
+ */
+import { Coalesced } from "../../platform/base/coalesced.js";
+import type { Epoch, NodeId } from "../../platform/base/ids.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import { registryError, type RegistryCall, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { within } from "../../platform/world/within.js";
+import type { World } from "../../platform/world/world.js";
+import type { ReplicaManager } from "../replication/replica-manager.js";
+import { InternalTopicCreation } from "../shards/internal-topic.js";
+import { createRegistryLeader } from "./leader.js";
+import { RegistryMetrics } from "./metrics.js";
+import type { RegistryGroups } from "./other-writers.js";
+import { SCHEMAS_TOPIC, type Caller, type Rights, type SchemaRegistry } from "./registry.js";
+import { RegistryShard } from "./shard.js";
+import { partitionsFault, schemasTopic } from "./topic.js";
+
+/** No attempt begins later. A machine that loses power is replaced well within it. */
+const PATIENCE_MS = 20_000;
+const RETRY_MS = { first: 10, most: 250 };
+const CONFIRM_MS = 5_000;
+/** Of one attempt, while the leader loads. */
+const CATCH_UP_MS = 2_000;
+/** How often a forwarded call looks whether its broker still leads: one that hangs does not close its connections. */
+const WATCH_MS = 250;
+const TARGET_MAX_CHARACTERS = 8 * 1024;
+
+const PROBE: RegistryCall = { method: "GET", target: "/schemas/types", body: "" };
+
+/** An attempt without a response. */
+export interface Miss {
+  /** In a sentence. */
+  readonly why: string;
+  readonly mayHaveRun: boolean;
+}
+
+export type Attempt = RegistryResponse | Miss;
+
+export interface RouterParts {
+  readonly nodeId: NodeId;
+  readonly coordination: Coordination;
+  readonly settings: { number(name: string): number };
+  readonly replicas: Pick<ReplicaManager, "onLeadership" | "leaderLog">;
+  /** Until it is open, this broker's metadata and ACLs may be incomplete. */
+  readonly admission: { readonly isOpen: boolean };
+  readonly access: {
+    /** Runs `answer` with the caller's rights, and logs a refusal. */
+    check(caller: Caller, answer: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse>;
+  };
+  readonly peers: {
+    forward(to: NodeId, call: RegistryCall, caller: Caller): Promise<Attempt>;
+    registryGroups(): Promise<RegistryGroups>;
+  };
+}
+
+export class RegistryRouter implements SchemaRegistry {
+  #shard: RegistryShard | null = null;
+  #isListening = false;
+  #closed = false;
+  #creation: InternalTopicCreation | null = null;
+  /** Callers share the question, but never one that was sent before they came. */
+  readonly #lease: Coalesced<boolean>;
+  readonly #metrics: RegistryMetrics;
+
+  constructor(
+    readonly world: World,
+    readonly parts: RouterParts,
+  ) {
+    this.#lease = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
+    this.#metrics = new RegistryMetrics(world.meter);
+  }
+
+  async call(call: RegistryCall, caller: Caller): Promise<RegistryResponse> {
+    const response = await this.#insist(call, caller);
+    this.#metrics.count(response.status);
+    return response;
+  }
+
+  /** One attempt, if this broker leads. */
+  async answerHere(call: RegistryCall, caller: Caller): Promise<Attempt> {
+    const { access, coordination, nodeId } = this.parts;
+    // A replaced leader would answer without what its successor has acknowledged.
+    if (!coordination.undisputed && !(await this.#lease.run())) return this.#unconfirmed;
+    const shard = this.#ownShard();
+    if (shard === null) return notRun(`Broker ${nodeId} does not lead the topic ${SCHEMAS_TOPIC}.`);
+    if (!(await shard.catchUp(CATCH_UP_MS)))
+      return notRun(
+        shard.damage ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waits for its replicas.`,
+      );
+    const response = await access.check(caller, (may) => shard.leader.answer(call, may));
+    if (!shard.leading) return { why: `The leader of the topic ${SCHEMAS_TOPIC} has changed.`, mayHaveRun: true };
+    return response;
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#dropShard();
+  }
+
+  async #insist(call: RegistryCall, caller: Caller): Promise<RegistryResponse> {
+    if (call.target.length > TARGET_MAX_CHARACTERS)
+      return registryError(414, `The path and the query have more than ${TARGET_MAX_CHARACTERS} characters.`);
+    const { clock } = this.world;
+    const untilMs = clock.nowMs() + PATIENCE_MS;
+    let mayHaveRun = false;
+    for (let pauseMs = RETRY_MS.first; ; pauseMs = Math.min(2 * pauseMs, RETRY_MS.most)) {
+      const attempt = await this.#attempt(call, caller);
+      if ("status" in attempt) return attempt;
+      mayHaveRun ||= attempt.mayHaveRun && call.method !== "GET";
+      if (this.#closed || clock.nowMs() >= untilMs || (mayHaveRun && !isRepeatable(call)))
+        return mayHaveRun
+          ? registryError(50003, `${attempt.why} The request may have taken effect.`)
+          : registryError(50004, attempt.why);
+      await clock.sleep(pauseMs);
+    }
+  }
+
+  async #attempt(call: RegistryCall, caller: Caller): Promise<Attempt> {
+    const { admission, coordination, nodeId } = this.parts;
+    if (this.#closed) return notRun(`Broker ${nodeId} is stopping.`);
+    if (!admission.isOpen) return notRun(`Broker ${nodeId} has not joined its cluster.`);
+    // Another broker may have created the topic a moment ago.
+    if (this.#topic === null && !(await this.#lease.run())) return this.#unconfirmed;
+    const topic = coordination.image.topic(SCHEMAS_TOPIC);
+    if (topic === null) return await this.#answerEmpty(call, caller);
+    const fault = partitionsFault(topic.partitionCount);
+    if (fault !== null) return registryError(50001, fault);
+    const leader = this.#leader;
+    if (leader === null) return notRun(`The topic ${SCHEMAS_TOPIC} has no leader.`);
+    if (leader === nodeId) return await this.answerHere(call, caller);
+    if (!isRepeatable(call)) {
+      // It has one try, which is not spent on a leader that is gone.
+      const probe = await this.#forward(leader, PROBE, caller);
+      if (!("status" in probe)) return notRun(probe.why);
+    }
+    return await this.#forward(leader, call, caller);
+  }
+
+  async #forward(to: NodeId, call: RegistryCall, caller: Caller): Promise<Attempt> {
+    const asking = this.parts.peers.forward(to, call, caller);
+    for (;;) {
+      const attempt = await within(this.world.clock, WATCH_MS, asking, null);
+      if (attempt !== null) return attempt;
+      if (this.#leader !== to) return { why: `Broker ${to} has not responded, and leads no more.`, mayHaveRun: true };
+    }
+  }
+
+  /** Only a call that writes creates the topic, so that `copy` and `restore` can still bring one after a read. */
+  async #answerEmpty(call: RegistryCall, caller: Caller): Promise<Attempt> {
+    const { access, coordination, settings } = this.parts;
+    const creating: Miss[] = [];
+    const empty = createRegistryLeader(this.world, {
+      replayed: 0,
+      write: () => {
+        this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings));
+        const why = this.#creation.begin();
+        creating.push(notRun(why));
+        return Promise.resolve(registryError(50004, why));
+      },
+    });
+    const response = await access.check(caller, (may) => empty.answer(call, may));
+    empty.close();
+    return creating[0] ?? response;
+  }
+
+  /** The first call in a leader epoch begins to load it. */
+  #ownShard(): RegistryShard | null {
+    const { peers, replicas } = this.parts;
+    if (this.#shard?.leading === true) return this.#shard;
+    this.#dropShard();
+    if (!this.#isListening) replicas.onLeadership(SCHEMAS_TOPIC, () => this.#dropShard());
+    this.#isListening = true;
+    const epoch = this.#topic?.partition(0)?.leaderEpoch;
+    const log = epoch === undefined || this.#closed ? null : replicas.leaderLog(SCHEMAS_TOPIC, 0, epoch as Epoch);
+    if (log !== null) this.#shard = new RegistryShard(this.world, log, () => peers.registryGroups());
+    return this.#shard;
+  }
+
+  #dropShard(): void {
+    this.#shard?.close();
+    this.#shard = null;
+  }
+
+  get #topic() {
+    return this.parts.coordination.image.topic(SCHEMAS_TOPIC);
+  }
+
+  get #leader(): NodeId | null {
+    return this.#topic?.partition(0)?.leader ?? null;
+  }
+
+  get #unconfirmed(): Miss {
+    return notRun(`Broker ${this.parts.nodeId} does not reach the controller.`);
+  }
+}
+
+export function notRun(why: string): Miss {
+  return { why, mayHaveRun: false };
+}
+
+/** A second registration finds the first. A second deletion of the latest version would delete another. */
+function isRepeatable({ method }: RegistryCall): boolean {
+  return method !== "DELETE";
+}

@@ -1,0 +1,59 @@
+/** A caller's rights in the schema registry are those on the subject's topic. */
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { CallRegistryRequest } from "../../../protocol/wire/internal/call-registry.js";
+import { principalTexts } from "../../../protocol/security/principal.js";
+import type { Caller, RegistryAction, Rights } from "../../schemas/registry.js";
+import type { AccessCheck } from "../audit-log.js";
+import { CLUSTER, type Authorizer, type Operation, type Requester } from "../authorizer.js";
+
+const OPERATIONS: { readonly [action in RegistryAction]: Operation } = {
+  read: "describe",
+  register: "write",
+  delete: "delete",
+  configure: "alter-configs",
+};
+const REQUESTERS_MAX = 1_000;
+
+/** Null if none is needed: every user may read the whole registry's level and mode, which apply to its subjects. */
+export function neededRight(action: RegistryAction, subject: string | null): Omit<AccessCheck, "more"> | null {
+  if (subject === null)
+    return action === "read" ? null : { operation: "alter-configs", type: "cluster", name: CLUSTER };
+  return { operation: OPERATIONS[action], type: "topic", name: subject.replace(/-(key|value)$/, "") };
+}
+
+export class RegistryAccess {
+  /** The authorizer keeps its results in these, as it does in connections. */
+  readonly #requesters = new Map<string, Requester>();
+
+  constructor(readonly authorizer: Authorizer) {}
+
+  async check(caller: Caller, answer: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse> {
+    const { authorizer } = this;
+    const requester = this.#requester(caller);
+    const last: { denied: AccessCheck | null; allowed: AccessCheck | null } = { denied: null, allowed: null };
+    const response = await answer((action, subject) => {
+      const right = neededRight(action, subject);
+      if (right === null) return true;
+      const isAllowed = authorizer.allows(requester, right.operation, right.type, right.name);
+      last[isAllowed ? "allowed" : "denied"] = { ...right, more: 0 };
+      return isAllowed;
+    });
+    // What a list leaves out is no refusal.
+    const denied = response.status === 403 ? last.denied : null;
+    if (denied !== null || authorizer.audit?.logsAllowed === true) {
+      const connection = { principal: caller.principal, remoteHost: caller.host, listener: "schemas" };
+      authorizer.audit?.note(CallRegistryRequest.key, { connection, clientId: null, denied, allowed: last.allowed });
+    }
+    return response;
+  }
+
+  #requester({ principal, host }: Caller): Requester {
+    const key = JSON.stringify([host, ...principalTexts(principal)]);
+    let found = this.#requesters.get(key);
+    if (found === undefined) {
+      if (this.#requesters.size >= REQUESTERS_MAX) this.#requesters.clear();
+      this.#requesters.set(key, (found = { principal, remoteHost: host }));
+    }
+    return found;
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * CallRegistry, version 0, an API of ours: one request of the schema registry's REST API, with the rights of the connection's principal.
+ *
+ * Another broker of this cluster also says who asks. It is answered even if the registry is off here, and never forwarded again.
+ */
+import { asBuffer } from "../../../protocol/records/batch.js";
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { errorFields } from "../../../protocol/wire/errors.js";
+import { isRegistryOn } from "../broker-state.js";
+import { handler } from "../handler.js";
+
+export const callRegistry = handler("CallRegistry", async ({ peers, schemas, settings }, request, context) => {
+  const { connection } = context;
+  const call = { method: request.method, target: request.target, body: asBuffer(request.body).toString() };
+  const [forwarded] = request.forwarded;
+  if (forwarded === undefined) {
+    if (!isRegistryOn(settings)) return { body: { isOff: true } };
+    return responded(await schemas.call(call, { principal: connection.principal, host: connection.remoteHost }));
+  }
+  if (peers.linkState(connection) !== "peer") {
+    const message = "Only a broker of this cluster may ask for another user.";
+    return { body: errorFields({ error: "CLUSTER_AUTHORIZATION_FAILED", message }) };
+  }
+  context.admit(); // many callers share the link
+  const { principalType: type, principalName: name, formerName, host } = forwarded;
+  const principal = formerName === null ? { type, name } : { type, name, formerName };
+  const attempt = await schemas.answerHere(call, { principal, host });
+  if ("status" in attempt) return responded(attempt);
+  const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
+  return { body: errorFields({ error, message: attempt.why }) };
+});
+
+function responded({ status, body }: RegistryResponse) {
+  return { body: { status, body: Buffer.from(body) } };
+}

@@ -1,0 +1,79 @@
+/** What the schema registry asks other brokers. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { Coordination } from "../../../controller/coordination/coordination.js";
+import { asBuffer } from "../../../protocol/records/batch.js";
+import type { RegistryCall } from "../../../protocol/schemas/call.js";
+import { messagesOf } from "../../../protocol/wire/apis.js";
+import { errorName } from "../../../protocol/wire/errors.js";
+import type { Clock } from "../../../platform/world/clock.js";
+import { within } from "../../../platform/world/within.js";
+import type { GroupCoordinator } from "../../groups/coordinator.js";
+import { OFFSETS_TOPIC } from "../../groups/offsets-topic.js";
+import type { RegistryGroups } from "../../schemas/other-writers.js";
+import type { Caller } from "../../schemas/registry.js";
+import type { Attempt } from "../../schemas/router.js";
+import type { PeerLinks } from "../peers/peer-links.js";
+
+/** Longer than the leader takes for any call. */
+const FORWARD_MS = 40_000;
+const LIST_MS = 1_000;
+const LIST_GROUPS_VERSION = 5;
+const WITH_MEMBERS = { states: ["PreparingRebalance", "CompletingRebalance", "Stable"], types: ["classic"] };
+
+export interface PeerRegistryParts {
+  readonly nodeId: NodeId;
+  readonly coordination: Pick<Coordination, "image">;
+  readonly links: Pick<PeerLinks, "ask" | "renew">;
+  readonly groups: Pick<GroupCoordinator, "list">;
+}
+
+type Listed = readonly { readonly groupId: string; readonly protocolType: string }[];
+
+export class PeerRegistry {
+  constructor(
+    readonly clock: Clock,
+    readonly parts: PeerRegistryParts,
+  ) {}
+
+  async forward(to: NodeId, { method, target, body }: RegistryCall, { principal, host }: Caller): Promise<Attempt> {
+    const { links } = this.parts;
+    // Responses come in order, so lookups have a link on which nothing waits for a parser or a disk.
+    const purpose = method === "GET" ? "schemas" : "registrations";
+    const { type: principalType, name: principalName, formerName = null } = principal;
+    const forwarded = [{ principalType, principalName, formerName, host }];
+    const value = { method, target, body: Buffer.from(body), forwarded };
+    const question = { ...messagesOf("CallRegistry"), version: 0, value, keepsFrame: true };
+    const response = await links.ask(to, purpose, question, FORWARD_MS);
+    if (response === null)
+      return {
+        why: `Broker ${to} leads the registry, and has not responded: it is down, or of an older build.`,
+        mayHaveRun: true,
+      };
+    const error = errorName(response.errorCode);
+    if (error === "NONE") return { status: response.status, body: asBuffer(response.body).toString() };
+    if (error === "CLUSTER_AUTHORIZATION_FAILED") links.renew(to, purpose); // it may not have known our registration
+    return { why: response.errorMessage ?? error, mayHaveRun: error === "REQUEST_TIMED_OUT" };
+  }
+
+  async registryGroups(): Promise<RegistryGroups> {
+    const topic = this.parts.coordination.image.topic(OFFSETS_TOPIC);
+    const leaders = Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i)?.leader ?? null);
+    const lists = await Promise.all(
+      [...new Set(leaders)].map(async (id) => (id === null ? null : within(this.clock, LIST_MS, this.#list(id), null))),
+    );
+    const groups = lists.flatMap((list) => list ?? []).filter(({ protocolType }) => protocolType === "sr");
+    return { names: groups.map(({ groupId }) => groupId), isComplete: !lists.includes(null) };
+  }
+
+  async #list(at: NodeId): Promise<Listed | null> {
+    const { groups, links, nodeId } = this.parts;
+    if (at === nodeId) {
+      const listed = await groups.list(WITH_MEMBERS);
+      return listed.ok ? listed.value : null;
+    }
+    const value = { statesFilter: WITH_MEMBERS.states, typesFilter: WITH_MEMBERS.types };
+    const question = { ...messagesOf("ListGroups"), version: LIST_GROUPS_VERSION, value };
+    const response = await links.ask(at, "registries", question, LIST_MS);
+    return response?.errorCode === 0 ? response.groups : null;
+  }
+}
