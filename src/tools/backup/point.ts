@@ -8,6 +8,7 @@
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
@@ -77,7 +78,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       const topics = await topicsOf(side, scope);
       const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
       const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
-      const ends = await positions(side, partitionsOf(topics), "end");
+      const ends = await endsOf(side, partitionsOf(topics));
       if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
       for (const one of partitionsOf(topics.filter(({ name }) => name === OFFSETS_TOPIC)))
         if (positionOf(before.ends, one).epoch !== positionOf(ends, one).epoch)
@@ -92,6 +93,13 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       for (const one of holders) one.close();
     }
   });
+}
+
+/** The end of the schemas is read last. So the backup has the schema of each of its records, and a restored registry does not give that id to another. */
+async function endsOf(side: ClusterClient, partitions: readonly TopicPartition[]): Promise<Survey["ends"]> {
+  const schemas = partitions.filter(({ topic }) => topic === SCHEMAS_TOPIC);
+  const ends = await positions(side, partitions, "end");
+  return schemas.length === 0 ? ends : new Map([...ends, ...(await positions(side, schemas, "end"))]);
 }
 
 /** A broker that closes the connection at our request, twice in a row, does not know it. */
