@@ -1668,7 +1668,24 @@ const TALES: { readonly [rule: string]: Tales } = {
       },
     ],
   },
+  "schema-id-once": {
+    breaks: [
+      (t) => schemas(t, ["registered", 1, "a"], ["deleting", 1, "a"], ["registered", 1, "b"]),
+      (t) => schemas(t, ["registered", 1, "a"], ["read", 1, "b"]),
+    ],
+    holds: [(t) => schemas(t, ["registered", 1, "a"], ["registered", 2, "b"], ["read", 1, "a"])],
+  },
+  "schema-kept": {
+    breaks: [(t) => schemas(t, ["registered", 1, "a"], ["read", 1, null])],
+    holds: [(t) => schemas(t, ["read", 1, null], ["registered", 1, "a"], ["deleting", 1, "a"], ["read", 1, null])],
+  },
 };
+
+/** Calls of the schema registry, one after the other. */
+function schemas(t: Tale, ...calls: readonly ["registered" | "read" | "deleting", number, string | null][]): void {
+  for (const [step, id, schema] of calls)
+    t.add({ f: "schema", shown: { step, id, schema, broker: "n1#1", invokedMs: t.tick() }, atMs: t.tick() });
+}
 
 /** A batch is left out by a leader that takes the one after it. */
 function skips(t: Tale, silentMs: number): void {

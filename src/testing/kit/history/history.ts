@@ -39,6 +39,8 @@ export const LEFT_OUT: { readonly [rule: string]: string } = {
   "copied-once": "Only the application knows which record is a copy of which.",
   unseen: "A test may end before its consumers have reached the end.",
   "follower-in-range": "The brokers of a test have no racks.",
+  "schema-id-once": "The calls of the schema registry are not recorded.",
+  "schema-kept": "The calls of the schema registry are not recorded.",
   ...Object.fromEntries(
     ["records", "acknowledged", "delivery-count", "lost", "dead-letters"].map((rule) => [
       `share-${rule}`,

@@ -246,6 +246,16 @@ export interface FinalPosition {
   readonly position: number;
 }
 
+/** What a broker has said of an id of the schema registry. "deleting" comes before the first request to delete it. */
+export interface SchemaShown {
+  readonly step: "registered" | "read" | "deleting";
+  readonly id: number;
+  /** The schema's name; null if the id was not found. */
+  readonly schema: string | null;
+  readonly broker: string;
+  readonly invokedMs: number;
+}
+
 export type Entry =
   | { readonly f: "write"; readonly type: Step; readonly atMs: number; readonly write: Write }
   | { readonly f: "poll"; readonly atMs: number; readonly poll: Poll }
@@ -263,6 +273,7 @@ export type Entry =
   | { readonly f: "committed"; readonly atMs: number; readonly shown: CommittedShown }
   | { readonly f: "admin"; readonly type: Step; readonly atMs: number; readonly op: AdminOp }
   | { readonly f: "metadata"; readonly atMs: number; readonly shown: MetadataShown }
+  | { readonly f: "schema"; readonly atMs: number; readonly shown: SchemaShown }
   | { readonly f: "final-log"; readonly atMs: number; readonly log: FinalLog }
   | { readonly f: "final-position"; readonly atMs: number; readonly at: FinalPosition }
   | ShareEntry

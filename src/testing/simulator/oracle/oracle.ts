@@ -30,6 +30,7 @@ import { metadataBack, topicGone, topicIdReused } from "./metadata-rules.js";
 import type { RuleContext, Rule, Allowances } from "./rule.js";
 import { ObservedLogs } from "./observed-logs.js";
 import { ObservedShares } from "./observed-shares.js";
+import { schemaIdOnce, schemaKept } from "./schema-rules.js";
 import { shareAcknowledged, shareDeadLetters, shareDeliveryCount, shareLost, shareRecords } from "./share-rules.js";
 
 /** More specific rules first, since one bug may violate several. */
@@ -70,6 +71,8 @@ export const RULES: readonly Rule[] = [
   topicGone,
   topicIdReused,
   metadataBack,
+  schemaIdOnce,
+  schemaKept,
 ];
 
 export interface OracleOptions {

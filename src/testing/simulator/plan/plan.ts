@@ -131,6 +131,8 @@ const CLIENTS = {
   "disk-mover": { everyMs: ms(1), topics: list(text), folders: list(text) },
   /** Creates, alters and deletes topics of its own, grows partitions, deletes records, elects preferred leaders. */
   admin: { everyMs: ms(1) },
+  /** Register and read schemas, each at one broker. It needs kontiki.schemas.listener. */
+  registrar: { members, everyMs: ms(1) },
   /** Removes voters from the quorum and adds them again, one at a time. */
   "voter-admin": { everyMs: ms(1) },
 } as const;

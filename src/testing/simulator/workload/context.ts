@@ -31,6 +31,8 @@ export class Context {
   };
   /** Nothing new is begun. */
   stopping = false;
+  /** Of the registrations that were acknowledged to any client, in that order. */
+  readonly schemaIds: number[] = [];
   #writers = 0;
   #transactions = 0;
 

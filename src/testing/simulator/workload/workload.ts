@@ -24,6 +24,7 @@ import { Producer } from "./producer.js";
 import { Reader } from "./reader.js";
 import { Setup } from "./setup.js";
 import { Reassigner } from "./reassigner.js";
+import { Registrar } from "./registrar.js";
 import { ShareMember } from "./share-member.js";
 import { RunAllowances } from "./allowances.js";
 import { VoterAdmin } from "./voter-admin.js";
@@ -225,6 +226,8 @@ export function actorOf(plan: ClientPlan, body: ClientProcess, removals: Removal
       return new DiskMover(body, plan);
     case "admin":
       return new Admin(body, plan);
+    case "registrar":
+      return new Registrar(body, plan);
     case "voter-admin":
       return new VoterAdmin(body, plan, removals);
   }

@@ -1,0 +1,87 @@
+/** Registers schemas and reads them by id. It stays with one broker, so that a broker that is cut off is still asked for what the others have acknowledged. */
+import { asBuffer } from "../../../protocol/records/batch.js";
+import { CallRegistryRequest, CallRegistryResponse } from "../../../protocol/wire/internal/call-registry.js";
+import type { ClientPlan } from "../plan/plan.js";
+import { ClusterView } from "./cluster-view.js";
+import type { Actor, ClientProcess } from "./context.js";
+
+const CALL_MS = 1_500;
+const READS_SHARE = 0.5;
+const DELETED_SHARE = 0.2;
+
+interface Answered {
+  readonly status: number;
+  readonly json: { readonly id?: number; readonly schema?: string };
+  readonly broker: string;
+  readonly invokedMs: number;
+}
+
+export class Registrar implements Actor {
+  pending: string | null = "its last reads";
+  readonly #view: ClusterView;
+  #count = 0;
+
+  constructor(
+    readonly body: ClientProcess,
+    readonly plan: ClientPlan<"registrar">,
+  ) {
+    this.#view = new ClusterView(body);
+  }
+
+  async run(): Promise<void> {
+    const { world, draws, context, client } = this.body;
+    const { nodes, schemaIds } = context;
+    const home = nodes[Number(/\d+$/.exec(client)?.[0] ?? 0) % nodes.length] ?? 1;
+    const pause = () => world.clock.sleep(draws.around(this.plan.everyMs));
+    while (!context.stopping) {
+      const newest = schemaIds.at(-1);
+      if (newest !== undefined && draws.chance(READS_SHARE)) await this.#read(newest, home);
+      else await this.#register(home);
+      await pause();
+    }
+    for (const id of [...schemaIds]) while (!(await this.#read(id, home))) await pause();
+    this.pending = null;
+  }
+
+  async #register(node: number): Promise<void> {
+    const { context, draws, name } = this.body;
+    const schema = `${name}-${++this.#count}`.replaceAll(/\W/g, "_");
+    const subject = `/subjects/${schema}-value`;
+    const text = JSON.stringify({ type: "record", name: schema, fields: [] });
+    const answer = await this.#call(node, "POST", `${subject}/versions`, JSON.stringify({ schema: text }));
+    if (answer?.json.id === undefined) return;
+    const { id } = answer.json;
+    const shown = { id, schema, broker: answer.broker, invokedMs: answer.invokedMs };
+    context.add({ f: "schema", shown: { ...shown, step: "registered" } });
+    context.schemaIds.push(id);
+    await this.#read(id, draws.pick(context.nodes));
+    if (!draws.chance(DELETED_SHARE)) return;
+    context.add({ f: "schema", shown: { ...shown, step: "deleting" } });
+    await this.#call(node, "DELETE", subject);
+    await this.#call(node, "DELETE", `${subject}?permanent=true`);
+  }
+
+  /** @returns whether the registry has answered */
+  async #read(id: number, node: number): Promise<boolean> {
+    const answer = await this.#call(node, "GET", `/schemas/ids/${id}`);
+    if (answer?.status !== 200 && answer?.status !== 404) return false;
+    const { json, broker, invokedMs } = answer;
+    const schema = json.schema === undefined ? null : (JSON.parse(json.schema) as { name: string }).name;
+    this.body.context.add({ f: "schema", shown: { step: "read", id, schema, broker, invokedMs } });
+    return true;
+  }
+
+  async #call(node: number, method: string, target: string, body = ""): Promise<Answered | null> {
+    const { context } = this.body;
+    const link = await this.#view.live(node);
+    if (link === null) return null;
+    const invokedMs = context.nowMs();
+    const value = { method, target, body: Buffer.from(body) };
+    const answer = await link.ask(CallRegistryRequest, CallRegistryResponse, 0, value, CALL_MS);
+    if (answer.ok && answer.body.isOff) throw new Error("a plan with a registrar must set kontiki.schemas.listener");
+    context.tally(answer.ok && answer.body.status < 500 ? "ok" : "info");
+    if (!answer.ok) return null;
+    const json = JSON.parse(asBuffer(answer.body.body).toString()) as Answered["json"];
+    return { status: answer.body.status, json, broker: link.broker, invokedMs };
+  }
+}
