@@ -5,6 +5,7 @@
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { NODE } from "../../../protocol/security/principal.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { isRegistryOn } from "../broker-state.js";
 import { handler } from "../handler.js";
@@ -23,7 +24,8 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
   }
   context.admit(); // many callers share the link
   const { principalType: type, principalName: name, formerName, host } = forwarded;
-  const principal = formerName === null ? { type, name } : { type, name, formerName };
+  const named = formerName === null ? { type, name } : { type, name, formerName };
+  const principal = type === NODE.type ? NODE : named; // the authorizer knows it by its identity
   const attempt = await schemas.answerHere(call, { principal, host });
   if ("status" in attempt) return responded(attempt);
   const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
