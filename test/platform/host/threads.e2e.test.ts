@@ -225,6 +225,19 @@ for (const where of ["in threads", "in the caller's thread"] as const) {
   });
 }
 
+test("a job that needs more than its worker's heap is rejected, and the next one runs", async () => {
+  const script = `${COUNTING} exports.jobs.hoard = () => { for (const all = []; ; ) all.push({ at: all.length }); };`;
+  const making = await hostMaking({ jobs: { module: built.script("hoarding.cjs", script) } });
+  try {
+    const worker = (await making.world()).worker({ heapMaxMb: 16 });
+    await expect(worker.run("hoard", Uint8Array.of(), {})).rejects.toMatchObject({ code: "ERR_WORKER_OUT_OF_MEMORY" });
+    expect([...(await worker.run("add", Uint8Array.of(5), {}))]).toEqual([5]);
+    worker.end();
+  } finally {
+    await making.end();
+  }
+});
+
 test("all threads of a process know where a name leads once one of them was told", () => {
   const script = built.script(
     "shared-names.js",

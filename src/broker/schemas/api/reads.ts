@@ -19,9 +19,9 @@ import {
 
 export function listSubjects(request: ApiRequest): Answer {
   const { state } = request;
-  const isWanted = flag(request, "deletedOnly")
-    ? (subject: string) => state.latest(subject) === undefined
-    : (subject: string) => flag(request, "deleted") || state.latest(subject) !== undefined;
+  const [deletedOnly, withDeleted] = [flag(request, "deletedOnly"), flag(request, "deleted")];
+  const isWanted = (subject: string) =>
+    state.latest(subject) === undefined ? deletedOnly || withDeleted : !deletedOnly;
   return ok(page(request, readableSubjects(request).filter(isWanted)));
 }
 
@@ -40,9 +40,14 @@ export function listSchemas(request: ApiRequest): Answer {
       .filter(isWanted)
       .slice(latestOnly ? -1 : 0),
   );
-  const versions = page(request, all);
-  checkResponseSize(versions.reduce((sum, { content }) => sum + content.text.length, 0));
-  return ok(versions.map((version) => versionFields(version)));
+  // The size is checked on the way, since all of them may be more than a string can hold.
+  let bytes = 1;
+  const items = page(request, all).map((version) => {
+    const item = JSON.stringify(versionFields(version));
+    checkResponseSize((bytes += Buffer.byteLength(item) + 1));
+    return item;
+  });
+  return { status: 200, body: `[${items.join()}]` };
 }
 
 export function getVersion(request: ApiRequest, subject: string, number: string): Answer {

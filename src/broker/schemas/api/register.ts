@@ -2,8 +2,9 @@
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { HIGHEST_NUMBER } from "../limits.js";
 import { refuse } from "../refusal.js";
-import { canonical, type Content, guidOf, isSameContent } from "../state/content.js";
+import { canonical, guidOf, isSameContent } from "../state/content.js";
 import { refuseReference } from "../state/imports.js";
+import type { SchemaValue } from "../state/records.js";
 import { checkWritable, modeInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 import { incompatibilities } from "./compatibility.js";
@@ -84,11 +85,10 @@ function decideRegistration(state: RegistryState, posted: Posted, text: string):
   const latest = state.latest(subject)?.content;
   const { metadata = latest?.metadata, ruleSet = latest?.ruleSet } = posted.content;
   const content = { ...posted.content, text, metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
-  const guid = guidOf(content);
-  const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
+  const twin = state.withGuid(guidOf(content)).find((other) => isSameContent(other.content, content));
   const id = twin?.id ?? state.highestId + 1;
   if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
-  return added({ subject, version, id, content, guid: twin?.guid ?? guid, deleted: false, unknown: undefined });
+  return added({ subject, version, id, content, unknown: undefined }, twin);
 }
 
 /** Takes the caller's id and version, and never changes what either stands for. */
@@ -109,16 +109,7 @@ function decideImport(state: RegistryState, posted: Posted, id: number, printed:
       "idDiffers",
       `Version ${version} of subject '${subject}' has id ${taken.id} instead of input id ${id}. Delete it permanently first.`,
     );
-  const content: Content = twin?.content ?? given;
-  return added({
-    subject,
-    version,
-    id,
-    content,
-    guid: twin?.guid ?? guidOf(content),
-    deleted: false,
-    unknown: taken?.unknown,
-  });
+  return added({ subject, version, id, content: twin?.content ?? given, unknown: taken?.unknown }, twin);
 }
 
 function nextVersion(state: RegistryState, subject: string): number {
@@ -126,11 +117,19 @@ function nextVersion(state: RegistryState, subject: string): number {
   return version <= HIGHEST_NUMBER ? version : refuse("notPermitted", `No version is left in subject '${subject}'`);
 }
 
-function added(value: Version): Decision {
-  return {
-    records: [{ type: "SCHEMA", subject: value.subject, version: value.version, value }],
-    response: registered(value),
+/** @param twin a version that has this id already */
+function added(fields: Omit<SchemaValue, "deleted">, twin: Version | undefined): Decision {
+  const { subject, version, content } = fields;
+  const ownGuid = guidOf(content);
+  const guid = twin?.guid ?? ownGuid;
+  // A GUID that another registry gave is written down, since it must outlive the twin.
+  const value = {
+    ...fields,
+    guid,
+    deleted: false,
+    unknown: guid === ownGuid ? fields.unknown : { ...fields.unknown, guid },
   };
+  return { records: [{ type: "SCHEMA", subject, version, value }], response: registered(value) };
 }
 
 function registered(found: Version): RegistryResponse {

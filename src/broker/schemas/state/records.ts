@@ -76,15 +76,18 @@ function schemaFields({ subject, version, id, content, deleted, unknown }: Schem
   };
 }
 
-/** @returns "skipped" for what is well-formed and has no meaning here: NOOP, contexts, and types of later registries */
-export function readRecord(keyText: string, valueText: string | null): RegistryRecord | "skipped" | "unreadable" {
+/** @returns "skipped" for what is well-formed and has no meaning here: NOOP, and types of later registries */
+export function readRecord(
+  keyText: string,
+  valueText: string | null,
+): RegistryRecord | "skipped" | "unreadable" | "in a context" {
   const key = parseObject(keyText);
   if (key === null) return "unreadable";
   const { keytype: type, subject = null, version } = key;
   if (subject !== null && typeof subject !== "string") return "unreadable";
   if (type === "NOOP" && subject !== HIGHEST_ID_SUBJECT) return "skipped";
   // Each context counts its own ids, so its schemas would be taken for others.
-  if (subject !== null && isInContext(subject)) return "skipped";
+  if (subject !== null && isInContext(subject)) return "in a context";
   const value = valueText === null ? null : parseObject(valueText);
   if (valueText !== null && (value === null || !isShallow(value, 64))) return "unreadable";
 

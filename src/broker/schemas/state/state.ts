@@ -88,16 +88,16 @@ export class RegistryState {
   }
 
   /** @returns why the record is left out, if that is worth a warning */
-  replay(key: string, value: string | null): "unreadable" | "id-taken" | null {
+  replay(key: string, value: string | null): "unreadable" | "in a context" | "its id has another schema" | null {
     const record = readRecord(key, value);
     if (record === "skipped") return null;
-    if (record === "unreadable") return record;
+    if (typeof record === "string") return record;
     const ownKey = keyOf(record);
     if (key !== ownKey) {
       drop(this.#spellings, ownKey, key);
       if (value !== null) add(this.#spellings, ownKey, key);
     }
-    return this.#apply(record) ? null : "id-taken";
+    return this.#apply(record) ? null : "its id has another schema";
   }
 
   #apply(record: RegistryRecord): boolean {
