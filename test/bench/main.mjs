@@ -33,6 +33,7 @@ const BENCHMARKS = {
   compaction: "compaction of a topic while a producer writes to it",
   "disk-move": "moving a partition between two folders while a producer writes to it",
   backup: "backup, verification and restore of a busy node",
+  schemas: "the schema registry: lookups, loading, and what a producer notices of a large schema",
   scrape: "a scrape of the metrics of many partitions",
   "console-cost": "what an open console costs the nodes",
   "console-records": "the console's first page of records, and a search through a topic",
