@@ -31,6 +31,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
   "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
   koffi: ["src/platform/host/network/kernel-send.ts"],
   commander: ["src/cli/command-line.ts"],
+  ajv: ["src/protocol/schemas/json/meta-schema.ts"],
   msgpackr: [
     "src/controller/metadata/records.ts",
     "src/controller/metadata/snapshot.ts",

@@ -51,7 +51,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "protocol/wire": PLAIN,
   "protocol/records": WIRE,
   "protocol/security": WIRE,
-  "protocol/schemas": WIRE,
+  "protocol/schemas": [...WIRE, SECURITY],
   "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
 
   "client/connection": [...WIRE, SECURITY], // Kafka's protocol from the other side: no broker's code

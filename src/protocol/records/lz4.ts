@@ -2,8 +2,9 @@
  * The LZ4 frame format as Kafka's clients write it. The reader accepts independent blocks of 64 KiB to 4 MiB; like the
  * Java client, it refuses dependent blocks and ignores the content checksum.
  */
+import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
-import { CodecError, lazy } from "./codec-support.js";
+import { CodecError } from "./codec-support.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
 
 const MAGIC = 0x184d2204;

@@ -2,8 +2,9 @@
  * Snappy: a raw block, or blocks in snappy-java's framing ("xerial"): 16 bytes of header, then for each block its int32 length and bytes.
  * Writes the framing, as the Java client does, and reads both. Uses a native package for blocks if installed, else JavaScript.
  */
+import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
-import { CodecError, lazy } from "./codec-support.js";
+import { CodecError } from "./codec-support.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;

@@ -6,8 +6,9 @@
  */
 import * as zlib from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
+import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
-import { CodecError, lazy } from "./codec-support.js";
+import { CodecError } from "./codec-support.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {

@@ -1,8 +1,10 @@
 import { AVRO } from "./avro/avro.js";
 import { SchemaError, type SchemaFormat, type SchemaType } from "./format.js";
+import { JSON_SCHEMA } from "./json/json-schema.js";
 
 const FORMATS: { readonly [type in SchemaType]?: SchemaFormat } = {
   AVRO,
+  JSON: JSON_SCHEMA,
 };
 
 export function formatOf(type: SchemaType): SchemaFormat {

@@ -51,6 +51,11 @@ export class LinearRegex {
     this.#add({ is: "found" });
   }
 
+  /** A search takes time and memory in proportion to this, times the length of the text. */
+  get size(): number {
+    return this.#steps.length;
+  }
+
   /** The first match at or after `from`. @param whole it must match the whole text */
   find(text: readonly string[], from: number, whole = false): Groups | null {
     const width = text.length + 1;
