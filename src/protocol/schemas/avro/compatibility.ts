@@ -15,7 +15,10 @@ import {
 /** Of one comparison. Names let types lie deeper than their text does, and unions multiply the pairs. */
 const MAX_DEPTH = 3 * SCHEMA_LIMITS.depth;
 const MAX_STEPS = 2_000_000;
+/** Up to here every branch of a union is tried, as in Java, where even those of other names can affect the result. */
+const SMALL_UNION_BRANCHES = 32;
 const SYMBOLS_SHOWN = 10;
+const MESSAGE_MAX_CHARACTERS = 2_000;
 
 /** What each type can be read from, beside itself. */
 const PROMOTIONS: { readonly [reader in AvroType["kind"]]?: readonly AvroType["kind"][] } = {
@@ -137,10 +140,11 @@ class Comparison {
   /** Java starts a new path inside a branch, and reports nothing of what it finds there. The message here does. */
   #findBranch(reader: UnionType, writer: AvroType, place: Place): Findings {
     let cause = "";
-    for (const branch of this.#candidates(reader, writer)) {
+    const isSmall = reader.branches.length <= SMALL_UNION_BRANCHES;
+    for (const branch of isSmall ? reader.branches : this.#candidates(reader, writer)) {
       const [first] = this.compare(branch, writer, { ...place, path: "", depth: place.depth + 1 });
       if (first === undefined) return [];
-      if (branch.kind === writer.kind)
+      if (branch.kind === writer.kind && first.path !== "/name")
         cause ||= `. ${first.message.slice(first.message.lastIndexOf(". The ") + 1).trim()}`;
     }
     const lack = `in the reader's schema has no branch that can read ${describeType(writer)} of the writer's schema`;
@@ -202,5 +206,6 @@ function inside(place: Place, step: string | number): Place {
 }
 
 function finding(kind: string, place: Place, predicate: string): Incompatibility {
-  return { kind, path: place.path === "" ? "/" : place.path, message: `The ${place.subject} ${predicate}` };
+  const message = `The ${place.subject} ${predicate}`.slice(0, MESSAGE_MAX_CHARACTERS);
+  return { kind, path: place.path === "" ? "/" : place.path, message };
 }

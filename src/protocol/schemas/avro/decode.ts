@@ -3,19 +3,18 @@
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
 import { SCHEMA_LIMITS } from "../format.js";
-import { type Json, JsonNumber, printJson } from "../json-text.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
 import { printDecimal, printTemporal, printUuid } from "./logical-values.js";
-import { unwrap, valueError, type ValuePath } from "./record-json.js";
 import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
+import { valueError, type ValuePath } from "./value-path.js";
 
 /** Nulls and empty records take no bytes, so a few bytes can stand for any number of them. */
-const VALUES = { free: 100_000, perByte: 8, max: 8_000_000 } as const;
+const VALUES = { free: 100_000, perByte: 4, max: 8_000_000 } as const;
 /** The same for the names of fields, symbols and branches, which the schema supplies, and for strings. */
-const MAX_CHARACTERS = 64 * 1024 * 1024;
+const MAX_CHARACTERS = 32 * 1024 * 1024;
 
 export function decodeAvro(type: AvroType, payload: Uint8Array): string {
-  const text = printJson(new Decoder(payload).document(type));
+  const text = new Decoder(payload).document(type);
   // Bytes often have these control characters, which JSON would let through to a terminal.
   return text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }
@@ -32,7 +31,7 @@ class Decoder {
     this.#maxValues = Math.min(VALUES.max, VALUES.free + VALUES.perByte * payload.length);
   }
 
-  document(type: AvroType): Json {
+  document(type: AvroType): string {
     try {
       // Confluent's serializers write the value of the schema "bytes" without a length.
       const json = type.kind === "bytes" ? this.#bytes(type, this.#reader.remaining) : this.#value(type);
@@ -44,16 +43,16 @@ class Decoder {
     }
   }
 
-  #value(type: AvroType): Json {
+  #value(type: AvroType): string {
     this.#checkRoomFor(1);
     this.#values++;
     switch (type.kind) {
       case "null":
-        return null;
+        return "null";
       case "boolean": {
         const byte = this.#reader.int8() & 0xff;
         if (byte > 1) throw this.#error(`${byte} is not a boolean`);
-        return byte === 1;
+        return String(byte === 1);
       }
       case "int":
       case "long":
@@ -69,7 +68,7 @@ class Decoder {
       case "string":
         return this.#string();
       case "enum":
-        return this.#counted(this.#pick(type.symbols, "enum's symbols"));
+        return this.#quoted(this.#pick(type.symbols, "enum's symbols"));
       case "union":
         return this.#union(type);
       case "record":
@@ -80,55 +79,58 @@ class Decoder {
     }
   }
 
-  #integer(type: AvroType): Json {
+  #integer(type: AvroType): string {
     const value = this.#reader.varlong();
     if (type.kind === "int" && BigInt.asIntN(32, value) !== value) throw this.#error(`${value} is not an int`);
     const logical = logicalTypeOf(type);
-    return (isTemporal(logical) ? printTemporal(value, logical) : undefined) ?? new JsonNumber(String(value));
+    const temporal = isTemporal(logical) ? printTemporal(value, logical) : undefined;
+    return temporal === undefined ? String(value) : this.#quoted(temporal);
   }
 
-  #bytes(type: AvroType, length: number): Json {
+  #bytes(type: AvroType, length: number): string {
     const bytes = this.#reader.view(length);
     const logical = logicalTypeOf(type);
-    if (logical?.name === "uuid") return printUuid(bytes);
+    if (logical?.name === "uuid") return this.#quoted(printUuid(bytes));
     const decimal = logical?.name === "decimal" ? printDecimal(bytes, logical) : undefined;
-    this.#counted(decimal?.text ?? "");
-    return decimal ?? this.#counted(asBuffer(bytes).toString("latin1"));
+    if (decimal === undefined) return this.#quoted(asBuffer(bytes).toString("latin1"));
+    this.#countCharacters(decimal.length);
+    return decimal;
   }
 
   #string(): string {
-    return this.#counted(this.#reader.text(this.#length()));
+    return this.#quoted(this.#reader.text(this.#length()));
   }
 
-  /** The branch is named unless it is null, or the only other one and its value does not look like a name itself. */
-  #union(union: UnionType): Json {
+  /** The branch is named unless it is null, or the only other one and its value does not begin with that name. */
+  #union(union: UnionType): string {
     const branch = this.#pick(union.branches, "union's branches");
-    const value = this.#value(branch);
+    const json = this.#value(branch);
+    if (branch.kind === "null") return json;
     const isOnly = union.branches.length === (union.indexes.has("null") ? 2 : 1);
-    if (value === null || (isOnly && unwrap(union, value) === undefined)) return value;
-    return new Map([[this.#counted(typeName(branch)), value]]);
+    const isObject = branch.kind === "record" || branch.kind === "map";
+    if (isOnly && !(isObject && json.startsWith(`{${JSON.stringify(typeName(branch))}:`))) return json;
+    return `{${this.#quoted(typeName(branch))}:${json}}`;
   }
 
-  #record(record: RecordType): Json {
-    const json = new Map<string, Json>();
-    for (const { name, type } of record.fields.values()) json.set(this.#counted(name), this.#inside(name, type));
-    return json;
+  #record(record: RecordType): string {
+    const members: string[] = [];
+    for (const { name, type } of record.fields.values())
+      members.push(`${this.#quoted(name)}:${this.#inside(name, type)}`);
+    return `{${members.join(",")}}`;
   }
 
-  #collection({ kind, element }: CollectionType): Json {
-    const items: Json[] = [];
-    const entries = new Map<string, Json>();
+  #collection({ kind, element }: CollectionType): string {
+    const members: string[] = [];
     for (let count = this.#blockCount(); count > 0; count = this.#blockCount()) {
-      for (; count > 0; count--) {
-        if (kind === "array") {
-          items.push(this.#inside(items.length, element));
-        } else {
-          const key = this.#string();
-          entries.set(key, this.#inside(key, element));
-        }
-      }
+      for (; count > 0; count--)
+        members.push(kind === "array" ? this.#inside(members.length, element) : this.#entry(element));
     }
-    return kind === "array" ? items : entries;
+    return kind === "array" ? `[${members.join(",")}]` : `{${members.join(",")}}`;
+  }
+
+  #entry(type: AvroType): string {
+    const key = this.#reader.text(this.#length());
+    return `${this.#quoted(key)}:${this.#inside(key, type)}`;
   }
 
   /** A negative count is followed by the block's size in bytes. */
@@ -139,7 +141,7 @@ class Decoder {
     return Math.abs(count);
   }
 
-  #inside(step: string | number, type: AvroType): Json {
+  #inside(step: string | number, type: AvroType): string {
     if (this.#path.push(step) > SCHEMA_LIMITS.depth)
       throw this.#error(`nested deeper than ${SCHEMA_LIMITS.depth} levels`);
     const json = this.#value(type);
@@ -166,10 +168,14 @@ class Decoder {
       throw this.#error(`more than ${this.#maxValues} values, the limit for a record of this size`);
   }
 
-  #counted(text: string): string {
-    this.#characters += text.length;
+  #quoted(text: string): string {
+    this.#countCharacters(text.length);
+    return JSON.stringify(text);
+  }
+
+  #countCharacters(count: number): void {
+    this.#characters += count;
     if (this.#characters > MAX_CHARACTERS) throw this.#error(`more than ${MAX_CHARACTERS} characters as JSON`);
-    return text;
   }
 
   #error(reason: string): Error {
@@ -177,9 +183,9 @@ class Decoder {
   }
 }
 
-function floatJson(value: number): Json {
-  if (!Number.isFinite(value)) return String(value);
-  return new JsonNumber(Object.is(value, -0) ? "-0.0" : String(value));
+function floatJson(value: number): string {
+  if (!Number.isFinite(value)) return `"${value}"`;
+  return Object.is(value, -0) ? "-0.0" : String(value);
 }
 
 /** The number of fewest digits that is the same float: 0.1, not 0.10000000149011612. */

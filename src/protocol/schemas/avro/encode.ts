@@ -7,7 +7,6 @@ import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJs
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
 import { parseDecimal, parseTemporal, parseUuid, printTemporal } from "./logical-values.js";
 import { integerOf } from "./numbers.js";
-import { unwrap, valueError, type ValuePath } from "./record-json.js";
 import {
   type AvroType,
   type CollectionType,
@@ -16,6 +15,7 @@ import {
   typeName,
   type UnionType,
 } from "./types.js";
+import { valueError, type ValuePath } from "./value-path.js";
 
 /** Of what defaults add to one record. They can contain each other, and so double with every level. */
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;
@@ -140,6 +140,16 @@ class Encoder {
     const where = this.#inDefault ? " as the default" : "";
     throw valueError(this.#path, `expected ${expectation(type)}, found ${describeJson(json)}${where}`);
   }
+}
+
+/** Reads `{"long": 5}`, the form in which Avro's JSON encoding names the branch of a union. */
+function unwrap(union: UnionType, json: Json): { readonly index: number; readonly value: Json } | undefined {
+  if (!isJsonObject(json) || json.size !== 1) return undefined;
+  for (const [name, value] of json) {
+    const index = union.indexes.get(name);
+    if (index !== undefined && name !== "null") return { index, value };
+  }
+  return undefined;
 }
 
 /** The first branch that fits, or -1. Nothing below the value's first level is looked at, so nothing is tried twice. */

@@ -5,7 +5,7 @@
  */
 
 import { toHex } from "../../../platform/base/bytes.js";
-import { JsonNumber } from "../json-text.js";
+import type { JsonNumber } from "../json-text.js";
 import type { Decimal, Temporal } from "./logical-types.js";
 
 const DAY_SECONDS = 86_400n;
@@ -48,14 +48,14 @@ export function parseTemporal(text: string, { name, digits }: Temporal): bigint 
   return seconds * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));
 }
 
-export function printDecimal(bytes: Uint8Array, { precision, scale }: Decimal): JsonNumber | undefined {
+export function printDecimal(bytes: Uint8Array, { precision, scale }: Decimal): string | undefined {
   if (bytes.length === 0 || bytes.length > DECIMAL_MAX_DIGITS || scale > DECIMAL_MAX_DIGITS) return undefined;
   const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x${toHex(bytes)}`));
   const digits = String(unscaled < 0n ? -unscaled : unscaled);
   if (digits.length > Math.min(precision, DECIMAL_MAX_DIGITS)) return undefined;
   const padded = digits.padStart(scale + 1, "0");
   const text = scale === 0 ? padded : `${padded.slice(0, -scale)}.${padded.slice(-scale)}`;
-  return new JsonNumber(unscaled < 0n ? `-${text}` : text);
+  return unscaled < 0n ? `-${text}` : text;
 }
 
 /** Never rounds. @param size of a fixed; without it, as few bytes as can be */

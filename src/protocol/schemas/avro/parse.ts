@@ -41,7 +41,7 @@ const TYPE_KEYS = [
   "size",
 ] as const;
 const FIELD_KEYS = ["name", "type", "doc", "default", "order", "aliases"] as const;
-const NO_PROPERTIES: JsonObject = new Map();
+const NO_PROPERTIES: ReadonlyMap<string, Json> = new Map();
 
 interface Scope {
   readonly namespace: string;

@@ -109,17 +109,19 @@ class Printer {
           ["default", type.default],
         ];
       case "record":
-        return [["fields", [...type.fields.values()].map((field) => this.#field(field, type.name.namespace, depth))]];
+        return [["fields", [...type.fields.values()].map((field) => this.#field(field, type.name, depth))]];
     }
   }
 
-  #field(field: Field, namespace: string, depth: number): Json {
+  #field(field: Field, record: Name, depth: number): Json {
+    // A type from a reference must stay equal to its definition there, and 1.0 is not equal to 1.
+    const normalizeDefault = this.#normalize && !this.#importedNames.has(record.full);
     const aliases = this.#normalize ? field.aliases.toSorted() : field.aliases;
     return object([
       ["name", field.name],
-      ["type", this.type(field.type, namespace, depth + 1)],
+      ["type", this.type(field.type, record.namespace, depth + 1)],
       ["doc", field.doc],
-      ["default", this.#normalize ? normalDefault(field) : field.default],
+      ["default", normalizeDefault ? normalDefault(field) : field.default],
       ["order", field.order === "ascending" ? undefined : field.order],
       ["aliases", aliases.length === 0 ? undefined : aliases],
       ...(this.#normalize ? sorted(field.properties) : field.properties),

@@ -24,7 +24,7 @@ export function parse(schema: unknown, how: "strict" | "lenient" = "strict") {
 
 /** A record that has `last` at the end of 2^levels paths. */
 export function doubling(levels: number, last: unknown, more: object = {}): unknown {
-  let type: unknown = record("L0", [field("a", last)]);
+  let type: unknown = record("L0", [field("a", last, last === "null" ? { default: null } : {})]);
   for (let level = 1; level <= levels; level++)
     type = record(`L${level}`, [field("a", type, more), field("b", `L${level - 1}`, more)]);
   return type;

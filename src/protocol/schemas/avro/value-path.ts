@@ -1,0 +1,15 @@
+/** The place of a value in a record, for messages. */
+
+import { SchemaError } from "../format.js";
+
+const STEPS_SHOWN = 12;
+
+/** The fields, keys and indexes that lead to a value. Its length is the value's depth. */
+export type ValuePath = (string | number)[];
+
+export function valueError(path: ValuePath, reason: string): SchemaError {
+  const steps = path
+    .slice(0, STEPS_SHOWN)
+    .map((step) => (typeof step === "number" ? `[${step}]` : `.${step.slice(0, 100)}`));
+  return new SchemaError(`At $${steps.join("")}${path.length > STEPS_SHOWN ? "…" : ""}: ${reason}`);
+}
