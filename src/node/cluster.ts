@@ -17,6 +17,8 @@ import { nodeReports, processMeter } from "./node-reports.js";
 import type { OwnZooKeeper } from "./own-zookeeper.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { quorumCoordination } from "./quorum-coordination.js";
+import type { NodeRegistry } from "./schemas/node-registry.js";
+import { hasRegistry, SCHEMAS_LISTENER } from "./schemas/setting.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { readSettings, SettingsError } from "./settings.js";
 
@@ -38,6 +40,8 @@ export interface ClusterOptions {
    * names, or else a built-in server. Default: `"raft"`.
    */
   readonly coordination?: "raft" | "zookeeper";
+  /** Serves a schema registry on a free port of loopback, or where `kontiki.schemas.listener` in `settings` says. Default: false. */
+  readonly schemas?: boolean;
   /** Settings of all nodes, by Kafka's names: `{ "num.partitions": 6 }`. */
   readonly settings?: { readonly [name: string]: string | number | boolean };
 }
@@ -47,6 +51,8 @@ export interface Cluster {
   readonly bootstrap: readonly string[];
   /** The same addresses, separated by commas. */
   readonly bootstrapServers: string;
+  /** The URL of the schema registry. Empty if it is off. */
+  readonly registry: string;
   /** Stops the nodes, and rejects if one of them has failed meanwhile. It may be called more than once. */
   close(): Promise<void>;
 }
@@ -64,6 +70,7 @@ interface Surroundings {
   readonly hubs: RpcHub[];
   readonly worlds: HostWorld[];
   zookeeper: OwnZooKeeper | null;
+  registry: NodeRegistry | null;
 }
 
 /** A free port may be taken by another cluster before this one listens on it. */
@@ -79,6 +86,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const count = options.nodes ?? 1;
   if (!Number.isSafeInteger(count) || count < 1)
     throw new SettingsError(`nodes: ${String(count)} is not a number of nodes: use 1, 3 or 5`);
+  if (typeof (options.schemas ?? false) !== "boolean") throw new SettingsError("schemas: must be true or false");
   const mayRetry = options.port === undefined && options.data === undefined;
   for (let tries = 1; ; tries++) {
     try {
@@ -102,10 +110,12 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
     hubs: [],
     worlds: [],
     zookeeper: null,
+    registry: null,
   };
   const release = async (): Promise<void> => {
     for (const world of shared.worlds) world.halt("closed");
     for (const hub of shared.hubs) hub.close();
+    await shared.registry?.close();
     await shared.zookeeper?.close();
     if (options.data === undefined) await removeFolder(folder);
     await endWatch?.();
@@ -127,7 +137,8 @@ async function startOnce(options: ClusterOptions, count: number): Promise<Cluste
   };
   const bootstrap = nodes.flatMap((node) => node.broker.addresses.map(addressText));
   let closed: Promise<void> | null = null;
-  return { bootstrap, bootstrapServers: bootstrap.join(","), close: () => (closed ??= close()) };
+  const registry = shared.registry?.url ?? "";
+  return { bootstrap, bootstrapServers: bootstrap.join(","), registry, close: () => (closed ??= close()) };
 }
 
 async function startNodes(
@@ -159,10 +170,14 @@ async function startNodes(
       zookeeper: coordination === "zookeeper" ? (zookeeper === null ? "" : addressText(zookeeper)) : null,
     });
     if (options.settings?.["listeners"] !== undefined) given.delete("advertised.listeners"); // it belongs to the replaced listeners
+    if (options.schemas === true) given.set(SCHEMAS_LISTENER, "127.0.0.1:0");
     const config = processConfig(readSettings(new Map([...given, ...more])).settings);
     return { ...config, exposure: null }; // no warning about open controllers in an embedded cluster
   });
   for (const config of configs) checkFolders(config);
+  let first: BrokerRole | null = null;
+  for (const config of configs.slice(0, 1).filter(hasRegistry))
+    shared.registry = await startRegistry(config, () => first, shared);
   const neighbours = new Map<string, RpcHub>();
   const placed: { readonly config: ProcessConfig; readonly hub: RpcHub }[] = [];
   for (const config of configs) {
@@ -174,7 +189,19 @@ async function startNodes(
   }
   const nodes = await Promise.all(placed.map(({ config, hub }) => startNode(config, hub, shared)));
   await Promise.all(nodes.map((node) => new Promise<void>((resolve) => node.broker.onReady(resolve))));
+  first = nodes[0]?.broker ?? null;
   return nodes;
+}
+
+/** The nodes of this cluster end together, so one listener serves for all. */
+async function startRegistry(
+  config: ProcessConfig,
+  broker: () => BrokerRole | null,
+  { log }: Surroundings,
+): Promise<NodeRegistry> {
+  const { registryConfig } = await import("./schemas/config.js");
+  const { serveNodeRegistry } = await import("./schemas/node-registry.js");
+  return serveNodeRegistry(registryConfig(config), config, () => broker()?.services ?? null, log.logger({}, null));
 }
 
 async function ownZooKeeper(

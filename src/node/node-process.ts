@@ -1,4 +1,4 @@
-/** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, and the console. */
+/** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, the console, and the schema registry's listener. */
 import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import type { HttpServer } from "../platform/host/http/http.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
@@ -30,6 +30,7 @@ import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
+import type { RegistryConfig } from "./schemas/config.js";
 import { watchCertificates } from "./security/certificate-watch.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { StopRequests, shutdownOf } from "./stopping.js";
@@ -47,6 +48,8 @@ export interface Roles {
   readonly named: Promise<ProcessConfig>;
   /** The console; null: off. */
   readonly web: ConsoleConfig | null;
+  /** The schema registry's listener; null: off. */
+  readonly registry: RegistryConfig | null;
   readonly level: LogLevel;
   readonly warnings: readonly string[];
   /** The controller's; null in a node that is only a broker. */
@@ -55,7 +58,8 @@ export interface Roles {
   readonly onBroker?: ((broker: BrokerRole) => Promise<void>) | undefined;
 }
 
-export async function joinRoles({ config, web, named, level, warnings, thread, onBroker }: Roles): Promise<void> {
+export async function joinRoles(roles: Roles): Promise<void> {
+  const { config, web, registry, named, level, warnings, thread, onBroker } = roles;
   keepYoungHeapSmall();
   const log = openLog({ level });
   const lines = log.logger({ node: config.nodeId }, null);
@@ -68,6 +72,7 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
     hub: null,
     http: null,
     web: null,
+    registry: null,
     started: false,
     recovery: null,
     catchingUp: null,
@@ -129,6 +134,10 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
       const { serveNodeConsole } = await import("./console/node-console.js");
       running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
     }
+    if (registry !== null) {
+      const { serveNodeRegistry } = await import("./schemas/node-registry.js");
+      running.registry = await serveNodeRegistry(registry, await named, () => running.broker?.services ?? null, lines);
+    }
     const untrusted = new UntrustedNodes();
     const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the port between nodes", clientsAt);
     const hub = (running.hub =
@@ -156,6 +165,8 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
     if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
     if (world !== null && web !== null && web.tls !== web.listener.security.tls)
       watchCertificates(world, [{ name: "console", tls: web.tls }]);
+    if (world !== null && registry !== null && registry.tls !== registry.listener.security.tls)
+      watchCertificates(world, [{ name: "schemas", tls: registry.tls }]);
     const load = async (its: HostWorld) => {
       const { startBroker } = await import("./broker-role.js");
       const { brokerCoordination } = await import("./coordination.js");
@@ -192,7 +203,7 @@ export async function joinRoles({ config, web, named, level, warnings, thread, o
         },
         "ready",
       );
-      sendToParent({ ready: true, ms: Math.round(uptimeMs()) });
+      sendToParent({ ready: true, ms: Math.round(uptimeMs()), registryPort: running.registry?.port });
       if (world !== null)
         world.own(
           import("./self-check.js").then(({ checkSelf }) => checkSelf(world, config.nodeId, broker, config.listeners)),
@@ -231,15 +242,17 @@ type Running = { -readonly [part in keyof NodeView]: NodeView[part] } & {
   hub: RpcHub | null;
   http: HttpServer | null;
   web: HttpServer | null;
+  registry: HttpServer | null;
 };
 
-async function close({ broker, thread, hub, http, web, shutdown }: Running, waitMs: number): Promise<void> {
+async function close({ broker, thread, hub, http, web, registry, shutdown }: Running, waitMs: number): Promise<void> {
   if (broker === null) await shutdown?.leave({ waitMs, moveMs: MOVE_MS });
   await broker?.close(); // includes the controlled shutdown
   await thread?.ask("close");
   hub?.close();
   await http?.close();
   await web?.close();
+  await registry?.close();
 }
 
 /** Stops during the start are handled like a crash, except that a controller may have to hand over leadership of the quorum. */

@@ -8,6 +8,7 @@ import { consoleConfig } from "./console/config.js";
 import { checkFolders, countLogs, fewFiles } from "./folders.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
+import { hasRegistry } from "./schemas/setting.js";
 import type { Settings } from "./settings.js";
 
 export async function runNode(
@@ -18,6 +19,7 @@ export async function runNode(
 ): Promise<void> {
   const config = processConfig(settings);
   const web = consoleConfig(config);
+  const registry = hasRegistry(config) ? (await import("./schemas/config.js")).registryConfig(config) : null;
   checkFolders(config);
   const thread = config.roles.controller
     ? startThread({
@@ -26,18 +28,19 @@ export async function runNode(
         data: { given: settings.given(), level },
       })
     : null;
-  const named = namedConfig(config, web !== null && !isLoopback(web.at.host));
+  const servesPublicly = [web, registry].some((one) => one !== null && !isLoopback(one.at.host));
+  const named = namedConfig(config, servesPublicly);
   named.catch(() => undefined); // awaited later
   const { joinRoles } = await import("./node-process.js");
   const own = [config.exposure?.why, fewFiles(openFilesLimit(), countLogs(config))].filter((one) => one != null);
-  await joinRoles({ config, web, named, level, warnings: [...warnings, ...own], thread, onBroker });
+  await joinRoles({ config, web, registry, named, level, warnings: [...warnings, ...own], thread, onBroker });
 }
 
-/** Resolves the machine's name only if it is to be advertised, or the console has to know it, since a name server may be slow. */
-async function namedConfig(config: ProcessConfig, hasPublicConsole: boolean): Promise<ProcessConfig> {
+/** Resolves the machine's name only if it is to be advertised, or the console or the registry has to know it, since a name server may be slow. */
+async function namedConfig(config: ProcessConfig, servesPublicly: boolean): Promise<ProcessConfig> {
   const advertised = config.listeners.map((listener) => listener.advertised.host);
   if (config.coordinator === "zookeeper") advertised.push(config.rpc.advertised.host);
-  if (!advertised.includes("") && !hasPublicConsole) return config;
+  if (!advertised.includes("") && !servesPublicly) return config;
   const { machineName } = await import("../platform/host/process/machine-name.js");
   const { originOf } = await import("../platform/host/network/connection-origin.js");
   return { ...config, machineName: await machineName(), originOf };

@@ -1,9 +1,10 @@
 /** The console of a node, from its settings. Settings with which it would be a way around the cluster's logins or rules prevent the start. */
 import type { ListenerTls } from "../../protocol/security/listener-security.js";
-import { type Address, isLoopback, isWildcard, readAddress } from "../addresses.js";
+import { type Address, isLoopback } from "../addresses.js";
 import type { BrokerConfig, ListenerConfig } from "../config.js";
 import { tlsSecurity } from "../security/tls-security.js";
 import { Settings, SettingsError } from "../settings.js";
+import { isGuarded, isWithin, readWebListener } from "../web-listener.js";
 
 export interface ConsoleConfig {
   readonly at: Address;
@@ -26,7 +27,7 @@ export function consoleConfig(node: Node): ConsoleConfig | null {
   const { settings, listeners } = node;
   const text = settings.text(LISTENER) ?? "";
   if (text === "" || listeners.length === 0) return null;
-  const { scheme, at } = readListener(text);
+  const { scheme, at } = readWebListener(text, LISTENER, `that belongs in ${URLS}`);
   const listener = chooseListener(node);
   const urls = settings.list(URLS).map(readUrl);
   const hasKeystore = (settings.text(`${KEYSTORE}.location`) ?? "") !== "";
@@ -46,16 +47,6 @@ export function consoleConfig(node: Node): ConsoleConfig | null {
   return config;
 }
 
-/** `8080` is on loopback, `:8080` on all interfaces. */
-function readListener(text: string): { readonly scheme: string | null; readonly at: Address } {
-  const [, given, rest = ""] = /^(?:(\w+):\/\/)?(.*?)\/?$/s.exec(text) ?? [];
-  const scheme = given?.toLowerCase() ?? null;
-  if (scheme !== null && scheme !== "http" && scheme !== "https")
-    throw new SettingsError(`${LISTENER}: ${text} must begin with https://, http://, or the host`);
-  if (rest.includes("/")) throw new SettingsError(`${LISTENER}: ${text} has a path: that belongs in ${URLS}`);
-  return { scheme, at: readAddress(/^\d+$/.test(rest) ? `localhost:${rest}` : rest, LISTENER, text) };
-}
-
 function readUrl(text: string): URL {
   if (!/^https?:\/\/[^?#@]+$/i.test(text) || !URL.canParse(text))
     throw new SettingsError(`${URLS}: write the address that browsers open, such as https://tools.example.com/kafka/`);
@@ -64,18 +55,16 @@ function readUrl(text: string): URL {
 
 /** If any listener checks who its clients are, the console has logins, or does not run. */
 function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
-  const isGuarded = listeners.some(
-    ({ security: { sasl, tls } }) => sasl !== null || (tls?.clients ?? "none") !== "none",
-  );
+  const hasGuard = listeners.some(isGuarded);
   const flawOf = ({ security: { sasl, tls } }: ListenerConfig): string | null => {
     if (tls?.clients === "required") return "requires client certificates, and the console never uses the node's";
-    return isGuarded && sasl === null
+    return hasGuard && sasl === null
       ? "has no logins, so the console would let in whom other listeners keep out"
       : null;
   };
   // Brokers certainly reach each other's inter-broker listener, but people's logins are rather for another one.
   const rank = ({ name, security }: ListenerConfig) =>
-    isGuarded
+    hasGuard
       ? 2 * Number(security.tls === null) + Number(name === interBrokerListener)
       : Number(name !== interBrokerListener);
   const usable = listeners.filter((one) => flawOf(one) === null).sort((a, b) => rank(a) - rank(b));
@@ -134,7 +123,7 @@ function checkOpen({ at, listener, urls }: ConsoleConfig, { access }: Node): voi
       `${LISTENER}: without logins, every browser would have the rights that ACLs give this node's address: ${advice}${urls.length > 0 ? `; and remove ${URLS}` : ""}`,
     );
   const { host } = listener.bind;
-  if (!isLoopback(at.host) && host !== "" && !isWildcard(host) && host !== at.host)
+  if (!isWithin(at, listener))
     throw new SettingsError(
       `${LISTENER}: without logins, the console would open the cluster beyond ${host}, where ${listener.name} listens: ${isLoopback(host) ? "" : `write ${host}:${at.port}, or `}${advice}`,
     );

@@ -74,7 +74,7 @@ function isProxied({ headers }: Request): boolean {
   return Object.keys(headers).some((name) => /^(via|forwarded|x-forwarded-.*|x-real-ip)$/.test(name));
 }
 
-function hostName({ headers }: Request): string {
+export function hostName({ headers }: Pick<Request, "headers">): string {
   return nameIn(`http://${headers["host"] ?? ""}`);
 }
 
@@ -83,6 +83,6 @@ function nameIn(origin: string): string {
 }
 
 /** Browsers resolve all names below `localhost` themselves. */
-function isLocalName(name: string): boolean {
+export function isLocalName(name: string): boolean {
   return /^(127\.\d+\.\d+\.\d+|::1|(.+\.)?localhost)$/.test(name);
 }

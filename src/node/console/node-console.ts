@@ -4,13 +4,12 @@ import { ownAddresses } from "../../platform/host/network/listening.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Logger } from "../../platform/world/logger.js";
-import { NetworkFault } from "../../platform/world/network.js";
 import { ANY, readEntry } from "../../protocol/security/acl/acl.js";
 import { plainAddress } from "../../protocol/security/quotas/address.js";
-import { isLoopback, isWildcard } from "../addresses.js";
+import { isLoopback } from "../addresses.js";
 import type { BrokerRole } from "../broker-role.js";
 import type { BrokerConfig } from "../config.js";
-import { SettingsError } from "../settings.js";
+import { cannotListen, isEverywhere, ownNames } from "../web-listener.js";
 import type { ClusterAccess } from "./api-call.js";
 import { ApiThread } from "./api-thread.js";
 import { type ConsoleConfig, LISTENER } from "./config.js";
@@ -35,24 +34,19 @@ export async function serveNodeConsole(
     hasCluster: true,
     fixed: {},
   };
-  const names = [node.machineName, at.host, ...node.listeners.map(({ advertised }) => advertised.host)];
   const access = accessOf(config, node);
   const server = await serveConsole({
     at,
     tls,
     urls,
     hasLogins: sasl !== null,
-    names: names.filter((name) => name !== "").map((name) => name.toLowerCase()),
+    names: ownNames(node, at),
     api: new ApiThread(settings, ({ level, fields, message }) => logger[level](fields, message)),
     cluster() {
       const running = broker();
       return running === null ? null : access(running);
     },
-  }).catch((error: unknown) => {
-    if (!(error instanceof NetworkFault)) throw error;
-    const why = error.code === "address-in-use" ? "the port is in use: choose another" : error.message;
-    throw new SettingsError(`${LISTENER}: cannot listen at ${addressText(at)}: ${why}`);
-  });
+  }).catch((error: unknown) => cannotListen(LISTENER, at, error));
   const host = isEverywhere(at.host) ? listener.advertised.host || node.machineName : at.host;
   const url = `${tls === null ? "http" : "https"}://${addressText({ host, port: server.port })}`;
   logger.info({ url, listener: listener.name, changes: allowsChanges }, "console listening");
@@ -90,10 +84,6 @@ function accessOf({ listener }: ConsoleConfig, { access }: BrokerConfig): (broke
         sasl !== null && { hostRules: { affected: affectedIn(coordination.image), superUsers: access.superUsers } }),
     };
   };
-}
-
-function isEverywhere(host: string): boolean {
-  return host === "" || isWildcard(host);
 }
 
 /**

@@ -16,7 +16,7 @@ beforeAll(async () => {
   cluster =
     given === undefined
       ? await startCluster({ settings: QUICK })
-      : { bootstrap: [given], bootstrapServers: given, close: () => Promise.resolve() };
+      : { bootstrap: [given], bootstrapServers: given, registry: "", close: () => Promise.resolve() };
 });
 afterAll(() => cluster.close());
 

@@ -6,7 +6,8 @@ import type { Coordination } from "../../../controller/coordination/coordination
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { Principal } from "../../../protocol/security/principal.js";
 import { AttemptLog } from "../../../protocol/security/sasl/attempt-log.js";
-import type { Exchange, Step } from "../../../protocol/security/sasl/exchange.js";
+import type { Credentials } from "../../../protocol/security/sasl/authorization.js";
+import type { Exchange, Step, Verdict } from "../../../protocol/security/sasl/exchange.js";
 import type { Mechanism } from "../../../protocol/security/sasl/mechanisms.js";
 import { BearerExchange } from "../../../protocol/security/sasl/oauthbearer.js";
 import { PlainExchange } from "../../../protocol/security/sasl/plain.js";
@@ -14,6 +15,7 @@ import { ScramExchange } from "../../../protocol/security/sasl/scram-server.js";
 import type { SaslServerOptions } from "../../../protocol/security/sasl/server-options.js";
 import { Users, hasPassword } from "../../../protocol/security/sasl/users.js";
 import { sameText } from "../../../protocol/security/same-text.js";
+import { isScram } from "../../../protocol/security/scram.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ConnectionContext } from "../request-context.js";
 import type { StaticSettings } from "../broker-settings-view.js";
@@ -28,6 +30,13 @@ const SECRET_BYTES = 32;
 const SHOWN_LENGTH = 100;
 
 type Client = Pick<ConnectionContext, "listener" | "protocol" | "remoteHost">;
+
+interface PasswordLogin {
+  readonly address: string;
+  readonly user: string;
+  readonly password: string;
+  readonly isWanted: () => boolean;
+}
 
 export class Authenticator {
   #users: Users | null = null;
@@ -81,6 +90,31 @@ export class Authenticator {
     });
   }
 
+  /**
+   * A login that comes with each request, as over HTTP. It admits whom one of the listener's mechanisms would, and a
+   * refusal is delayed as there.
+   *
+   * @returns null if too many password checks wait
+   */
+  async logIn(
+    serving: SaslServerOptions,
+    client: Pick<Client, "listener" | "remoteHost">,
+    credentials: Credentials,
+    isWanted: () => boolean,
+  ): Promise<Verdict | null> {
+    const { clock } = this.world;
+    const dueMs = clock.nowMs() + serving.failureDelayMs;
+    const verdict =
+      "token" in credentials
+        ? ((await this.#keys.get(serving)?.judge(credentials.token)) ?? NO_TOKENS)
+        : await this.#checkPassword(serving, { ...credentials, address: client.remoteHost, isWanted });
+    if (verdict?.ok === true) return verdict;
+    const tried = "token" in credentials ? BEARER : { mechanism: "Basic", user: credentials.user };
+    if (verdict !== null) this.#logFailure(client, { ...tried, reason: verdict.reason }, REQUEST_REFUSED);
+    if (dueMs > clock.nowMs()) await clock.sleep(dueMs - clock.nowMs());
+    return verdict;
+  }
+
   close(): void {
     this.#passwords?.close();
     for (const keys of this.#keys.values()) keys.close();
@@ -132,21 +166,32 @@ export class Authenticator {
     }
   }
 
+  /** As PLAIN would, or else SCRAM. */
+  async #checkPassword(serving: SaslServerOptions, asked: PasswordLogin): Promise<Verdict | null> {
+    const { mechanisms, administrator } = serving;
+    const { address, user, password, isWanted } = asked;
+    const right = { ok: true, user, untilMs: null } as const;
+    let reason: string | null = WRONG;
+    if (mechanisms.includes("PLAIN")) {
+      reason = await this.#refusal(serving, asked);
+      if (reason !== STORED_ONLY) return reason === "crowded" ? null : reason === null ? right : { ok: false, reason };
+    }
+    const [scram, kept] = [mechanisms.filter(isScram), this.#known.kept(user)];
+    const mechanism = scram.find((one) => kept.has(one)) ?? scram[0];
+    if (mechanism === undefined) return { ok: false, reason };
+    const credential = this.#known.credential(mechanism, user, administrator);
+    this.#passwords ??= new PasswordChecks(this.world);
+    const isRight = await this.#passwords.check(address, { mechanism, credential, user, password, isWanted });
+    return isRight === null ? null : isRight ? right : { ok: false, reason: WRONG };
+  }
+
   /**
    * Checks the listener's own users first. A wrong password takes the same time for every user.
    *
    * @returns why the password is refused; null: it is correct; "crowded": it was not checked, and the connection is
    * closed without a response
    */
-  async #refusal(
-    serving: SaslServerOptions,
-    asked: {
-      readonly address: string;
-      readonly user: string;
-      readonly password: string;
-      readonly isWanted: () => boolean;
-    },
-  ): Promise<string | null> {
+  async #refusal(serving: SaslServerOptions, asked: PasswordLogin): Promise<string | null> {
     const { plainUsers, administrator } = serving;
     const { address, user, password, isWanted } = asked;
     const own = plainUsers?.get(user);
@@ -167,6 +212,7 @@ export class Authenticator {
   #logFailure(
     { listener, remoteHost: client }: Pick<Client, "listener" | "remoteHost">,
     { mechanism, user, reason }: { readonly mechanism: string; readonly user: string | null; readonly reason: string },
+    message = "connection closed: authentication failed",
   ): void {
     const leftOut = this.#log.due(client, this.world.clock.nowMs());
     if (leftOut === null) return;
@@ -174,14 +220,14 @@ export class Authenticator {
       mechanism: mechanism.slice(0, SHOWN_LENGTH),
       ...(user === null ? {} : { user: user.slice(0, SHOWN_LENGTH) }),
     };
-    this.world.logger.warn(
-      { client, listener, ...shown, reason, ...(leftOut > 0 ? { leftOut } : {}) },
-      "connection closed: authentication failed",
-    );
+    this.world.logger.warn({ client, listener, ...shown, reason, ...(leftOut > 0 ? { leftOut } : {}) }, message);
   }
 }
 
 const WRONG = "wrong user name or password";
+const REQUEST_REFUSED = "HTTP request refused: authentication failed";
+const BEARER = { mechanism: "Bearer", user: null } as const;
+const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
 const CROWDED = "too many pending password checks";
 
 // Three kinds of users can log in on a listener: those of its JAAS configuration, those of the cluster, and the

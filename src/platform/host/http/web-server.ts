@@ -1,7 +1,8 @@
-/** HTTP and HTTPS for browsers: whole requests in, whole responses out, with limits for connections, sizes and time. It runs no timer while it has no connection. */
+/** HTTP and HTTPS for browsers and programs: whole requests in, whole responses out, with limits for connections, sizes and time. It runs no timer while it has no connection. */
 import * as http from "node:http";
 import * as net from "node:net";
-import type { TlsIdentity } from "../../world/tls.js";
+import { errorCode } from "../../base/realm.js";
+import type { TlsIdentity, TlsServerOptions } from "../../world/tls.js";
 import type { HttpServer } from "./http.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
 import { deadline } from "../process/process.js";
@@ -14,10 +15,12 @@ export interface WebRequest {
   readonly target: string;
   /** By names in lower case. */
   readonly headers: { readonly [name: string]: string | undefined };
-  /** Null: it has more than BODY_MAX_BYTES, or too many large ones are in memory. */
+  /** Null: it is above the limit, or too many large ones are in memory. */
   readonly body: string | null;
   /** The peer's address. */
   readonly from: string;
+  /** Of the peer's certificate, if it was asked for one and has shown one. It is trusted. */
+  readonly subject?: string | undefined;
 }
 
 export interface WebResponse {
@@ -29,21 +32,45 @@ export interface WebResponse {
 /** @param gone aborted if the client leaves first */
 export type WebHandler = (request: WebRequest, gone: AbortSignal) => Promise<WebResponse>;
 
+export interface WebLimits {
+  readonly bodyMaxBytes: number;
+  /** Beyond so many bytes in all bodies, only small ones are taken. */
+  readonly allBodiesMaxBytes: number;
+  readonly connectionsMax: number;
+  /** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
+  readonly waitingMax: { readonly all: number; readonly perHost: number };
+}
+
+export interface WebOptions {
+  /** Default: those for browsers. */
+  readonly limits?: WebLimits;
+  /** Default: clients are not asked for any. */
+  readonly certificates?: Pick<TlsServerOptions, "clients" | "admits">;
+  /** Neither the listener nor its connections keep the process alive. */
+  readonly unref?: boolean;
+  /** The response to what reaches no handler: malformed HTTP, and plain HTTP at a port with TLS. Default: plain text. */
+  readonly refusal?: (status: number, message: string) => WebResponse;
+}
+
 export const BODY_MAX_BYTES = 1024 * 1024;
-/** Beyond so many bytes in all bodies, only small ones are taken. */
-const BODIES = { allMaxBytes: 16 * BODY_MAX_BYTES, smallBytes: 32 * 1024 };
+const SMALL_BODY_BYTES = 32 * 1024;
 /** Responses that clients have yet to read. Beyond so many bytes in all, only small ones are sent. */
 const UNSENT = { allMaxBytes: 64 * 1024 * 1024, smallBytes: 128 * 1024 };
 const HEADERS_MAX_BYTES = 32 * 1024; // with the cookies of all other programs on localhost
-const CONNECTIONS_MAX = 512;
-/** Connections that have yet to send a request. Beyond that the oldest is dropped, so that silent peers lock nobody out. */
 export const WAITING_MAX = { all: 256, perHost: 128 };
+const FOR_BROWSERS: WebLimits = {
+  bodyMaxBytes: BODY_MAX_BYTES,
+  allBodiesMaxBytes: 16 * BODY_MAX_BYTES,
+  connectionsMax: 512,
+  waitingMax: WAITING_MAX,
+};
 /**
  * receive: from the connection, or the headers of a later request, to the end of that request. idle: from a response to the next headers. It is longer
  * than load balancers keep a connection (Google's: 600 s), since one that sends a request while this side closes answers 502.
  */
 const PHASE_MAX_MS = { receive: 15_000, send: 60_000, idle: 620_000 };
 
+const NO_CERTIFICATES: NonNullable<WebOptions["certificates"]> = { clients: "none" };
 const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
 
 /** @param busy is sent in place of a response for which there is no room. @throws NetworkFault "address-in-use", "failed" */
@@ -51,11 +78,14 @@ export async function serveWeb(
   at: { readonly host: string; readonly port: number; readonly tls: TlsIdentity | null },
   handler: WebHandler,
   busy: WebResponse,
+  options: WebOptions = {},
 ): Promise<HttpServer> {
-  const connections = new WebConnections(at.tls, handler, busy);
+  const { limits = FOR_BROWSERS } = options;
+  const connections = new WebConnections(at.tls, handler, busy, { ...options, limits });
   const servers = await listenAt(at, async (host, port) => {
     const server = net.createServer({ noDelay: true }, (socket) => connections.accept(socket));
-    server.maxConnections = CONNECTIONS_MAX;
+    server.maxConnections = limits.connectionsMax;
+    if (options.unref === true) server.unref();
     const close = () => new Promise((resolve) => server.close(resolve));
     return { port: (await startListening(server, host, port)).port, close };
   });
@@ -73,13 +103,15 @@ class WebConnections {
   /** It does not listen itself, which would start Node's timer for slow requests. */
   readonly #http = http.createServer({ maxHeaderSize: HEADERS_MAX_BYTES, keepAliveTimeout: PHASE_MAX_MS.idle });
   readonly #handshakes = new TlsHandshakes();
-  readonly #waiting = new PendingPeers(WAITING_MAX.all, WAITING_MAX.perHost);
+  readonly #waiting: PendingPeers;
   /** Each with what ends its current time limit. */
   readonly #sockets = new Map<net.Socket, () => void>();
   /** Those whose request has no response yet. */
   readonly #asking = new WeakSet<net.Socket>();
   /** Those that have had a request. */
   readonly #used = new WeakSet<net.Socket>();
+  /** Of their certificates. */
+  readonly #subjects = new WeakMap<net.Socket, string>();
   #bodyBytes = 0;
   #unsentBytes = 0;
 
@@ -87,7 +119,17 @@ class WebConnections {
     private readonly tls: TlsIdentity | null,
     private readonly handler: WebHandler,
     private readonly busy: WebResponse,
+    private readonly options: WebOptions & { readonly limits: WebLimits },
   ) {
+    const { limits, refusal } = options;
+    this.#waiting = new PendingPeers(limits.waitingMax.all, limits.waitingMax.perHost);
+    if (refusal !== undefined)
+      this.#http.on("clientError", (error, socket) => {
+        const isLong = errorCode(error) === "HPE_HEADER_OVERFLOW";
+        const response = isLong ? refusal(431, "The headers are too large") : refusal(400, "The request is not HTTP");
+        if (socket.writable && !this.#asking.has(socket as net.Socket)) socket.end(lastResponse(response));
+        else if (!socket.writableEnded) socket.destroy();
+      });
     this.#http.on("request", (request, response) => this.#receive(request, response));
   }
 
@@ -105,22 +147,27 @@ class WebConnections {
   #secure(plain: net.Socket, tls: TlsIdentity): void {
     const opening = plain.read() as Buffer | null;
     if (opening === null) return void plain.destroy();
-    if (/^[A-Z]/.test(opening.toString("latin1", 0, 1))) return void plain.resume().end(USE_HTTPS);
+    const { refusal, certificates: { clients, admits } = NO_CERTIFICATES } = this.options;
+    if (/^[A-Z]/.test(opening.toString("latin1", 0, 1)))
+      return void plain.resume().end(refusal === undefined ? USE_HTTPS : lastResponse(refusal(400, "Use https://")));
     plain.unshift(opening);
     const { versions, ciphers } = tls;
-    this.#handshakes.accept(plain, { current: () => tls.current(), versions, ciphers, clients: "none" }).then(
-      ({ socket }) => {
+    const serving = { current: () => tls.current(), versions, ciphers, clients, ...(admits && { admits }) };
+    this.#handshakes.accept(plain, serving).then(
+      ({ socket, peer }) => {
         this.#limit(plain, null);
         if (socket.destroyed) return;
+        if (clients !== "none" && peer.subject !== null) this.#subjects.set(socket, peer.subject);
         this.#track(socket);
         this.#http.emit("connection", socket);
       },
-      () => plain.destroy(), // the browser says why
+      () => clients === "none" && plain.destroy(), // otherwise an alert may be on its way, after which the socket closes
     );
   }
 
   #track(socket: net.Socket): void {
     this.#sockets.set(socket, () => undefined);
+    if (this.options.unref === true) socket.unref();
     socket.on("error", () => undefined); // "close" follows
     socket.setMaxListeners(0); // one for each unsent response
     socket.once("close", () => {
@@ -160,7 +207,8 @@ class WebConnections {
       bytes += part.length;
       this.#bodyBytes += part.length;
       parts.push(part);
-      if (bytes <= (this.#bodyBytes > BODIES.allMaxBytes ? BODIES.smallBytes : BODY_MAX_BYTES)) return;
+      const { allBodiesMaxBytes, bodyMaxBytes } = this.options.limits;
+      if (bytes <= (this.#bodyBytes > allBodiesMaxBytes ? SMALL_BODY_BYTES : bodyMaxBytes)) return;
       parts = null;
       release();
     });
@@ -173,6 +221,7 @@ class WebConnections {
         headers: Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)])),
         body: parts === null ? null : Buffer.concat(parts).toString(),
         from: plainHost(socket.remoteAddress),
+        subject: this.#subjects.get(socket),
       };
       this.handler(received, gone.signal)
         .finally(release)
@@ -199,4 +248,12 @@ class WebConnections {
     response.writeHead(status, status === 304 ? headers : { ...headers, "content-length": bytes });
     response.end(body);
   }
+}
+
+/** As it is written to a socket that closes afterwards. */
+function lastResponse({ status, headers, body }: WebResponse): Buffer {
+  const all = { ...headers, "content-length": Buffer.byteLength(body), connection: "close" };
+  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  const head = `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n${lines.join("")}\r\n`;
+  return Buffer.concat([Buffer.from(head), Buffer.from(body)]);
 }

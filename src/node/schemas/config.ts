@@ -1,0 +1,69 @@
+/** The registry's listener, from the node's settings. Settings with which it would be a way around the cluster's logins prevent the start. */
+import type { ListenerTls } from "../../protocol/security/listener-security.js";
+import { type Address, isLoopback } from "../addresses.js";
+import type { BrokerConfig, ListenerConfig } from "../config.js";
+import { tlsSecurity } from "../security/tls-security.js";
+import { type Settings, SettingsError } from "../settings.js";
+import { isGuarded, isWithin, readWebListener } from "../web-listener.js";
+import { SCHEMAS_LISTENER } from "./setting.js";
+
+export interface RegistryConfig {
+  readonly at: Address;
+  readonly tls: ListenerTls | null;
+  /** Clients log in as they do there. */
+  readonly listener: ListenerConfig;
+}
+
+const LOGIN_LISTENER = "kontiki.schemas.login.listener";
+
+type Node = Pick<BrokerConfig, "settings" | "listeners" | "interBrokerListener">;
+
+/** For a node of which `hasRegistry` holds. @throws SettingsError */
+export function registryConfig(node: Node): RegistryConfig {
+  const { settings, listeners } = node;
+  const { scheme, at } = readWebListener(settings.text(SCHEMAS_LISTENER) ?? "", SCHEMAS_LISTENER, "leave it out");
+  const listener = chooseListener(node);
+  const { tls, sasl } = listener.security;
+  const isLocal = isLoopback(at.host);
+  const usesCertificates = tls !== null && (sasl === null ? tls.clients !== "none" : tls.clients === "required");
+  if (scheme === "http" && usesCertificates)
+    throw new SettingsError(
+      `${SCHEMAS_LISTENER}: clients of ${listener.name} show certificates, which needs TLS: write https:// in place of http://`,
+    );
+  if (scheme === "http" && sasl !== null && !isLocal)
+    throw new SettingsError(
+      `${SCHEMAS_LISTENER}: passwords would cross the network in plain text: write https:// in place of http://, or ${at.port} alone for loopback`,
+    );
+  if (!isGuarded(listener) && !listeners.some((one) => isWithin(at, one)))
+    throw new SettingsError(
+      `${SCHEMAS_LISTENER}: without logins, the registry would be open beyond ${listener.bind.host}, where ${listener.name} listens: write ${at.port} alone for loopback, or add a listener with SASL`,
+    );
+  const hasTls =
+    scheme === null ? usesCertificates || (!isLocal && (tls !== null || sasl !== null)) : scheme === "https";
+  return { at, tls: hasTls ? readTls(settings, listener, at) : null, listener };
+}
+
+/** If any listener checks who its clients are, the registry does. People's logins are rather not for the inter-broker listener. */
+function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
+  const rank = ({ name, security }: ListenerConfig) =>
+    4 * Number(name === interBrokerListener) + 2 * Number(security.tls === null) + Number(security.sasl === null);
+  const usable = (listeners.some(isGuarded) ? listeners.filter(isGuarded) : [...listeners]).sort(
+    (a, b) => rank(a) - rank(b),
+  );
+  const name = settings.text(LOGIN_LISTENER)?.toUpperCase() || usable[0]?.name;
+  const chosen = usable.find((one) => one.name === name);
+  if (chosen !== undefined) return chosen;
+  const flaw = listeners.some((one) => one.name === name)
+    ? "has no logins, so the registry would let in whom other listeners keep out"
+    : "is not among the broker's listeners";
+  throw new SettingsError(`${LOGIN_LISTENER}: ${name} ${flaw}: use ${usable.map((one) => one.name).join(" or ")}`);
+}
+
+function readTls(settings: Settings, { name, security }: ListenerConfig, at: Address): ListenerTls {
+  const tls = security.tls ?? { ...tlsSecurity(settings.of(name), name), clients: "none" };
+  if (tls.current().own !== null) return tls;
+  const why = security.sasl === null ? "HTTPS needs a certificate" : "logins need HTTPS, which needs a certificate";
+  throw new SettingsError(
+    `${SCHEMAS_LISTENER}: ${why}: set ssl.keystore.location, or write ${at.port} alone for plain HTTP on loopback`,
+  );
+}

@@ -1,0 +1,40 @@
+/** The registry's listener of a node. */
+import type { BrokerServices } from "../../broker/server/services.js";
+import type { HttpServer } from "../../platform/host/http/http.js";
+import { addressText } from "../../platform/world/address.js";
+import type { Logger } from "../../platform/world/logger.js";
+import { isLoopback } from "../addresses.js";
+import type { BrokerConfig } from "../config.js";
+import { cannotListen, isEverywhere, isGuarded, ownNames } from "../web-listener.js";
+import type { RegistryConfig } from "./config.js";
+import { answerAtBroker, NOT_READY } from "./login.js";
+import { serveRegistry } from "./serve.js";
+import { SCHEMAS_LISTENER } from "./setting.js";
+
+export interface NodeRegistry extends HttpServer {
+  readonly url: string;
+}
+
+/** @param services null while the broker starts. @throws SettingsError if it cannot listen */
+export async function serveNodeRegistry(
+  { at, tls, listener }: RegistryConfig,
+  node: BrokerConfig,
+  services: () => BrokerServices | null,
+  logger: Logger,
+): Promise<NodeRegistry> {
+  const server = await serveRegistry({
+    at,
+    tls,
+    names: ownNames(node, at),
+    answer(call, sender) {
+      const running = services();
+      return running === null ? Promise.resolve(NOT_READY) : answerAtBroker(running, listener, call, sender);
+    },
+  }).catch((error: unknown) => cannotListen(SCHEMAS_LISTENER, at, error));
+  const host = isEverywhere(at.host) ? listener.advertised.host || node.machineName : at.host;
+  const url = `${tls === null ? "http" : "https"}://${addressText({ host, port: server.port })}`;
+  logger.info({ url, listener: listener.name }, "schema registry listening");
+  if (!isGuarded(listener) && !isLoopback(at.host))
+    logger.warn({ url }, "the schema registry has no logins, like the cluster");
+  return { url, port: server.port, close: () => server.close() };
+}

@@ -1,0 +1,92 @@
+/**
+ * The schema registry's listener. Whatever it refuses has the shape of Confluent's errors, since clients read nothing else.
+ *
+ *   client ──HTTP(S)──▶ guard.ts ──▶ login.ts ──▶ services.schemas ──▶ the leader of _schemas
+ */
+import type { HttpServer } from "../../platform/host/http/http.js";
+import { serveWeb, type WebLimits, type WebRequest, type WebResponse } from "../../platform/host/http/web-server.js";
+import type { TlsServerOptions } from "../../platform/world/tls.js";
+import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import { type Address, isLoopback } from "../addresses.js";
+import { browserRefusal, type RegistrySite } from "./guard.js";
+
+/** What a request says about its sender. */
+export interface Sender {
+  /** The header. */
+  readonly authorization: string | null;
+  /** Of its trusted certificate. */
+  readonly subject: string | null;
+  readonly host: string;
+  readonly gone: AbortSignal;
+}
+
+export interface RegistryOptions {
+  readonly at: Address;
+  readonly tls: TlsServerOptions | null;
+  /** Host names of this machine, in lower case. */
+  readonly names: readonly string[];
+  /** It does not keep the process alive. */
+  readonly unref?: boolean;
+  answer(call: RegistryCall, sender: Sender): Promise<RegistryResponse>;
+}
+
+/** A body has room for the largest schema, in which JSON escapes every character once. Each serializer keeps a connection. */
+export const LIMITS: WebLimits = {
+  bodyMaxBytes: 8 * 1024 * 1024,
+  allBodiesMaxBytes: 32 * 1024 * 1024,
+  connectionsMax: 4_096,
+  waitingMax: { all: 2_048, perHost: 1_024 },
+};
+
+const V1 = "application/vnd.schemaregistry.v1+json";
+const TYPES = [V1, "application/vnd.schemaregistry+json", "application/json"] as const;
+const BODY_TYPES: readonly string[] = [...TYPES, "application/octet-stream"];
+
+const HEADERS = {
+  "x-content-type-options": "nosniff",
+  "cross-origin-resource-policy": "same-origin",
+  "cache-control": "no-store",
+};
+
+/** @throws NetworkFault "address-in-use", "failed" */
+export function serveRegistry(options: RegistryOptions): Promise<HttpServer> {
+  const { at, tls, names, unref = false } = options;
+  const site = { hasTls: tls !== null, isLoopback: isLoopback(at.host), names };
+  const refusal = (status: number, message: string) => webResponse(registryError(status, message), V1);
+  return serveWeb(
+    { ...at, tls },
+    async (request, gone) => webResponse(await respond(options, site, request, gone), acceptedType(request)),
+    refusal(503, "Too many large responses are on their way: try again in a moment"),
+    { limits: LIMITS, unref, refusal, ...(tls !== null && { certificates: tls }) },
+  );
+}
+
+function respond(
+  options: RegistryOptions,
+  site: RegistrySite,
+  request: WebRequest,
+  gone: AbortSignal,
+): RegistryResponse | Promise<RegistryResponse> {
+  const { method, target, headers, body, from, subject = null } = request;
+  const refusal = browserRefusal(site, request);
+  if (refusal !== null) return registryError(403, refusal);
+  if (body === null)
+    return registryError(
+      413,
+      `The request is too large: the limit is ${LIMITS.bodyMaxBytes >> 20} MiB, and less while many large ones arrive`,
+    );
+  const type = headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? V1;
+  if (body !== "" && !BODY_TYPES.includes(type))
+    return registryError(415, `Unsupported media type: send JSON, with Content-Type: ${V1}`);
+  const sender = { authorization: headers["authorization"] ?? null, subject, host: from, gone };
+  return options.answer({ method: method === "HEAD" ? "GET" : method, target, body }, sender);
+}
+
+function acceptedType({ headers: { accept = V1 } }: WebRequest): string {
+  return TYPES.find((type) => accept.includes(type)) ?? V1;
+}
+
+function webResponse({ status, body }: RegistryResponse, type: string): WebResponse {
+  const challenge = status === 401 && { "www-authenticate": 'Basic realm="kontiki", charset="UTF-8"' };
+  return { status, headers: { ...HEADERS, "content-type": type, ...challenge }, body };
+}

@@ -1,0 +1,15 @@
+/** The credentials in HTTP's Authorization header: Basic (RFC 7617), within the limits of PLAIN, and Bearer (RFC 6750). */
+import { textOf } from "./exchange.js";
+import { PlainExchange } from "./plain.js";
+
+export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };
+
+/** @returns null if it has none, or is malformed */
+export function readAuthorization(header: string): Credentials | null {
+  const [, scheme = "", value = ""] = /^(Basic|Bearer) +([\w.~+/-]+=*)$/i.exec(header) ?? [];
+  if (scheme.toLowerCase() === "bearer") return { token: value };
+  const text = textOf(Buffer.from(value, "base64")) ?? "";
+  if (text.includes("\0")) return null;
+  const step = new PlainExchange().take(Buffer.from(`\0${text.replace(":", "\0")}`));
+  return step.do === "check-password" ? { user: step.user, password: step.password } : null;
+}
