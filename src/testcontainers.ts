@@ -23,8 +23,10 @@ export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from ".
 /** The options of `startTestCluster`, without those for addresses and the log. Paths in settings are the container's. */
 export type KontikiContainerOptions = Omit<TestClusterOptions, (typeof NOT_HERE)[number]>;
 
-const NOT_HERE = ["port", "host", "advertised", "log"] as const;
+const NOT_HERE = ["port", "schemasPort", "host", "advertised", "log"] as const;
 const FIRST_PORT = 9092;
+/** Where `kontiki dev` serves the schema registry. */
+const REGISTRY_PORT = 8081;
 const CONTROL_PORT = "9080";
 
 /** Describes a container that runs a test cluster. `start()` runs it. */
@@ -45,7 +47,7 @@ export class KontikiContainer extends GenericContainer {
         throw new TypeError(`KontikiContainer: there is no option ${name}: ports are mapped, and logs() has the log`);
     this.#options = { ...options, nodes: options.nodes ?? 1 };
     this.withCommand(["dev", "--control", CONTROL_PORT, "--port", String(FIRST_PORT), "--host", "0.0.0.0", "--idle"])
-      .withExposedPorts(...portsOf(options))
+      .withExposedPorts(...portsOf(options), ...(options.schemas === true ? [REGISTRY_PORT] : []))
       .withWaitStrategy(Wait.forLogMessage("control: http://"));
   }
 
@@ -105,8 +107,9 @@ async function startCluster(container: StartedTestContainer, options: KontikiCon
   const host = container.getHost().replace(/^\[(.*)\]$/, "$1");
   const advertised = portsOf(options).map((port) => addressText({ host, port: container.getMappedPort(port) }));
   const ask = askBy(container);
-  await ask("POST", "/start", { ...options, advertised });
-  return remoteCluster(advertised, ask);
+  const started = (await ask("POST", "/start", { ...options, advertised })) as { readonly registry?: string };
+  const mapped = () => started.registry?.replace(/\d+$/, String(container.getMappedPort(REGISTRY_PORT)));
+  return remoteCluster(advertised, ask, options.schemas === true ? mapped() : "");
 }
 
 /** In ASCII, because Testcontainers decodes each chunk of the output alone, and breaks a character that two of them share. */

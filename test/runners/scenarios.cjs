@@ -1,5 +1,6 @@
 // What every sample does with the package, whatever its runner. It imports the package by itself, and passes it in.
 const assert = require("node:assert/strict");
+const http = require("node:http");
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
 const { openQueue } = require("kontiki/queue");
 
@@ -47,6 +48,17 @@ async function firstJob({ bootstrap }, topic) {
   }
 }
 
+/** By Node's own client, since fetch waits by timers that may be fake. @returns the id */
+async function register({ registry }, type) {
+  const response = await new Promise((resolve, reject) => {
+    const request = http.request(`${registry}/subjects/${type}-value/versions`, { method: "POST" }, resolve);
+    request.on("error", reject).end(JSON.stringify({ schema: JSON.stringify(type) }));
+  });
+  let text = "";
+  for await (const part of response) text += part;
+  return JSON.parse(text).id ?? text;
+}
+
 const values = async (kafka, topic) => (await kafka.records(topic)).map(({ value }) => value).join();
 
 async function closing(cluster, work) {
@@ -58,7 +70,7 @@ async function closing(cluster, work) {
   }
 }
 
-const IN_MEMORY = { nodes: 3, topics: { orders: { config: { "retention.ms": 3_600_000 } } } };
+const IN_MEMORY = { nodes: 3, schemas: true, topics: { orders: { config: { "retention.ms": 3_600_000 } } } };
 
 exports.withRealTimers = ({ startCluster, startTestCluster }) => ({
   "startCluster: two clusters share nothing, and what was written is read": async () => {
@@ -97,7 +109,10 @@ exports.withRealTimers = ({ startCluster, startTestCluster }) => ({
 /** The timers are fake from beginning to end, and stand still. */
 exports.withFakeTimers = ({ startCluster, startTestCluster }) => ({
   "startCluster: three nodes under fake timers": async () =>
-    closing(await startCluster({ nodes: 3 }), (cluster) => send(cluster, "sales", "3 books")),
+    closing(await startCluster({ nodes: 3, schemas: true }), async (cluster) => {
+      await send(cluster, "sales", "3 books");
+      assert.equal(await register(cluster, "int"), 1);
+    }),
 
   "startTestCluster: three nodes under fake timers": async () =>
     closing(await startTestCluster(IN_MEMORY), async (kafka) => {
@@ -107,7 +122,9 @@ exports.withFakeTimers = ({ startCluster, startTestCluster }) => ({
       assert.equal(await firstJob(kafka, "orders"), "a");
       await kafka.advance("1m");
       assert.equal(await values(kafka, "orders"), "a");
+      assert.equal(await register(kafka, "int"), 1);
       await kafka.restore(empty);
+      assert.equal(await register(kafka, "long"), 1);
       assert.equal(await values(kafka, "orders"), "");
     }),
 });

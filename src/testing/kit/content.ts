@@ -7,6 +7,7 @@ import type { Replica } from "../../broker/replication/replica.js";
 import type { Isolation } from "../../broker/replication/replicas.js";
 import type { PartitionContent } from "./exchange.js";
 import { partitionsOf } from "./health.js";
+import { isBrokersTopic } from "./node-settings.js";
 import type { Nodes } from "./nodes.js";
 import { alternatives } from "./options.js";
 
@@ -50,10 +51,10 @@ export async function readPartitions(
   return readLed(nodes, what, partitions);
 }
 
-/** All partitions that have a leader now, without the internal ones. */
+/** All partitions that have a leader now, without those that brokers write. */
 export function readAll(nodes: Nodes): Promise<readonly PartitionContent[]> {
   const all = [...partitionsOf(nodes.image)].flatMap(({ name, partition }) =>
-    isInternalTopic(name) ? [] : [partition],
+    nodes.all.some(({ config }) => isBrokersTopic(name, config)) ? [] : [partition],
   );
   return readLed(nodes, "the logs could not be read", all);
 }

@@ -1,6 +1,9 @@
 /** The settings of a test cluster's nodes. Clients come by real ports; the nodes reach each other as "n1", "n2", … on the simulated network. */
+import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { nodeConfig, type NodeConfig } from "../../node/config.js";
 import { nodeSettings } from "../../node/dev-settings.js";
+import { hasRegistry, SCHEMAS_LISTENER } from "../../node/schemas/setting.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError } from "../../node/settings.js";
 import { addressText } from "../../platform/world/address.js";
 import type { TestClusterOptions } from "./types.js";
@@ -12,7 +15,7 @@ const BROKER_PORT = 1;
 
 /** What makes the nodes a cluster on simulated machines. */
 export const FIXED =
-  /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|log\.journal\.bytes|http\.listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
+  /^(node\.id|broker\.id|process\.roles|(advertised\.)?listeners|listener\.security\.protocol\.map|inter\.broker\.listener\.name|security\.inter\.broker\.protocol|controller\.(quorum\.(voters|bootstrap\.servers)|listener\.names)|(metadata\.)?log\.dirs?|kontiki\.(coordination|log\.journal\.bytes|http\.listener|schemas\.(login\.)?listener|quorum\.(size|address|found)|controller\.accepts)|zookeeper\..*)$/;
 
 export const machineName = (id: number): string => `n${id}`;
 
@@ -64,6 +67,10 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
   for (const kind of ["consumer", "share", "streams"]) yield [`group.${kind}.assignment.interval.ms`, "0"];
   yield ["group.streams.initial.rebalance.delay.ms", "0"];
   if (protocolOf(options).startsWith("SASL_")) yield ["sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"];
+  if (options.schemas === true) {
+    yield [SCHEMAS_LISTENER, `${protocolOf(options).endsWith("SSL") ? "https" : "http"}://${HOST}:0`]; // registry.ts serves it
+    yield ["kontiki.schemas.login.listener", protocolOf(options)];
+  }
   // Clients stamp records by a clock that goes on.
   if (options.clock === "manual") yield ["log.message.timestamp.after.max.ms", String(Number.MAX_SAFE_INTEGER)];
 }
@@ -72,11 +79,16 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
 function checked(name: string): string {
   if (FIXED.test(name))
     throw new SettingsError(
-      `settings: a test cluster sets ${name} by itself: see the options nodes, port and protocol, or use startCluster from "kontiki"`,
+      `settings: a test cluster sets ${name} by itself: see the options ${name.startsWith("kontiki.schemas.") ? "schemas and schemasPort" : "nodes, port and protocol"}, or use startCluster from "kontiki"`,
     );
   if (isSettingName(name) || name.startsWith("listener.name.")) return name;
   const nearest = nearestSetting(name, "raft");
   throw new SettingsError(
     `settings: brokers have no setting ${name}${nearest === null ? "" : `; did you mean ${nearest}?`}`,
   );
+}
+
+/** Is it a topic whose records brokers write, so that the history cannot know them? */
+export function isBrokersTopic(name: string, config: Pick<NodeConfig, "settings" | "listeners">): boolean {
+  return isInternalTopic(name) || (name === SCHEMAS_TOPIC && hasRegistry(config));
 }

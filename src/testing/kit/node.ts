@@ -6,6 +6,7 @@ import { jobs } from "../../node/jobs.js";
 import { quorumCoordination } from "../../node/quorum-coordination.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import type { MetadataMachine } from "../../controller/quorum/machine.js";
+import type { Life } from "../sim-host/life.js";
 import type { Machine, SimProcess } from "../sim-host/machine.js";
 import type { SimWorld } from "../sim-host/world.js";
 import type { Network } from "../../platform/world/network.js";
@@ -46,6 +47,11 @@ export class TestNode {
   /** Null while it is down, or starts. */
   get broker(): BrokerRole | null {
     return this.#alive?.broker ?? null;
+  }
+
+  /** Of the broker's thread. */
+  get brokerLife(): Life | null {
+    return this.#alive?.process.worlds.get("broker")?.life ?? null;
   }
 
   get metadata(): MetadataMachine | null {

@@ -11,6 +11,8 @@ const OPTIONS: readonly string[] = [
   "clock",
   "users",
   "protocol",
+  "schemas",
+  "schemasPort",
   "port",
   "host",
   "advertised",
@@ -27,6 +29,8 @@ export function checkOptions(options: TestClusterOptions): void {
   const { nodes = 1, topics = {}, settings = {}, users = {}, clock, protocol, port, log } = options;
   checkWhole("nodes", nodes, 1, NODES_MAX);
   if (port !== undefined) checkWhole("port", port, 1, 65_536 - nodes);
+  if (typeof (options.schemas ?? false) !== "boolean") throw new TypeError("schemas: must be true or false");
+  if (options.schemasPort !== undefined) checkWhole("schemasPort", options.schemasPort, 1, 65_535);
   checkAddresses(options, nodes);
   checkOneOf("clock", clock, ["real", "manual"]);
   checkOneOf("protocol", protocol, PROTOCOLS);

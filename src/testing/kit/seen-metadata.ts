@@ -3,10 +3,10 @@ import type { NodeConfig } from "../../node/config.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
 import type { ImageChanges, MetadataImage, TopicImage } from "../../controller/metadata/image.js";
-import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { TopicFacts } from "./exchange.js";
+import { isBrokersTopic } from "./node-settings.js";
 
 export class SeenMetadata {
   /** Of any partition. */
@@ -48,9 +48,10 @@ export class SeenMetadata {
     for (const topic of image.topics()) this.#noteTopic(image, topic, config, -Infinity);
   }
 
-  #noteTopic(image: MetadataImage, { id, name }: TopicImage, { nodeId, settings }: NodeConfig, atMs: number): void {
+  #noteTopic(image: MetadataImage, { id, name }: TopicImage, config: NodeConfig, atMs: number): void {
+    const { nodeId, settings } = config;
     this.#names.set(id, name);
-    if (isInternalTopic(name)) return;
+    if (isBrokersTopic(name, config)) return;
     const given = (setting: string) => (settings.has(setting) ? settings.text(setting) : null);
     const effective = effectiveTopicSettings(image, name, { brokerId: nodeId, given });
     const policy = effective.list("cleanup.policy");

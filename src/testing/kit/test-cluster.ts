@@ -20,6 +20,7 @@ import { clientAddress, nodeConfigs } from "./node-settings.js";
 import { Nodes } from "./nodes.js";
 import { checkNames, checkOneOf, checkOptions, checkTopics, checkWhole } from "./options.js";
 import { readGroups, recordsOf } from "./reads.js";
+import type { TestRegistry } from "./registry.js";
 import { createTopics, setUp } from "./setup.js";
 import { type ClusterCopy, copyCluster, restoreCluster } from "./snapshot.js";
 import { testBroker } from "./test-broker.js";
@@ -33,7 +34,10 @@ export async function startTestCluster(given: TestClusterOptions): Promise<TestC
   try {
     await setUp(nodes, options);
     await from?.apply(nodes);
-    return testCluster(nodes, await copyCluster(nodes));
+    const first = await copyCluster(nodes);
+    const registry =
+      options.schemas === true ? await (await import("./registry.js")).serveTestRegistry(nodes, options) : null;
+    return testCluster(nodes, first, registry);
   } catch (error) {
     await nodes.close();
     throw error;
@@ -59,7 +63,7 @@ class TakenSnapshot implements Snapshot {
 }
 
 /** Functions that need no `this`, so that `afterAll(kafka.close)` works. */
-function testCluster(nodes: Nodes, first: ClusterCopy): TestCluster {
+function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | null): TestCluster {
   const bootstrap = nodes.all.map(({ config, port }) => clientAddress(config, port.port));
   const unstruck: string[] = [];
   let recording = new Recording(nodes, first.logs);
@@ -106,6 +110,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy): TestCluster {
   const close = async () => {
     await last;
     unstruck.push(...nodes.wire.clearFaults());
+    await registry?.close();
     await nodes.close();
     nodes.check();
     if (unstruck.length > 0) throw new Error(neverStruck(unstruck));
@@ -114,6 +119,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy): TestCluster {
   const cluster: TestCluster = {
     bootstrap,
     bootstrapServers: bootstrap.join(","),
+    registry: registry?.url ?? "",
 
     fail: (fault) => (checkOpen("fail"), nodes.wire.fail(fault, callerOf(cluster.fail))),
     broker: (id) => testBroker(nodes, nodeOf("broker", id), { inTurn, nodeOf }),

@@ -23,6 +23,10 @@ export interface TestClusterOptions {
   readonly users?: { readonly [name: string]: string };
   /** How clients connect. Default: `"SASL_PLAINTEXT"` with `users`, otherwise `"PLAINTEXT"`. */
   readonly protocol?: "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
+  /** Serves a schema registry, with the brokers' logins and TLS. Its URL is `registry`. Default: false. */
+  readonly schemas?: boolean;
+  /** Port of the schema registry. Default: a free one. */
+  readonly schemasPort?: number;
   /** Port of the first broker; the others have the next ones. Default: free ports. */
   readonly port?: number;
   /** Where the brokers listen: `"0.0.0.0"` for clients in containers or on other machines. Default: `"127.0.0.1"`. */
@@ -108,6 +112,8 @@ export interface TestCluster {
   readonly bootstrap: readonly string[];
   /** The same, separated by commas. */
   readonly bootstrapServers: string;
+  /** The URL of the schema registry, whichever brokers run. Empty without the option `schemas`. */
+  readonly registry: string;
 
   /** Strikes requests of clients from now on. A fault that never strikes fails `close()`. */
   fail(fault: Fault): ActiveFault;
@@ -125,7 +131,7 @@ export interface TestCluster {
   /** Moves the brokers' clock, and resolves when all that is due by then has happened. The timers of clients stay real. */
   advance(duration: Duration): Promise<void>;
 
-  /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings and the clock. */
+  /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings, schemas and the clock. */
   snapshot(): Promise<Snapshot>;
   /** Puts back what a snapshot has saved, and ends every fault. To connected clients the brokers have restarted. */
   restore(snapshot: Snapshot): Promise<void>;

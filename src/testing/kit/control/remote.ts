@@ -32,7 +32,7 @@ export interface RemoteSnapshot extends Snapshot {
   readonly id: number;
 }
 
-export function remoteCluster(bootstrap: readonly string[], ask: Ask): RemoteCluster {
+export function remoteCluster(bootstrap: readonly string[], ask: Ask, registry = ""): RemoteCluster {
   const get = <T>(path: string) => ask("GET", path) as Promise<T>; // as routes.ts answers
   const post = <T>(path: string, body?: object) => ask("POST", path, body) as Promise<T>;
   const tell = async (path: string, body?: object) => void (await post(path, body));
@@ -72,6 +72,7 @@ export function remoteCluster(bootstrap: readonly string[], ask: Ask): RemoteClu
   return {
     bootstrap,
     bootstrapServers: bootstrap.join(","),
+    registry,
     fail,
     broker,
     moveLeader: (topic, partition, to) => tell("/move-leader", { topic, partition, to }),

@@ -50,8 +50,9 @@ function ofBroker<Fields>(
 
 const brokerView = ({ id, address, state }: TestBroker) => ({ id, address, state });
 
-function clusterView({ bootstrap, bootstrapServers, broker }: TestCluster) {
-  return { bootstrap, bootstrapServers, brokers: bootstrap.map((_, i) => brokerView(broker(i + 1))) };
+function clusterView({ bootstrap, bootstrapServers, registry, broker }: TestCluster) {
+  const brokers = bootstrap.map((_, i) => brokerView(broker(i + 1)));
+  return { bootstrap, bootstrapServers, ...(registry !== "" && { registry }), brokers };
 }
 
 const CLUSTER = ofCluster("GET /cluster", [], "addresses and states of the brokers", clusterView);
@@ -69,7 +70,7 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
   // Not host and port: which interfaces are open is up to whoever starts the process.
   start: route(
     "POST /start",
-    ["nodes", "topics", "settings", "clock", "users", "protocol", "advertised"],
+    ["nodes", "topics", "settings", "clock", "users", "protocol", "schemas", "advertised"],
     "starts a new cluster, in place of the one that runs",
     async (session, options: object) => {
       const given = Object.entries(options).filter(([, value]) => value !== undefined);
@@ -81,6 +82,7 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
   ),
   bootstrap: CLUSTER,
   bootstrapServers: CLUSTER,
+  registry: CLUSTER,
 
   fail: route("POST /faults", "any", "adds the fault in the body, and answers with its id", (session, fault: Fault) =>
     session.fail(fault),

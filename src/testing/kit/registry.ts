@@ -1,0 +1,49 @@
+/** The schema registry of a test cluster: one real port, whichever brokers run. Each call is passed to the thread of one of them. */
+import { SCHEMAS_TOPIC } from "../../broker/schemas/registry.js";
+import type { BrokerServices } from "../../broker/server/services.js";
+import { registryConfig } from "../../node/schemas/config.js";
+import { answerAtBroker } from "../../node/schemas/login.js";
+import { serveRegistry } from "../../node/schemas/serve.js";
+import { registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
+import type { TestNode } from "./node.js";
+import { clientAddress } from "./node-settings.js";
+import type { Nodes } from "./nodes.js";
+import type { TestClusterOptions } from "./types.js";
+
+export interface TestRegistry {
+  readonly url: string;
+  close(): Promise<void>;
+}
+
+/** It listens where the brokers do, with their logins and their TLS. @throws NetworkFault "address-in-use" */
+export async function serveTestRegistry(nodes: Nodes, { schemasPort = 0 }: TestClusterOptions): Promise<TestRegistry> {
+  const { config } = nodes.all[0] as TestNode; // a cluster has one
+  const { tls, listener } = registryConfig(config);
+  const server = await serveRegistry({
+    at: { host: listener.bind.host, port: schemasPort },
+    tls,
+    names: [listener.advertised.host.toLowerCase()],
+    unref: true,
+    answer: (call, sender) => atBroker(nodes, (services) => answerAtBroker(services, listener, call, sender)),
+  });
+  const address = clientAddress(config, 0).replace(/\d+$/, String(server.port));
+  return { url: `${tls === null ? "http" : "https"}://${address}`, close: () => server.close() };
+}
+
+/** Asks the leader of `_schemas` if that is ready, and else any broker that is. */
+export function atBroker(
+  nodes: Nodes,
+  ask: (services: BrokerServices) => Promise<RegistryResponse>,
+): Promise<RegistryResponse> {
+  const leader = nodes.image.topic(SCHEMAS_TOPIC)?.partition(0)?.leader;
+  const ready = nodes.running.filter(({ broker }) => broker?.isReady() === true);
+  const node = ready.find(({ id }) => id === leader) ?? ready[0];
+  const [life, services] = [node?.brokerLife, node?.broker?.services];
+  if (life == null || services === undefined)
+    return Promise.resolve(registryError(50004, `Leader not known: ${nodes.trouble()}`));
+  return new Promise((resolve) => {
+    const forget = life.keep(() => resolve(registryError(50003, `Broker ${services.nodeId} has ended meanwhile`)));
+    const run = () => services.world.own(ask(services).then(resolve).finally(forget), "a call of the schema registry");
+    nodes.runner.post(life.thread, () => life.run(run));
+  });
+}

@@ -1,0 +1,67 @@
+/** The schema registry of a test cluster. */
+import { expect, onTestFinished, test, vi } from "vitest";
+import { startTestCluster } from "../../../src/testing.js";
+import { ask, refused, register, subjectsOf } from "../../node/registry-calls.js";
+import { Authority } from "../../protocol/security/certificates.js";
+import { cluster, leaderOf } from "./stage.js";
+
+test("it outlives its leader, and snapshots include it, while timers are fake and the clock stands still", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const kafka = await cluster({ schemas: true, nodes: 3, clock: "manual" });
+  expect(await register(kafka.registry, "a-value")).toMatchObject({ status: 200, json: { id: 1 } });
+  const snapshot = await kafka.snapshot();
+  await kafka.broker(await leaderOf(kafka, "_schemas")).kill();
+  expect(await register(kafka.registry, "b-value")).toMatchObject({ status: 200, json: { id: 2 } });
+  await kafka.verify();
+  await kafka.restore(snapshot);
+  expect(await subjectsOf(kafka.registry)).toEqual(["a-value"]);
+  await kafka.reset();
+  expect(await subjectsOf(kafka.registry)).toEqual([]);
+});
+
+test("it has the cluster's users, says when no broker runs, and ends with the cluster", async () => {
+  const kafka = await cluster({ schemas: true, users: { alice: "secret" } });
+  const subjects = (auth?: string) => ask(`${kafka.registry}/subjects`, { auth, agent: false });
+  expect((await subjects()).status).toBe(401);
+  expect((await subjects("alice:secret")).status).toBe(200);
+  await kafka.broker(1).kill();
+  expect(await subjects("alice:secret")).toMatchObject(refused(50004, "broker 1 is down"));
+  await kafka.close();
+  await expect(subjects()).rejects.toThrow("ECONNREFUSED");
+});
+
+test.each(["required", "requested"])("with certificates %s, a caller is whom its certificate names", async (how) => {
+  const authority = Authority.create();
+  const own = authority.issue();
+  const kafka = await cluster({
+    schemas: true,
+    protocol: "SSL",
+    settings: {
+      "ssl.keystore.key": own.key,
+      "ssl.keystore.certificate.chain": own.chain,
+      "ssl.truststore.certificates": authority.certificate,
+      "ssl.client.auth": how,
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "super.users": "User:CN=alice;User:ANONYMOUS",
+    },
+  });
+  const trusting = { ca: authority.certificate, agent: false };
+  const as = (subject: string, by = authority) => {
+    const { key, chain } = by.issue({ subject });
+    return register(kafka.registry, "a-value", { ...trusting, key, cert: chain });
+  };
+  expect((await as("CN=alice")).status).toBe(200);
+  expect((await as("CN=bob")).status).toBe(403);
+  await expect(as("CN=alice", Authority.create())).rejects.toThrow(/alert/);
+  const without = register(kafka.registry, "a-value", trusting);
+  if (how === "required") await expect(without).rejects.toThrow(/certificate required/);
+  else expect(await without).toMatchObject(refused(401, "client certificate"));
+  expect(await ask(kafka.registry.replace("https", "http"))).toMatchObject(refused(400, "https://"));
+});
+
+test("it is off unless asked for, by its option", async () => {
+  expect((await cluster()).registry).toBe("");
+  await expect(startTestCluster({ settings: { "kontiki.schemas.listener": 8081 } })).rejects.toThrow("options schemas");
+  await expect(startTestCluster({ schemas: "yes" as never })).rejects.toThrow("must be true or false");
+});
