@@ -2,6 +2,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { register, subjectsOf } from "../node/registry-calls.js";
 import { freeRow, until } from "./cluster.js";
 
 const MAIN = join(__dirname, "../../dist/main.js");
@@ -21,14 +22,17 @@ async function dev(nodes: number, restartAfter: string) {
   const pids = /^processes: (.*)$/m.exec(said)?.[1]?.split(", ") ?? [];
   const kontiki = (line: string, input = "") =>
     spawnSync(process.execPath, [MAIN, ...line.split(" "), "--bootstrap", bootstrap], { encoding: "utf8", input });
-  return { port, says, stop, kontiki, kill: (id: number) => process.kill(Number(pids[id - 1]), "SIGKILL") };
+  const registry = /^schema registry: (.+)$/m.exec(said)?.[1] ?? "";
+  return { port, registry, says, stop, kontiki, kill: (id: number) => process.kill(Number(pids[id - 1]), "SIGKILL") };
 }
 
 test("dev and status name the command that brings a killed node back, and it does", async () => {
-  const { port, says, stop, kontiki, kill } = await dev(3, "never");
+  const { port, registry, says, stop, kontiki, kill } = await dev(3, "never");
   const command = `revive --bootstrap 127.0.0.1:${port}`;
+  expect((await register(registry, "a-value")).json).toMatchObject({ id: 1 });
   kill(1);
   await says(`${command}" brings it back`);
+  expect((await register(registry, "b-value")).json).toMatchObject({ id: 2 });
   const advice = `"kontiki ${command}" brings broker 1 back now`;
   await until(30_000, "status knows", () => kontiki("status").stdout.includes(advice));
   expect(kontiki("revive 4")).toMatchObject({ status: 1, stderr: expect.stringContaining("has nodes 1 to 3") });
@@ -41,7 +45,8 @@ test("dev and status name the command that brings a killed node back, and it doe
 });
 
 test("the only node comes back by itself, with its records", async () => {
-  const { says, kontiki, kill } = await dev(1, "100ms");
+  const { registry, says, kontiki, kill } = await dev(1, "100ms");
+  await register(registry, "kept-value");
   expect(kontiki("produce kept --create", "before\n")).toMatchObject({
     status: 0,
     stderr: expect.stringContaining("created kept"),
@@ -50,4 +55,5 @@ test("the only node comes back by itself, with its records", async () => {
   await says("node 1 is back");
   expect(kontiki("produce kept --create", "after\n")).toMatchObject({ status: 0, stderr: "" });
   expect(kontiki("consume kept --no-follow").stdout).toBe("before\nafter\n");
+  expect(await subjectsOf(registry)).toEqual(["kept-value"]);
 });

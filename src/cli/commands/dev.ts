@@ -56,6 +56,12 @@ export function devCommand(program: Command): void {
     )
     .option("--no-console", "Serve no console")
     .option(
+      "--schemas <port>",
+      "Port of the schema registry, on loopback; if it is in use, a free one is taken (default: 8081)",
+      integerBetween(0, 65_535),
+    )
+    .option("--no-schemas", "Serve no schema registry")
+    .option(
       "--control <port>",
       "Run a test cluster in memory, and serve its control API on this port of loopback; 0 picks a free one",
       integerBetween(0, 65_535),

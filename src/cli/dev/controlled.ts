@@ -1,7 +1,9 @@
 /** `kontiki dev --control`: a test cluster in this process, which tests in any language steer over HTTP. */
 import { loadSettings } from "../../node/load-settings.js";
+import { REGISTRY_PORT } from "../../node/schemas/setting.js";
 import { isSettingName } from "../../node/settings.js";
 import { errorMessage, isErrorNamed } from "../../platform/base/realm.js";
+import { isPortFree } from "../../platform/host/network/free-ports.js";
 import { NodeEvents } from "../../platform/host/process/node-events.js";
 import {
   deadline,
@@ -51,7 +53,8 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
     );
   let url = "";
   if (options.file !== undefined) (await import("./apply-at-start.js")).fileAtStart(options.file, options.nodes); // refuses a wrong one
-  const session = new Session(clusterOptions(options), (cluster) => print(readyText(cluster, url)));
+  const usual = { ...clusterOptions(options), ...(await registryOptions(options)) };
+  const session = new Session(usual, (cluster) => print(readyText(cluster, url)));
   onOutputClosed(() => undefined); // the cluster runs on when the output is closed
   const { port } = await serveControl(session, options.control).catch(portInUse("--control"));
   url = `http://127.0.0.1:${port}`;
@@ -78,6 +81,18 @@ function clusterOptions({ nodes, port, clock, host, file }: ControlledOptions): 
   const events = new NodeEvents(print, (ms, then) => void deadline(ms, then));
   const log = (line: string) => events.line((JSON.parse(line) as { node: number }).node, line);
   return { ...given, settings: settingsOfEnvironment(), log };
+}
+
+/** With --port 0 several clusters may start at once, and all would find the usual port free. */
+async function registryOptions(options: ControlledOptions): Promise<TestClusterOptions> {
+  const { schemas: wanted, port, nodes, control, host = "localhost" } = options;
+  if (wanted === false) return {};
+  const first = wanted ?? (port === 0 ? 0 : REGISTRY_PORT);
+  if (first === 0) return { schemas: true };
+  const isOurs = first === control || (first >= port && first < port + nodes);
+  if (!isOurs && (await isPortFree(host, first))) return { schemas: true, schemasPort: first };
+  if (wanted !== undefined) note(`--schemas: port ${wanted} is not free, so the registry takes another`);
+  return { schemas: true };
 }
 
 /** As a node reads them. Those that make the nodes a cluster are overridden, as without --control. */
@@ -119,11 +134,11 @@ function closeOnStop(session: Session): void {
 }
 
 /** Scripts wait for the line that begins with "control: ". */
-function readyText({ bootstrap, bootstrapServers }: TestCluster, url: string): string {
+function readyText({ bootstrap, bootstrapServers, registry }: TestCluster, url: string): string {
   return `
 kontiki is ready: a test cluster of ${bootstrap.length === 1 ? "one node" : `${bootstrap.length} nodes`}, all in this process
 data: in memory (gone at the end)
-brokers: ${bootstrapServers}
+brokers: ${bootstrapServers}${registry === "" ? "" : `\nschema registry: ${registry}`}
 control: ${url}
 
   curl ${url}/   # lists the calls

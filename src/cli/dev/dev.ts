@@ -3,6 +3,7 @@
 import type { Coordinator } from "../../node/coordinator-settings.js";
 import { nodeSettings } from "../../node/dev-settings.js";
 import { coordinatorBelow, OWN_ZOOKEEPER } from "../../node/folders.js";
+import { REGISTRY_PORT, SCHEMAS_LISTENER } from "../../node/schemas/setting.js";
 import { lockFile } from "../../platform/host/disk/lock.js";
 import { isPortFree } from "../../platform/host/network/free-ports.js";
 import {
@@ -40,6 +41,8 @@ export interface DevOptions {
   readonly restartAfter?: number | "never";
   /** The console's port; false: there is none. */
   readonly console?: number | false;
+  /** The schema registry's port; false: there is none. */
+  readonly schemas?: number | false;
 }
 
 /** Controller ports, and the port of a ZooKeeper server, are this far above the client ports. */
@@ -66,8 +69,9 @@ export async function runDev(options: DevOptions): Promise<void> {
 
   let stopRequestedMs = 0;
   onOutputClosed(() => undefined); // the nodes run on when the output is closed
-  const showReady = (url: string | null) => print(readyText(ports, processes, options, { data, zookeeper, url }));
-  const ready = () => void consoleUrl.then(showReady);
+  const showReady = ([url, registry]: readonly [string | null, string | null]) =>
+    print(readyText(ports, processes, options, { data, zookeeper, url, registry }));
+  const ready = () => void Promise.all([consoleUrl, registryUrl]).then(showReady);
   const processes: DevProcesses = new DevProcesses(
     new NodeEvents(print, (ms, then) => void deadline(ms, then)),
     {
@@ -82,10 +86,12 @@ export async function runDev(options: DevOptions): Promise<void> {
       (_, index) =>
         nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
           .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
+          .set(SCHEMAS_LISTENER, options.schemas === false ? "" : `${HOST}:0`)
           .set("kontiki.console.listener", ""), // or all would take the one of the environment
     ),
   );
   const consoleUrl = startConsole(options, ports);
+  const registryUrl = consoleUrl.then(() => startRegistry(options, [...ports, ...above], processes));
   const stop = () => {
     stopRequestedMs = uptimeMs();
     processes.stop();
@@ -112,6 +118,23 @@ async function startConsole(options: DevOptions, ports: readonly number[]): Prom
     options.console,
     ports.map((port) => ({ host: HOST, port })),
   );
+}
+
+/** @param taken the ports of the nodes, which may not listen yet. @returns its address */
+async function startRegistry(
+  { schemas: wanted }: DevOptions,
+  taken: readonly number[],
+  processes: DevProcesses,
+): Promise<string | null> {
+  if (wanted === false) return null;
+  const { startDevRegistry } = await import("./schemas.js");
+  const first = wanted ?? REGISTRY_PORT;
+  const port = await startDevRegistry(taken.includes(first) ? [0] : [first, 0], () => processes.registryPorts);
+  if (port === null) return null;
+  const url = `http://${HOST}:${port}`;
+  if (wanted !== undefined && wanted !== 0 && port !== wanted)
+    note(`--schemas: port ${wanted} is not free, so the registry is at ${url}`);
+  return url;
 }
 
 function checkOptions({ nodes, port, coordination, zookeeper, ephemeral }: DevOptions): void {
@@ -208,7 +231,13 @@ export function readyText(
     data,
     zookeeper,
     url = null,
-  }: { readonly data: string; readonly zookeeper: string | null; readonly url?: string | null },
+    registry = null,
+  }: {
+    readonly data: string;
+    readonly zookeeper: string | null;
+    readonly url?: string | null;
+    readonly registry?: string | null;
+  },
 ): string {
   const nodes = children.length;
   const servers = ports.map((port) => `${HOST}:${port}`).join(",");
@@ -220,7 +249,7 @@ export function readyText(
   return `
 kontiki is ready: ${nodes === 1 ? "one node" : `${nodes} nodes`} in ${Math.round(uptimeMs())} ms, ${replicas}
 data: ${options.ephemeral ? `${data} (removed at the end)` : options.data}
-processes: ${children.map((child) => child.pid).join(", ")}${coordinated}${url === null ? "" : `\nconsole: ${url}`}
+processes: ${children.map((child) => child.pid).join(", ")}${coordinated}${url === null ? "" : `\nconsole: ${url}`}${registry === null ? "" : `\nschema registry: ${registry}`}
 
   kcat -b ${servers} -L
   new Kafka({ brokers: [${ports.map((port) => `"${HOST}:${port}"`).join(", ")}] })   // kafkajs

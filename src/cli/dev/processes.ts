@@ -36,6 +36,8 @@ interface Member {
     | { readonly is: "ready"; readonly child: Child; readonly sinceMs: number }
     | { readonly is: "down"; readonly returns: boolean };
   restarts: number;
+  /** Where its last process serves the schema registry. */
+  registryPort?: number | undefined;
   /** Called when it is no longer starting. */
   readonly waiters: (() => void)[];
 }
@@ -61,6 +63,11 @@ export class DevProcesses {
 
   get zookeeper(): Child | null {
     return this.#members.filter(({ id }) => id === null).flatMap(childOf)[0] ?? null;
+  }
+
+  /** Of the nodes that are ready. */
+  get registryPorts(): readonly number[] {
+    return this.#members.flatMap(({ state, registryPort }) => (state.is === "ready" ? (registryPort ?? []) : []));
   }
 
   /** @param data parent of its data directory */
@@ -134,11 +141,12 @@ export class DevProcesses {
     if (this.#wasReady) print(`${member.name} starts again as process ${child.pid}\n`);
     if (member.id === null)
       member.state = { is: "ready", child, sinceMs: uptimeMs() }; // it sends no message
-    else child.onMessage(() => this.#onReady(member, child));
+    else child.onMessage((message) => this.#onReady(member, child, message as Pick<Member, "registryPort">));
   }
 
-  #onReady(member: Member, child: Child): void {
+  #onReady(member: Member, child: Child, { registryPort }: Pick<Member, "registryPort">): void {
     if (member.state.is !== "starting" || member.state.child !== child) return;
+    member.registryPort = registryPort;
     member.state = { is: "ready", child, sinceMs: uptimeMs() };
     for (const waiter of member.waiters.splice(0)) waiter();
     if (this.#wasReady) return print(`${member.name} is back\n`);
