@@ -90,6 +90,25 @@ scenario(
   },
 );
 
+scenario(
+  "a new leader whose high watermark is behind does not answer without the last schema",
+  { ...CAST, nodes: 5, controller: 4 },
+  async (on) => {
+    const registry = schemas(on.client);
+    await on.end("the topic is made", on.createTopic(SCHEMAS, IDS, COMPACT));
+    await on.pass(500);
+    on.cut([2], [3]);
+    expect(await registry.register(1, "a")).toMatchObject({ id: 1 });
+    on.kill(1);
+    const read = registry.beginCall(2, "GET", "/schemas/ids/1");
+    await on.until("the next one leads", () => registry.leader() === 2);
+    await on.pass(1_000);
+    expect(read.result).toBeNull();
+    on.heal();
+    expect(await on.end("it is read", read)).toMatchObject({ status: 200 });
+  },
+);
+
 scenario("a topic that would lose schemas is refused, with advice", CAST, async (on) => {
   const registry = schemas(on.client);
   await on.end("the topic is made", on.createTopic(SCHEMAS, IDS, { "max.message.bytes": "1000" }));
