@@ -25,6 +25,8 @@ class Decoder {
   readonly #maxValues: number;
   #values = 0;
   #characters = 0;
+  /** Of the record or map that was finished last, if it has only one. */
+  #soleKey: string | undefined;
 
   constructor(payload: Uint8Array) {
     this.#reader = new Reader(payload);
@@ -74,8 +76,9 @@ class Decoder {
       case "record":
         return this.#record(type);
       case "array":
+        return this.#array(type);
       case "map":
-        return this.#collection(type);
+        return this.#map(type);
     }
   }
 
@@ -101,36 +104,49 @@ class Decoder {
     return this.#quoted(this.#reader.text(this.#length()));
   }
 
-  /** The branch is named unless it is null, or the only other one and its value does not begin with that name. */
+  /** The branch is named unless it is null, or the only other one and its value does not look like a named branch. */
   #union(union: UnionType): string {
     const branch = this.#pick(union.branches, "union's branches");
     const json = this.#value(branch);
-    if (branch.kind === "null") return json;
     const isOnly = union.branches.length === (union.indexes.has("null") ? 2 : 1);
-    const isObject = branch.kind === "record" || branch.kind === "map";
-    if (isOnly && !(isObject && json.startsWith(`{${JSON.stringify(typeName(branch))}:`))) return json;
-    return `{${this.#quoted(typeName(branch))}:${json}}`;
+    const looksNamed = (branch.kind === "record" || branch.kind === "map") && this.#soleKey === typeName(branch);
+    return branch.kind === "null" || (isOnly && !looksNamed) ? json : `{${this.#quoted(typeName(branch))}:${json}}`;
   }
 
   #record(record: RecordType): string {
-    const members: string[] = [];
-    for (const { name, type } of record.fields.values())
-      members.push(`${this.#quoted(name)}:${this.#inside(name, type)}`);
-    return `{${members.join(",")}}`;
+    const members = new Map<string, string>();
+    for (const { name, type } of record.fields.values()) members.set(name, this.#member(name, type));
+    return this.#object(members);
   }
 
-  #collection({ kind, element }: CollectionType): string {
-    const members: string[] = [];
-    for (let count = this.#blockCount(); count > 0; count = this.#blockCount()) {
-      for (; count > 0; count--)
-        members.push(kind === "array" ? this.#inside(members.length, element) : this.#entry(element));
-    }
-    return kind === "array" ? `[${members.join(",")}]` : `{${members.join(",")}}`;
+  #map({ element }: CollectionType): string {
+    const members = new Map<string, string>();
+    this.#blocks(() => {
+      const key = this.#reader.text(this.#length());
+      members.set(key, this.#member(key, element));
+    });
+    return this.#object(members);
   }
 
-  #entry(type: AvroType): string {
-    const key = this.#reader.text(this.#length());
+  #member(key: string, type: AvroType): string {
     return `${this.#quoted(key)}:${this.#inside(key, type)}`;
+  }
+
+  #object(members: ReadonlyMap<string, string>): string {
+    this.#soleKey = members.size === 1 ? [...members.keys()][0] : undefined;
+    return `{${[...members.values()].join(",")}}`;
+  }
+
+  #array({ element }: CollectionType): string {
+    const items: string[] = [];
+    this.#blocks(() => items.push(this.#inside(items.length, element)));
+    return `[${items.join(",")}]`;
+  }
+
+  #blocks(readItem: () => void): void {
+    for (let count = this.#blockCount(); count > 0; count = this.#blockCount()) {
+      for (; count > 0; count--) readItem();
+    }
   }
 
   /** A negative count is followed by the block's size in bytes. */

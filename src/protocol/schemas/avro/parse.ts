@@ -96,7 +96,7 @@ class Parser {
       const expected = type.kind === "union" ? type.branches.map(typeName).join(" or ") : describeType(type);
       throw invalid(scope, `the default is ${describeJson(json)}, which is no valid ${expected}`);
     }
-    return root;
+    return (isNamed(root) ? this.#names.get(root.name.full) : undefined) ?? root;
   }
 
   #type(json: Json, scope: Scope): AvroType {

@@ -20,7 +20,9 @@ const KINDS: readonly string[] = [...PRIMITIVES, "record", "enum", "array", "map
 type Entry = readonly [key: string, value: Json | undefined];
 
 export function printAvro(schema: AvroSchema, form: SchemaForm): string {
-  const text = printJson(new Printer(schema, form === "normalized").type(schema.root, "", 0));
+  // A schema that only repeats a type of a reference is read as that type, whatever is printed here.
+  const isImported = isNamed(schema.root) && schema.importedNames.has(schema.root.name.full);
+  const text = printJson(new Printer(schema, form === "normalized" && !isImported).type(schema.root, "", 0));
   // Java writes the digits of an escaped control character in upper case.
   return text.replace(/\\(?:u00([01][0-9a-f])|\\)/g, (all, digits?: string) =>
     digits === undefined ? all : `\\u00${digits.toUpperCase()}`,

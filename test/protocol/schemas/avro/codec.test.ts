@@ -31,6 +31,7 @@ test.each([
   [["null", A, B], '{"n.B":{"b":1}}', "0402"],
   [["null", map("int")], '{"a":1}', "020202610200"],
   [["null", map("int")], '{"map":{"map":1}}', "0202066d61700200"],
+  [["null", map("int")], '{"map":1,"a":1}', "0204066d61700202610200"],
   [PRICE, "-0.05", "0002fb"],
   [PRICE, "1.28", "00040080"],
   [PRICE, '"\\u007fÿ"', "00047fff"],
@@ -187,7 +188,6 @@ test("random records agree with avsc, and damaged ones are read or refused", () 
       }
     };
     const json = read();
-    if (json !== undefined)
-      expect(JSON.parse(ours.decode(ours.encode(json))), `seed ${seed}`).toEqual(JSON.parse(json));
+    if (json !== undefined) expect(ours.decode(ours.encode(json)), `seed ${seed}`).toBe(json);
   }
 });
