@@ -14,6 +14,7 @@
 #                                       share-4.4.0 share-franz-go share-franz-suite share-compare: share groups, see share.sh
 #                                       streams-group streams-compared: Kafka Streams in a streams group; its requests to Apache Kafka and to ours
 #                                       telemetry: metrics that Java and librdkafka push
+#                                       avro: random schemas and records, judged by Apache Avro for Java
 #                                       pipeline: Flume in, HBase out
 #                                       secure-CLIENT: kcat java librdkafka kafkajs platformatic franz-go or sarama alone
 #   KONTIKI_FOREIGN_NODES=kafka         asks Apache Kafka the same, to see whether a check is right
@@ -76,7 +77,7 @@ for client in "${clients[@]}"; do
     pipeline) minutes=20 ;; # the first time its jars are fetched
     control-go) words=(control.sh go); minutes=10 ;;
     apply | daily | log-dirs) minutes=10 ;;
-    control | testcontainers | telemetry | perf) ;;
+    avro | control | testcontainers | telemetry | perf) ;;
     *) [ -z "$nodes" ] && start_nodes ;;
   esac
   if [ "$client" = dump ]; then
