@@ -4,7 +4,10 @@ import { type Command, Option } from "./command-line.js";
 
 const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])[] = [
   ["Run nodes:", ["dev", "revive", "node", "stop", "zookeeper"]],
-  ["Topics and records:", ["topics", "produce", "consume", "groups", "dead-letters", "transactions", "copy"]],
+  [
+    "Topics and records:",
+    ["topics", "produce", "consume", "schemas", "groups", "dead-letters", "transactions", "copy"],
+  ],
   ["A cluster as a file:", ["apply", "export"]],
   ["Backups:", ["backup", "restore"]],
   ["Health:", ["status", "top", "explain", "check", "trace", "bundle"]],

@@ -26,6 +26,7 @@ import { quotasCommands } from "./commands/quotas.js";
 import { restoreCommand } from "./commands/restore.js";
 import { reviveCommand } from "./commands/revive.js";
 import { scaleCommand } from "./commands/scale.js";
+import { schemasCommands } from "./commands/schemas.js";
 import { simulateCommand } from "./commands/simulate.js";
 import { statusCommand } from "./commands/status.js";
 import { stopCommand } from "./commands/stop.js";
@@ -55,6 +56,7 @@ const COMMANDS = [
   applyCommands,
   produceCommand,
   consumeCommand,
+  schemasCommands,
   copyCommand,
   backupCommands,
   restoreCommand,

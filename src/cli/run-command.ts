@@ -121,10 +121,10 @@ export async function runUnconnected(
 
 export async function show(
   { json }: Pick<ClusterOptions, "json">,
-  { text, data, isFile = false, exitCode = 0 }: CommandResult,
+  { text, data, json: exact, isFile = false, exitCode = 0 }: CommandResult,
 ): Promise<void> {
   const plain = (_: string, value: unknown) => (typeof value === "bigint" ? Number(value) : value);
-  const shown = json ? printable(JSON.stringify(data, plain, 2)) : isFile ? printable(text) : forPeople(text);
+  const shown = json ? printable(exact ?? JSON.stringify(data, plain, 2)) : isFile ? printable(text) : forPeople(text);
   await printBytes(Buffer.from(`${shown}\n`));
   exit(exitCode); // a pending connection would delay the exit
 }

@@ -49,7 +49,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   "platform/host": WORLD,
 
   "protocol/wire": PLAIN,
-  "protocol/records": WIRE,
+  "protocol/records": [...WIRE, SCHEMAS],
   "protocol/security": WIRE,
   "protocol/schemas": [...WIRE, SECURITY],
   "protocol/reports": PLAIN, // types alone: what commands, the console's server and its page exchange
@@ -94,7 +94,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   ],
 
   // The file of `kontiki apply`.
-  "tools/cluster-file": [...PLAIN, HOST, SECURITY, SCHEMAS, "controller/metadata", "node"],
+  "tools/cluster-file": [...PLAIN, HOST, SECURITY, "client/cluster", ...REGISTRY_CLIENT, "controller/metadata", "node"],
   tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],
@@ -118,7 +118,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
   // A cluster inside a test: simulated machines, real clients.
   "testing/kit": [
     ...[...WIRE, HOST, RECORDS, SECURITY, SCHEMAS, "controller/quorum", ...BROKER, "node", "tools/cluster-file"],
-    ...["testing/sim-host", "testing/simulator"],
+    ...["client/schemas", "testing/sim-host", "testing/simulator"],
   ],
   // Comparisons and demonstrations.
   "testing/lab": [

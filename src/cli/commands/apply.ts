@@ -2,14 +2,15 @@
 import type { ApplyGiven } from "../runs/apply.js";
 import { type Command, count, throttleOption, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
+import { type RegistryOptions, registryOptions } from "./registry-options.js";
 import { note } from "../output/note.js";
 
 export function applyCommands(program: Command): void {
-  program
+  const apply = program
     .command("apply")
     .summary("Make a cluster match a file")
     .description(
-      "Create and change the topics, groups, users, ACLs, quotas and settings that YAML or JSON files describe, also as Strimzi's KafkaTopic and KafkaUser. What they do not name is left alone. All changes are checked before the first is made.",
+      "Create and change the topics, groups, users, ACLs, quotas, schemas and settings that YAML or JSON files describe, also as Strimzi's KafkaTopic and KafkaUser. What they do not name is left alone. All changes are checked before the first is made.",
     )
     .requiredOption("-f, --file <path...>", "Files, or folders of them; - is standard input")
     .option("-R, --recursive", "Also read the folders inside a folder")
@@ -28,19 +29,23 @@ export function applyCommands(program: Command): void {
       "--preflight",
       "As --dry-run, before an upgrade to --brokers brokers; if the cluster does not answer, only the file is checked",
     )
-    .examples("kontiki apply -f cluster.yaml --dry-run", "kontiki apply -f cluster.yaml", "kontiki apply -f teams/")
+    .examples("kontiki apply -f cluster.yaml --dry-run", "kontiki apply -f cluster.yaml", "kontiki apply -f teams/");
+  registryOptions(apply)
     .clusterOptions()
     .action(async (given: ApplyGiven) => {
       if (given.preflight === true && given.brokers === undefined) throw new UsageError("--preflight needs --brokers");
       await (await import("../runs/apply.js")).runApply(given);
     });
 
-  program
-    .command("export")
+  registryOptions(program.command("export"))
     .summary("Print the file that describes a cluster")
     .description(
-      "Print the topics, groups, users, ACLs, quotas and settings of a cluster, as a file for kontiki apply.",
+      "Print the topics, groups, users, ACLs, quotas, schemas and settings of a cluster, as a file for kontiki apply.",
     )
     .examples("kontiki export > cluster.yaml")
-    .onCluster("read", async (client) => (await import("../../tools/apply/export.js")).exportCluster(client, note));
+    .onCluster("read", async (client, given: RegistryOptions) => {
+      const { exportCluster } = await import("../../tools/apply/export.js");
+      const { withRegistryIfAny } = await import("../connect/registry.js");
+      return withRegistryIfAny(client, given, (registry) => exportCluster(client, note, registry));
+    });
 }

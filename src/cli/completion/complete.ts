@@ -31,9 +31,15 @@ async function candidatesAt(
   const [bootstrap, config] = (isCopy ? ["from", "fromConfig"] : ["bootstrap", "commandConfig"]).map((name) =>
     values.get(name),
   );
-  if ((expected.kind !== "topics" && expected.kind !== "groups") || bootstrap === undefined) return [];
+  if (expected.kind === "files" || expected.kind === "folders" || bootstrap === undefined) return [];
   const { namesInCluster } = await import("./names.js");
-  const options = { bootstrap, ...(config !== undefined && { commandConfig: homePath(config) }) };
+  const [registry = "", registryCa] = [values.get("registry"), values.get("registryCa")];
+  const options = {
+    bootstrap,
+    registry,
+    ...(config !== undefined && { commandConfig: homePath(config) }),
+    ...(registryCa !== undefined && { registryCa }),
+  };
   const names = namesInCluster(options, expected.kind).catch(() => []); // the command itself will say what is wrong
   return (await Promise.race([names, pause(CLUSTER_MAX_MS).then(() => [])])).map((word) => ({ word }));
 }

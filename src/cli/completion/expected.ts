@@ -12,7 +12,7 @@ export interface Candidate {
 
 export type Expected =
   | { readonly kind: "words"; readonly candidates: readonly Candidate[] }
-  | { readonly kind: "files" | "folders" | "topics" | "groups" };
+  | { readonly kind: "files" | "folders" | "topics" | "groups" | "subjects" };
 
 export interface Place {
   readonly expected: Expected;
@@ -38,6 +38,7 @@ export function placeOf(
   let position = 0;
   for (const word of words.slice(isHelp ? 1 : 0, -1)) {
     const below = position === 0 ? command.subcommands().find((one) => one.name() === word) : undefined;
+    if (pending?.optional === true && word.startsWith("-")) pending = undefined;
     if (pending !== undefined) {
       given.set(pending.attributeName(), word);
       pending = undefined;
@@ -45,7 +46,7 @@ export function placeOf(
     else if (hasOptions && /^-./.test(word)) {
       const { option, value } = optionIn(command, word);
       if (option !== undefined && value !== undefined) given.set(option.attributeName(), value);
-      else if (option?.required === true) pending = option;
+      else if (option?.required === true || option?.optional === true) pending = option;
     } else if (below !== undefined) command = below;
     else position++;
   }
@@ -53,7 +54,7 @@ export function placeOf(
   const values = new Map([...presetValues(command, environment), ...given]);
   const current = words.at(-1) ?? "";
   const at = (expected: Expected, prefix = ""): Place => ({ expected, prefix, values });
-  if (pending !== undefined) return at(valuesOfOption(pending));
+  if (pending !== undefined && (pending.required || !current.startsWith("-"))) return at(valuesOfOption(pending));
   if (hasOptions && current.startsWith("-")) {
     const { option, value } = optionIn(command, current);
     if (option === undefined || value === undefined) return at(optionsOf(command));
@@ -108,6 +109,7 @@ function choicesOf({ argChoices, parseArg }: Option | Argument): Expected | null
 function namesFor(name: string): Expected | null {
   if (/^topics?$/.test(name)) return { kind: "topics" };
   if (/^groups?$/.test(name)) return { kind: "groups" };
+  if (name === "subject") return { kind: "subjects" };
   if (/^files?$/.test(name)) return { kind: "files" };
   return name === "folder" ? { kind: "folders" } : null;
 }

@@ -1,8 +1,16 @@
-/** Names of topics and groups, for completion. */
+/** Names of topics, groups and subjects, for completion. */
+import type { RegistryOptions } from "../commands/registry-options.js";
 import type { ClusterOptions } from "../run-command.js";
 import { withCluster } from "../run-command.js";
 
-export function namesInCluster(options: ClusterOptions, kind: "topics" | "groups"): Promise<readonly string[]> {
+export async function namesInCluster(
+  options: ClusterOptions & RegistryOptions,
+  kind: "topics" | "groups" | "subjects",
+): Promise<readonly string[]> {
+  if (kind === "subjects") {
+    const { withRegistry } = await import("../connect/registry.js");
+    return withRegistry(options, async (registry) => (await registry.subjects()).toSorted(), "nothing");
+  }
   return withCluster(options, "nothing", async (client) => {
     if (kind === "topics")
       return (await client.metadata(null)).topics.flatMap((one) => (one.isInternal ? [] : (one.name ?? []))).sort();

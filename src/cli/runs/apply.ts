@@ -9,6 +9,8 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable, UsageError } from "../../client/cluster/errors.js";
 import { USAGE } from "../command-line.js";
 import { type ClusterOptions, inWorld, show, withCluster } from "../run-command.js";
+import type { RegistryOptions } from "../commands/registry-options.js";
+import { withRegistryOf } from "../connect/registry.js";
 import { readInput } from "../input.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
@@ -22,6 +24,7 @@ const NOTHING = "nothing was changed";
 export interface ApplyGiven
   extends
     ClusterOptions,
+    RegistryOptions,
     Pick<
       ApplyOptions,
       "dryRun" | "deleteTopics" | "deleteRecords" | "setPasswords" | "resetSettings" | "throttle" | "wait"
@@ -75,14 +78,19 @@ async function reportOf(
   const { preflight = false, brokers } = given;
   const dryRun = given.dryRun === true || given.check === true || preflight;
   const options = { ...given, dryRun, onPlan, ask: confirmation(given.yes) };
-  const apply = (client: KafkaClient) =>
+  const applyWith = (client: KafkaClient, registry: Pick<ApplyOptions, "schemaRegistry">) =>
     withProgress((line) =>
       applyFile(client, loaded, {
         ...line,
         ...options,
+        ...registry,
         ...(preflight && brokers !== undefined && { plannedBrokers: brokers }),
       }),
     );
+  const apply = (client: KafkaClient) =>
+    loaded.subjects.length === 0
+      ? applyWith(client, {})
+      : withRegistryOf(client, given, (schemaRegistry) => applyWith(client, { schemaRegistry }));
   try {
     if (preflight) return await withCluster(given, "write", apply, inWorld).catch(withoutCluster);
     if (brokers !== undefined) await waitForBrokers(given, brokers);

@@ -10,6 +10,7 @@ export const REGISTRY_CODES = {
   versionSoftDeleted: 40406,
   noLevel: 40408,
   noMode: 40409,
+  invalidSchema: 42201,
   referenced: 42206,
 } as const;
 

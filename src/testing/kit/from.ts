@@ -2,7 +2,13 @@
 import { groupBy } from "../../platform/base/group-by.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { keptEntry } from "../../broker/server/quotas/kept-quotas.js";
-import { type ClusterFile, forDevelopment, problemsText } from "../../tools/cluster-file/cluster-file.js";
+import {
+  type ClusterFile,
+  forDevelopment,
+  NOTHING,
+  type Problem,
+  problemsText,
+} from "../../tools/cluster-file/cluster-file.js";
 import { loadClusterFiles, type LoadedFile } from "../../tools/cluster-file/load.js";
 import { located } from "../../tools/cluster-file/places.js";
 import { changeableName } from "../../tools/cluster-file/settings.js";
@@ -17,7 +23,7 @@ import type { TestClusterOptions } from "./types.js";
 const AUTHORIZER = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
 
 export interface FromFile {
-  /** With the users of the file, and an authorizer for its ACLs. */
+  /** With the users of the file, an authorizer for its ACLs, and a registry for its schemas. */
   readonly options: TestClusterOptions;
   /** Once the nodes run. */
   apply(nodes: Nodes): Promise<void>;
@@ -45,12 +51,16 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
       .map(({ line, name }) =>
         located(loaded, { line, message: `user ${name} has no password: give it one with the option users` }),
       ),
+    ...(options.schemas === false ? (file.schemas ?? []) : [])
+      .slice(0, 1)
+      .map(({ line }) => located(loaded, { line, message: "schemas need a registry: leave out schemas: false" })),
   ];
   if (problems.length > 0) throw new Error(`from: ${problemsText(path, problems)}`);
   for (const note of loaded.notes) options.log?.(JSON.stringify({ level: "warn", msg: `from: ${note}` }));
   return {
     options: {
       ...options,
+      ...(loaded.subjects.length > 0 && { schemas: true }),
       ...(passwords.size > 0 && { users: { ...Object.fromEntries(passwords), ...options.users } }),
       ...(file.acls.length > 0 && { settings: { ...AUTHORIZER, ...options.settings } }),
     },
@@ -59,12 +69,26 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
 }
 
 async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
-  const { path, file } = loaded;
-  for (const [line, subject, command] of commandsOf(file))
-    await nodes.admin(subject, command).catch((error: unknown) => {
-      throw new Error(`from: ${problemsText(path, [located(loaded, { line, message: errorMessage(error) })])}`);
-    });
-  await nodes.expect("from", () => isSettled(nodes));
+  const { path, file, subjects } = loaded;
+  const refuse = (problems: readonly Problem[]) =>
+    new Error(
+      `from: ${problemsText(
+        path,
+        problems.map((problem) => located(loaded, problem)),
+      )}`,
+    );
+  const create = async (part: ClusterFile) => {
+    for (const [line, subject, command] of commandsOf(part))
+      await nodes.admin(subject, command).catch((error: unknown) => {
+        throw refuse([{ line, message: errorMessage(error) }]);
+      });
+    await nodes.expect("from", () => isSettled(nodes));
+  };
+  if (subjects.length === 0) return create(file);
+  await create({ ...file, acls: [] }); // an ACL may deny everybody
+  const problems = await (await import("./from-schemas.js")).registerSchemas(nodes, subjects);
+  if (problems.length > 0) throw refuse(problems);
+  await create({ ...NOTHING, acls: file.acls });
 }
 
 function* commandsOf(file: ClusterFile): Generator<readonly [line: number, subject: string, AdminCommand], void, void> {

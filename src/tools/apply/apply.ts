@@ -4,6 +4,9 @@ import { someNames } from "../../platform/format/lists.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { clusterTransport } from "../../client/schemas/cluster-transport.js";
+import { RegistryClient } from "../../client/schemas/registry-client.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
@@ -18,6 +21,7 @@ import { carryOut, type Status, validate } from "./carry-out.js";
 import { type Interest, observe, type Observed } from "./observe.js";
 import { comparePasswords } from "./passwords.js";
 import { lossesOf, misspellings, withRecordCounts } from "./records-at-risk.js";
+import type { SchemaChanges } from "./schemas.js";
 
 /** How long a broker may take to show what the controller has done. */
 const SETTLE_MS = 5_000;
@@ -33,6 +37,8 @@ export interface ApplyOptions extends ReassignOptions {
   readonly resetSettings?: boolean;
   /** With `dryRun`: the cluster is about to be upgraded, and will have so many brokers, and an authorizer. */
   readonly plannedBrokers?: number;
+  /** Left out: the cluster's. */
+  readonly schemaRegistry?: RegistryClient;
   /** Before topics are deleted. Left out: they are not. */
   readonly ask?: Ask;
   /** Called before the first change. */
@@ -60,8 +66,13 @@ export async function applyFile(client: KafkaClient, loaded: LoadedFile, options
 
 function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
-    const { file, changes, deleted, problems, notes } = await checkedPlan(cluster, loaded, options);
-    const unapplied = (outcome: Report["outcome"], why = problems): Report => {
+    const { passwords } = loaded;
+    const { file, deleted, ...plan } = await checkedPlan(cluster, loaded, options);
+    const schemas = await schemaChanges(cluster, loaded, options);
+    const changes = [...schemas.changes, ...plan.changes];
+    const problems = [...plan.problems, ...schemas.problems];
+    const notes = [...plan.notes, ...schemas.notes];
+    const unapplied = (outcome: Report["outcome"], why: readonly Problem[] = problems): Report => {
       const status = outcome === "refused" ? "skipped" : "planned";
       return { outcome, changes: changes.map((one) => ({ ...one, status })), problems: why, notes };
     };
@@ -76,18 +87,51 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
         { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
       ]);
 
-    const done = await carryOut(cluster, changes, { ...options, passwords: loaded.passwords });
+    // Schemas come first, so that a topic that demands one has it from the start. The first would create their own topic.
+    const steps = [() => schemas.carryOut(), () => carryOut(cluster, plan.changes, { ...options, passwords })];
+    const isTopicFirst = plan.changes.some(({ kind, name }) => kind === "create-topic" && name === SCHEMAS_TOPIC);
+    const done = await inTurn(isTopicFirst ? steps.toReversed() : steps);
     const isComplete = done.problems.length === 0;
     const isShown = !isComplete || (await answered(settled(client, file, options))) !== false;
     return {
       outcome: isComplete ? "applied" : "failed",
-      changes: changes.map((one) => ({ ...one, status: done.statuses.get(one) ?? "unknown" })),
+      changes: changes.map((one) => ({
+        ...one,
+        status: done.statuses.get(one) ?? "skipped",
+      })),
       problems: done.problems,
       notes: isShown
         ? notes
         : [...notes, "the cluster has accepted all changes, and does not show all yet: --check tells which"],
     };
   });
+}
+
+/** Stops after the first step that has a problem. */
+async function inTurn(steps: readonly SchemaChanges["carryOut"][]) {
+  const statuses = new Map<Change, Status>();
+  for (const step of steps) {
+    const done = await step();
+    for (const [change, status] of done.statuses) statuses.set(change, status);
+    if (done.problems.length > 0) return { statuses, problems: done.problems };
+  }
+  return { statuses, problems: [] };
+}
+
+async function schemaChanges(
+  cluster: ClusterClient,
+  { subjects }: LoadedFile,
+  options: ApplyOptions,
+): Promise<SchemaChanges> {
+  if (subjects.length === 0)
+    return {
+      changes: [],
+      problems: [],
+      notes: [],
+      carryOut: () => Promise.resolve({ statuses: new Map(), problems: [] }),
+    };
+  const { schemaRegistry = new RegistryClient(clusterTransport(cluster)) } = options;
+  return (await import("./schemas.js")).planSchemaChanges(schemaRegistry, subjects);
 }
 
 async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: ApplyOptions) {

@@ -4,13 +4,19 @@ import { canDescribeAcls } from "../../client/admin/acls.js";
 import { canDescribeQuotas } from "../../client/admin/quotas.js";
 import { canDescribeUsers } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { describeCluster } from "../cluster-file/write.js";
 import type { CommandResult } from "../common/result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { observe } from "./observe.js";
 
 /** @param note says what is left out */
-export async function exportCluster(client: KafkaClient, note: (text: string) => void): Promise<CommandResult> {
+export async function exportCluster(
+  client: KafkaClient,
+  note: (text: string) => void,
+  registry: RegistryClient | null = null,
+): Promise<CommandResult> {
   const can = async (section: string, isSpoken: boolean, right: "describe" | "describe-configs") => {
     const why = !isSpoken
       ? "the cluster has no API for them"
@@ -31,7 +37,12 @@ export async function exportCluster(client: KafkaClient, note: (text: string) =>
   const [refusal] = groups.refused.values();
   if (refusal !== undefined)
     note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
-  const { text, data, leftOut } = describeCluster({ ...state, groups: groups.settings });
+  const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry);
+  if (Object.keys(schemas).length > 0)
+    note('earlier versions of schemas are left out, and so are the ids that records name: "kontiki backup" keeps both');
+  // A registry creates its topic, with as many replicas as its own cluster should have.
+  const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
+  const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas);
   for (const item of leftOut) note(`left out: ${item}`);
   return { text: text.trimEnd(), data, isFile: true };
 }

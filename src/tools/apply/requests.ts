@@ -39,6 +39,7 @@ export async function send(
     differences.map(({ name, to }) => [name, to] as const);
   const kind = batch[0]?.kind;
   assert(kind !== undefined && kind !== "add-replicas", "a batch has changes that one request makes");
+  assert(kind !== "add-schema" && kind !== "configure-subject", "changes of schemas go to the registry");
   assert(!how.validateOnly || VALIDATED.includes(kind), "a request that cannot be validated is not sent for that");
   const options = { validateOnly: how.validateOnly };
   switch (kind) {

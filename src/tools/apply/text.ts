@@ -4,6 +4,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { aclKey } from "../cluster-file/acls.js";
 import type { Change, Difference } from "../cluster-file/plan.js";
+import { TYPE_NAMES } from "../cluster-file/schemas/wanted.js";
 import { amountText } from "../../platform/format/amounts.js";
 import { resourceWords } from "../access/acls.js";
 import { lossText } from "../common/loss.js";
@@ -20,11 +21,14 @@ const VERBS: { readonly [kind in Change["kind"]]: string } = {
   "set-password": "change",
   "add-acl": "create",
   "set-quota": "set",
+  "add-schema": "add",
+  "configure-subject": "change",
 };
 
 export function subjectOf({ kind, name }: Change): string {
   if (kind === "configure-cluster") return "settings";
   if (kind === "configure-group") return `group ${name}`;
+  if (kind === "add-schema" || kind === "configure-subject") return `subject ${name}`;
   if (kind === "create-user" || kind === "set-password") return `user ${name}`;
   return `${kind === "add-acl" ? "ACL of" : kind === "set-quota" ? "quota of" : "topic"} ${name}`;
 }
@@ -53,9 +57,12 @@ function detailsOf(change: Change, same: readonly Change[]): string {
     case "configure-topic":
     case "configure-group":
     case "configure-cluster":
+    case "configure-subject":
       return differencesText(change.config);
     case "set-quota":
       return differencesText(change.values);
+    case "add-schema":
+      return `${TYPE_NAMES[change.type]}, ${change.latest === null ? "first version" : `after version ${change.latest}`}`;
     case "add-partitions":
       return `partitions ${change.from} -> ${change.to}; keys will map to other partitions`;
     case "add-replicas":

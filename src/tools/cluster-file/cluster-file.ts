@@ -1,15 +1,16 @@
 /**
- * A file that describes topics, groups, users, ACLs, quotas and settings of a cluster. What it does not name is left alone. docs/operate/apply.md is the manual.
+ * A file that describes topics, groups, users, ACLs, quotas, schemas and settings of a cluster. What it does not name is left alone. docs/operate/apply.md is the manual.
  *
  *     sources.ts ─▶ yaml.ts ─┬─▶ read.ts ────────────────────┬─▶ merge.ts ─▶ ClusterFile ─┬─▶ plan.ts ─▶ changes ─▶ data-loss.ts
  *                            └─▶ kubernetes.ts ─▶ strimzi.ts ┘              ClusterState ─┴─▶ write.ts ─▶ text
  *
- * Several files and documents make one ClusterFile; places.ts says how a `line` names its file. All of it is pure but sources.ts and load.ts.
+ * Several files and documents make one ClusterFile; places.ts says how a `line` names its file. All of it is pure but sources.ts, load.ts and schemas/.
  * `tools/apply` observes and changes a cluster by Kafka's protocol, `testing/kit/from.ts` one inside a test.
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import type { ScramMechanism } from "../../protocol/security/scram.js";
+import type { SchemaEntry } from "./schemas/wanted.js";
 
 export interface ClusterFile {
   readonly topics: readonly WantedTopic[];
@@ -19,6 +20,7 @@ export interface ClusterFile {
   readonly quotas: readonly WantedQuota[];
   /** Defaults of all brokers. */
   readonly settings: readonly WantedSetting[];
+  readonly schemas?: readonly SchemaEntry[];
   /** Named, but neither created, changed nor deleted. */
   readonly unmanagedTopics?: readonly string[];
 }

@@ -7,11 +7,14 @@ import { type Finding, isResource, ONLY_STRIMZI, readResource, secretValue } fro
 import { type Agree, agreement, collisions, mergeDocuments } from "./merge.js";
 import { placeText, startOf } from "./places.js";
 import { readSections, SECTIONS } from "./read.js";
+import type { SchemaEntry } from "./schemas/wanted.js";
 import { attempt, Mistake, parseDocuments } from "./yaml.js";
 
 export interface Source {
   /** For messages. */
   readonly name: string;
+  /** Where it was read, which in a mounted folder is not its name. */
+  readonly path?: string;
   readonly content: Uint8Array | { readonly wrong: string };
   /** Where a path in the file leads. Left out: paths stay as they are written. */
   readonly resolve?: (path: string) => string;
@@ -77,6 +80,10 @@ function readSource({ name, content, resolve = (path) => path }: Source, start: 
   if (trees.length === 0) throw new Mistake(start + 1, `the file is empty; expected any of ${SECTIONS.join(", ")}`);
   const resolved = (user: WantedUser): WantedUser =>
     user.password?.from === "file" ? { ...user, password: { from: "file", text: resolve(user.password.text) } } : user;
+  const resolvedSchema = (entry: SchemaEntry): SchemaEntry =>
+    entry.source !== null && "file" in entry.source
+      ? { ...entry, source: { file: resolve(entry.source.file) } }
+      : entry;
   return trees.flatMap((tree) =>
     collect("", (): readonly Finding[] => {
       if (isResource(tree)) return readResource(tree, collect);
@@ -84,7 +91,8 @@ function readSource({ name, content, resolve = (path) => path }: Source, start: 
       if (/(^|[\\/])kustomization\.ya?ml$/.test(name))
         return [{ is: "skipped", line: tree.line, what: "Kustomization", why: ONLY_STRIMZI, mayHaveTopics: true }];
       const file = readSections(tree, collect);
-      return [{ is: "wanted", line: tree.line, file: { ...file, users: file.users.map(resolved) } }];
+      const schemas = file.schemas && { schemas: file.schemas.map(resolvedSchema) };
+      return [{ is: "wanted", line: tree.line, file: { ...file, users: file.users.map(resolved), ...schemas } }];
     }),
   );
 }

@@ -1,12 +1,14 @@
-/** Reads a cluster's files and the passwords that they name from this machine. */
+/** Reads a cluster's files and the passwords and schemas that they name from this machine. */
 import { counted } from "../../platform/base/counted.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { someNames } from "../../platform/format/lists.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
 import { absolutePath, environment } from "../../platform/host/process/process.js";
 import type { ClusterFile, Problem, WantedUser } from "./cluster-file.js";
-import { readSources } from "./documents.js";
+import { readSources, type Source } from "./documents.js";
 import { located, type Origin } from "./places.js";
+import { loadSchemas } from "./schemas/files.js";
+import type { WantedSubject } from "./schemas/wanted.js";
 import { findSources, type Input } from "./sources.js";
 import { unknownSettings } from "./unknown-settings.js";
 
@@ -17,6 +19,8 @@ export interface LoadedFile extends Origin {
   readonly file: ClusterFile;
   /** By user. */
   readonly passwords: ReadonlyMap<string, string>;
+  /** Those of the file, and of the files that they import. */
+  readonly subjects: readonly WantedSubject[];
   /** Nothing may be applied unless this is empty. They are `located`. */
   readonly problems: readonly Problem[];
   /** What was skipped. */
@@ -41,13 +45,14 @@ export function loadClusterFile(path: string, { bytes }: { readonly bytes?: Uint
 
 export function loadClusterFiles(inputs: readonly Input[], options: LoadOptions = {}): LoadedFile {
   const { recursive = false, isForThisBuild = false, select = (all) => all } = options;
-  const { sources, leftOut } = findSources(inputs, { recursive });
+  const { sources: found, leftOut } = findSources(inputs, { recursive });
+  const { sources, read, schemas } = readWithSchemas(found);
   const [first = "", ...others] = new Set(inputs.map((one) => (typeof one === "string" ? one : one.name)));
   const path = others.length === 0 ? first : `${first} with ${counted(others.length, "other")}`;
   const origin = { path, files: sources.map(({ name }) => name) };
-  const read = readSources(sources);
-  const problems = [...read.problems];
   const file = select(read.file);
+  const hasSchemas = (file.schemas?.length ?? 0) > 0;
+  const problems = [...read.problems, ...(hasSchemas ? schemas.problems : [])];
   const passwords = new Map<string, string>();
   for (const { line, name, password } of file.users) {
     if (password === null) continue;
@@ -58,16 +63,30 @@ export function loadClusterFiles(inputs: readonly Input[], options: LoadOptions 
   // A run that ends before the cluster is asked still names all that it would probably refuse.
   const unknown = isForThisBuild || problems.length > 0 ? unknownSettings(file) : [];
   const passwordFiles = new Set(read.file.users.map(({ password }) => password?.from === "file" && password.text));
-  const unread = leftOut.filter((name) => !passwordFiles.has(absolutePath(name)));
+  const unread = leftOut.filter((name) => !passwordFiles.has(absolutePath(name)) && !isAmong(schemas.paths, name));
   return {
     ...origin,
     file,
     passwords,
+    subjects: hasSchemas ? schemas.subjects : [],
     problems: [...problems, ...unknown].map((one) => located(origin, one)),
     notes: [...leftOutNotes(unread), ...read.notes],
     unread: [...unread, ...read.unread],
   };
 }
+
+/** A folder may hold schemas that end with .json, which are no descriptions. That is known once the others are read. */
+function readWithSchemas(sources: readonly Source[]) {
+  const readAll = (some: readonly Source[]) => {
+    const read = readSources(some);
+    return { sources: some, read, schemas: loadSchemas(read.file.schemas ?? []) };
+  };
+  const first = readAll(sources);
+  const others = sources.filter(({ name, path }) => !isAmong(first.schemas.paths, path ?? name));
+  return others.length === sources.length || others.length === 0 ? first : readAll(others);
+}
+
+const isAmong = (paths: ReadonlySet<string>, name: string): boolean => paths.has(absolutePath(name));
 
 function leftOutNotes(names: readonly string[]): readonly string[] {
   const about = (some: readonly string[], why: string) =>

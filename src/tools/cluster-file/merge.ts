@@ -12,6 +12,7 @@ import {
   type WantedUser,
 } from "./cluster-file.js";
 import { fileIndexOf, lineInFile, placeText } from "./places.js";
+import type { SchemaEntry } from "./schemas/wanted.js";
 import { isSameValue, type Scope } from "./settings.js";
 import { amountText } from "../../platform/format/amounts.js";
 
@@ -51,6 +52,11 @@ export function agreement(files: readonly string[], problems: Problem[]): Agree 
 export function mergeDocuments(documents: readonly ClusterFile[], agree: Agree): ClusterFile {
   const all = <Section extends keyof ClusterFile>(section: Section) =>
     documents.flatMap((one): readonly NonNullable<ClusterFile[Section]>[number][] => one[section] ?? []);
+  const schemas = joined(
+    all("schemas"),
+    ({ subject }) => subject,
+    (same) => mergeSchema(same, agree),
+  );
   return {
     topics: joined(all("topics"), nameOf, (same) => mergeTopic(same, agree)),
     groups: joined(all("groups"), nameOf, (same) => ({
@@ -65,6 +71,7 @@ export function mergeDocuments(documents: readonly ClusterFile[], agree: Agree):
       (same) => mergeQuota(same, agree),
     ),
     settings: mergeSettings("broker", "settings", all("settings"), agree),
+    ...(schemas.length > 0 && { schemas }),
     unmanagedTopics: all("unmanagedTopics"),
   };
 }
@@ -134,6 +141,24 @@ function mergeUser(same: Some<WantedUser>, agree: Agree): WantedUser {
     mechanisms: mechanisms?.value ?? null,
     ...(secret && { secret: secret.value }),
   };
+}
+
+function mergeSchema(same: Some<SchemaEntry>, agree: Agree): SchemaEntry {
+  const subject = `subject ${same[0].subject}`;
+  const level = agree(
+    `${subject}: compatibility`,
+    stated(same, (entry) => entry.level),
+  );
+  const written = ({ source, type, references }: SchemaEntry) => JSON.stringify([source, type, references]);
+  const withSchema = agree(
+    `${subject}: the schema`,
+    stated(same, (entry) => entry.source && entry),
+    {
+      isSame: (a, b) => written(a) === written(b),
+      text: null,
+    },
+  );
+  return { ...(withSchema?.value ?? same[0]), level: level?.value ?? null };
 }
 
 function mergeQuota(same: Some<WantedQuota>, agree: Agree): WantedQuota {

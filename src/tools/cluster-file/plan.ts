@@ -5,6 +5,7 @@ import { nearestOf } from "../../platform/base/similar-names.js";
 import { foldedTopicName } from "../../controller/metadata/topic-name.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
 import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
+import type { SchemaType } from "../../protocol/schemas/format.js";
 import { aclKey } from "./acls.js";
 import {
   type ClusterFile,
@@ -50,6 +51,9 @@ export type Change = { readonly line: number | null; readonly name: string } & (
   | { readonly kind: "create-user" | "set-password"; readonly credentials: readonly NewCredential[] }
   | { readonly kind: "add-acl"; readonly acl: Acl }
   | { readonly kind: "set-quota"; readonly entity: QuotaEntity; readonly values: readonly Difference<number>[] }
+  /** Planned by schemas/plan.ts, which has to ask the registry. `latest` is null for a new subject. */
+  | { readonly kind: "add-schema"; readonly type: SchemaType; readonly latest: number | null }
+  | { readonly kind: "configure-subject"; readonly config: readonly Difference<string>[] }
 );
 
 export type ChangeOf<Kind extends Change["kind"]> = Change & { readonly kind: Kind };

@@ -16,11 +16,12 @@ import {
 } from "./cluster-file.js";
 import { bare, type Collect, entriesOf, fieldsOf, itemsOf, namedEntries, textOf, textsOf } from "./fields.js";
 import { lineInFile } from "./places.js";
+import { readSchemaEntry, SCHEMA_EXAMPLE } from "./schemas/read.js";
 import { readSetting, type Scope } from "./settings.js";
 import { amountOf, expectedAmount, wholeNumber } from "../../platform/format/amounts.js";
 import { type Entry, Mistake, type Tree } from "./yaml.js";
 
-export const SECTIONS = ["topics", "groups", "users", "acls", "quotas", "settings"] as const;
+export const SECTIONS = ["topics", "groups", "users", "acls", "quotas", "schemas", "settings"] as const;
 const QUOTAS = [...CLIENT_QUOTAS, CONNECTION_RATE] as const;
 const GROUP_EXAMPLE = "{config: {share.auto.offset.reset: earliest}}";
 const PARTITIONS_MAX = 1_000_000;
@@ -50,6 +51,9 @@ export function readSections(document: Tree, collect: Collect): ClusterFile {
   );
   const acls = section("acls", itemsOf).flatMap((tree, i) => collect(`ACL ${i + 1}: `, () => readAcls(tree)));
   const quotas = section("quotas", itemsOf).flatMap((tree, i) => collect(`quota ${i + 1}: `, () => [readQuota(tree)]));
+  const schemas = section("schemas", (tree) => namedEntries(tree, `orders-value: ${SCHEMA_EXAMPLE}`)).flatMap((entry) =>
+    collect(`subject ${entry.key}: `, () => [readSchemaEntry(entry)]),
+  );
   const settings = section("settings", (tree) => entriesOf(tree, "log.retention.ms: 3d")).flatMap((entry) =>
     collect("settings: ", () => [readSetting("broker", entry)]),
   );
@@ -60,6 +64,7 @@ export function readSections(document: Tree, collect: Collect): ClusterFile {
     acls,
     quotas: unique(quotas, ({ entity }) => `the quota of ${entityText(entity)}`),
     settings: unique(settings, ({ name }) => name),
+    ...(schemas.length > 0 && { schemas: unique(schemas, ({ subject }) => `subject ${subject}`) }),
   };
 }
 

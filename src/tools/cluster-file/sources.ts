@@ -9,6 +9,8 @@ export const FILE_MAX_BYTES = 16 * 2 ** 20;
 const ENTRIES_MAX = 20_000;
 const DEPTH_MAX = 20;
 const DESCRIPTION = /\.(ya?ml|json)$/i;
+/** Read where a description names them. */
+const SCHEMA = /\.(avsc|proto)$/i;
 const DOCUMENTATION = /\.md$|^(README|LICENSE|(CODE)?OWNERS)$/i;
 
 /** A path, or the content itself, in which relative paths begin at the working directory. */
@@ -28,15 +30,21 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
   const isFull = () => bytes > FILE_MAX_BYTES || entries > ENTRIES_MAX;
   const refuse = (name: string, wrong: string) => void sources.push({ name, content: { wrong } });
 
-  const add = (name: string, content: Source["content"], folder: string) => {
+  const add = (name: string, content: Source["content"], folder: string, at?: string) => {
     bytes += "wrong" in content ? 0 : content.length;
     if (isFull())
       refuse(name, `with this one the files have more than ${sizeText(FILE_MAX_BYTES)}, which is the limit`);
-    else sources.push({ name, content, resolve: (path) => pathBeside(folder, path) });
+    else
+      sources.push({
+        name,
+        content,
+        ...(at !== undefined && { path: at }),
+        resolve: (path) => pathBeside(folder, path),
+      });
   };
   const visit = (name: string, path: string, depth: number): void => {
     const inside = readInputFolder(path);
-    if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."));
+    if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."), path);
     if ("wrong" in inside) return refuse(name, inside.wrong);
     entries += inside.length;
     if (isFull()) return refuse(name, `more than ${ENTRIES_MAX} files and folders, which is the limit`);
@@ -49,7 +57,7 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
   const visitEntry = (name: string, entry: FolderEntry, depth: number): void => {
     if (entry.isFolder ? recursive : DESCRIPTION.test(entry.name)) visit(name, entry.path, depth + 1);
     else if (entry.isFolder) leftOut.push(`${name}/`);
-    else if (!DOCUMENTATION.test(entry.name)) leftOut.push(name);
+    else if (!DOCUMENTATION.test(entry.name) && !SCHEMA.test(entry.name)) leftOut.push(name);
   };
 
   for (const input of new Set(inputs)) {

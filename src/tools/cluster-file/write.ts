@@ -19,7 +19,8 @@ export interface Description {
   readonly leftOut: readonly string[];
 }
 
-export function describeCluster(state: ClusterState): Description {
+/** @param schemas the section of that name */
+export function describeCluster(state: ClusterState, schemas: object = {}): Description {
   const topics = [...state.topics].filter(([name, { isInternal }]) => !isInternal && !name.startsWith("__"));
   const isWildcard = ({ entity }: ClusterState["quotas"][number]) => Object.values(entity).includes("*");
   const sections = {
@@ -33,6 +34,7 @@ export function describeCluster(state: ClusterState): Description {
     acls: aclEntries(state.acls.filter(isWritable)),
     quotas: state.quotas.filter((one) => !isWildcard(one)).map(quotaEntry),
     settings: values([...state.settings]),
+    schemas,
   };
   const data = Object.fromEntries(
     Object.entries(sections).filter(([name, one]) => name === "topics" || Object.keys(one).length > 0),

@@ -233,14 +233,14 @@ function merged(entries: readonly Entry[]): readonly Entry[] {
   return [...byKey.values()];
 }
 
-/** Each entry of a section on one line. @param sections maps, arrays, objects and scalars */
+/** Each entry of a section on one line, except those with the text of a schema. @param sections maps, arrays, objects and scalars */
 export function yamlText(sections: object): string {
   const document = new yaml.Document(sections, { aliasDuplicateObjects: false, compat: "yaml-1.1" }); // Helm reads `no` as false
   const { contents } = document;
   for (const { value: section } of yaml.isMap(contents) ? contents.items : [])
     for (const item of yaml.isCollection(section) ? section.items : []) {
       const entry: unknown = yaml.isPair(item) ? item.value : item;
-      if (yaml.isCollection(entry)) entry.flow = true;
+      if (yaml.isCollection(entry)) entry.flow = !(yaml.isMap(entry) && entry.has("schema"));
     }
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }

@@ -5,6 +5,8 @@ export const UNHEALTHY = 2;
 export interface CommandResult {
   readonly text: string;
   readonly data: unknown;
+  /** Printed in place of `data`, where that cannot hold all digits of a number. */
+  readonly json?: string;
   /** The text is YAML for a program to read, so its lines stay as they are. */
   readonly isFile?: boolean;
   /** 0 when left out. */

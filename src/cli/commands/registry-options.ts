@@ -1,0 +1,16 @@
+/** The options of commands that use a schema registry. */
+import { type Command, Option } from "../command-line.js";
+
+export interface RegistryOptions {
+  readonly registry?: string;
+  readonly registryCa?: string;
+}
+
+/** The URL has no parser, whose errors would quote it with its password. */
+export function registryOptions(command: Command): Command {
+  const about =
+    "Schema registry to use (default: the cluster's). Its login is in the URL, in KONTIKI_REGISTRY_LOGIN as USER:PASSWORD, or in KONTIKI_REGISTRY_TOKEN";
+  return command
+    .addOption(new Option("--registry <url>", about).env("KONTIKI_REGISTRY"))
+    .option("--registry-ca <file>", "Certificates in PEM that are trusted for --registry");
+}

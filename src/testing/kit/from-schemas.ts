@@ -1,0 +1,50 @@
+/** The schemas of `startTestCluster({ from })`. The registry knows only callers, so one has all rights for that time. */
+import { RegistryClient } from "../../client/schemas/registry-client.js";
+import { errorMessage } from "../../platform/base/realm.js";
+import { type Acl, ANY, entryText, resourceText } from "../../protocol/security/acl/acl.js";
+import type { Problem } from "../../tools/cluster-file/cluster-file.js";
+import { breakProblems, planSchemas } from "../../tools/cluster-file/schemas/plan.js";
+import { Registrar } from "../../tools/cluster-file/schemas/register.js";
+import type { WantedSubject } from "../../tools/cluster-file/schemas/wanted.js";
+import { isSettled } from "./health.js";
+import type { Nodes } from "./nodes.js";
+import { atBroker } from "./registry.js";
+
+const CALLER = { principal: { type: "Test", name: "from" }, host: "127.0.0.1" } as const;
+const RIGHT: Acl = {
+  ...{ type: "topic", name: ANY, pattern: "literal" },
+  ...{ principal: "Test:from", host: ANY, operation: "all", permission: "allow" },
+};
+
+/** @returns why not all are registered */
+export async function registerSchemas(nodes: Nodes, wanted: readonly WantedSubject[]): Promise<readonly Problem[]> {
+  const registry = new RegistryClient({
+    name: "the registry",
+    call: (call) => atBroker(nodes, ({ schemas }) => schemas.call(call, CALLER)),
+  });
+  await setRight(nodes, "");
+  const { subjects, problems } = await planSchemas(registry, wanted);
+  const refusals = [...problems, ...subjects.flatMap(breakProblems)];
+  if (refusals.length > 0) return refusals;
+  const registrar = new Registrar(registry);
+  for (const plan of subjects) {
+    try {
+      await registrar.setLevel(plan);
+      await registrar.register(plan);
+    } catch (error) {
+      return [{ line: plan.wanted.line, message: `subject ${plan.wanted.subject}: ${errorMessage(error)}` }];
+    }
+  }
+  await setRight(nodes, null);
+  return [];
+}
+
+/** @param value null removes it */
+async function setRight(nodes: Nodes, value: "" | null): Promise<void> {
+  const changes = [{ name: entryText(RIGHT), value }];
+  await nodes.admin("schemas", {
+    kind: "alter-security",
+    alterations: [{ type: "acl", name: resourceText(RIGHT), changes }],
+  });
+  await nodes.expect("from", () => isSettled(nodes));
+}

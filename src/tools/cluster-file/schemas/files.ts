@@ -1,0 +1,162 @@
+/**
+ * Reads the files of schemas, and those that they import. An import becomes a subject of its own, named as Confluent's
+ * serializers name it: by the import's path, the `$ref`, or Avro's full name.
+ */
+import { decodeText } from "../../../platform/base/text-file.js";
+import { listed } from "../../../platform/format/lists.js";
+import { readInputFile, readInputFolder } from "../../../platform/host/disk/input-file.js";
+import { absolutePath, pathBeside } from "../../../platform/host/process/process.js";
+import { SCHEMA_LIMITS, type SchemaType } from "../../../protocol/schemas/format.js";
+import type { Problem } from "../cluster-file.js";
+import { attempt, Mistake } from "../yaml.js";
+import { avroNames, importsOf, typeOfFile } from "./imports.js";
+import type { SchemaEntry, WantedReference, WantedSchema, WantedSubject } from "./wanted.js";
+
+/** UTF-16 takes twice the bytes of the text that is sent. */
+export const SCHEMA_FILE_MAX_BYTES = 2 * SCHEMA_LIMITS.textBytes;
+
+export interface LoadedSchemas {
+  /** Each once. */
+  readonly subjects: readonly WantedSubject[];
+  /** Absolute paths of the files that are named or imported. */
+  readonly paths: ReadonlySet<string>;
+  readonly problems: readonly Problem[];
+}
+
+export function loadSchemas(entries: readonly SchemaEntry[]): LoadedSchemas {
+  const files = new SchemaFiles(entries);
+  const problems = entries.flatMap((entry) => {
+    const { line, subject, references } = entry;
+    const mistake = attempt(() => files.add(entry, { importers: [], references }));
+    return mistake instanceof Mistake ? [{ line, message: `subject ${subject}: ${mistake.message}` }] : [];
+  });
+  return { subjects: [...files.subjects.values()], paths: files.paths, problems };
+}
+
+/** Without a byte-order mark, and with LF at the ends of lines. */
+export const schemaTextOf = (bytes: Uint8Array): string => decodeText(bytes).text.replace(/\r\n?/g, "\n");
+
+interface Trail {
+  /** The files that have led here, the nearest first. */
+  readonly importers: readonly string[];
+  /** Those of the entry, which hold for the imports of its imports too. */
+  readonly references: readonly WantedReference[];
+}
+
+class SchemaFiles {
+  readonly subjects = new Map<string, WantedSubject>();
+  readonly paths = new Set<string>();
+  /** The full name of the outermost type, by path. */
+  readonly #avroNames = new Map<string, string | undefined>();
+
+  constructor(private readonly entries: readonly SchemaEntry[]) {}
+
+  /** @throws Mistake */
+  add(entry: SchemaEntry, trail: Trail): void {
+    const { line, subject, source } = entry;
+    const before = this.subjects.get(subject)?.schema;
+    const isRead = source !== null && "file" in source && before?.path === absolutePath(source.file);
+    const schema = source === null || isRead ? null : this.#schemaOf(entry, source, trail);
+    const known = this.subjects.get(subject);
+    if (schema !== null && known?.schema != null && known.schema.text !== schema.text) {
+      const both = listed([known.schema, schema].map(({ path }) => path ?? "one that is written out"));
+      throw new Mistake(line, `${subject} would get two schemas, ${both}: give the import a reference`);
+    }
+    const level = entry.level ?? known?.level ?? null;
+    const isImport = trail.importers.length > 0;
+    this.subjects.set(subject, {
+      line: isImport ? (known?.line ?? line) : line,
+      subject,
+      level,
+      schema: known?.schema ?? schema,
+    });
+  }
+
+  #schemaOf(entry: SchemaEntry, source: NonNullable<SchemaEntry["source"]>, trail: Trail): WantedSchema {
+    const { line } = entry;
+    const path = "file" in source ? absolutePath(source.file) : null;
+    const text = "text" in source ? source.text : this.#read(line, absolutePath(source.file), trail);
+    const type = entry.type ?? typeOfFile(path ?? "", text);
+    if (type === null)
+      throw new Mistake(
+        line,
+        `${path} does not end with .avsc, .proto or .json: give its type, avro, protobuf or json`,
+      );
+    const importers = path === null ? [] : [path, ...trail.importers];
+    const references = [...entry.references];
+    const missing: string[] = [];
+    for (const name of importsOf(type, text)) {
+      if (references.some((reference) => reference.name === name)) continue;
+      const given = trail.references.find((reference) => reference.name === name);
+      const file = given === undefined ? this.#find(line, type, name, importers) : null;
+      if (given !== undefined) references.push(given);
+      else if (file === null) missing.push(name);
+      else if (file !== path) {
+        const subject = name.replace(/^(\.\.?\/)+/, "");
+        const stated = this.entries.find((other) => other.subject === subject)?.references ?? [];
+        this.add({ line, subject, level: null, source: { file }, type, references: stated }, { ...trail, importers });
+        references.push({ name, subject, version: null });
+      }
+    }
+    return { path, type, text, references, missing };
+  }
+
+  #read(line: number, path: string, { importers }: Trail): string {
+    if (importers.includes(path)) {
+      const circle = [path, ...importers].toReversed().join(" -> ");
+      throw new Mistake(line, `a registry cannot hold imports that lead in a circle: ${circle}`);
+    }
+    if (importers.length > SCHEMA_LIMITS.depth)
+      throw new Mistake(line, `imports are nested more than ${SCHEMA_LIMITS.depth} levels deep`);
+    this.paths.add(path);
+    const bytes = readInputFile(path, SCHEMA_FILE_MAX_BYTES);
+    if ("wrong" in bytes) throw new Mistake(line, bytes.wrong);
+    return schemaTextOf(bytes);
+  }
+
+  /** @returns null if no file has it */
+  #find(line: number, type: SchemaType, name: string, importers: readonly string[]): string | null {
+    const folders = importers.map((path) => pathBeside(path, ".."));
+    const [beside] = folders;
+    if (beside === undefined || /^([a-z][a-z\d+.-]*:|\/)|\p{Cc}/iu.test(name)) return null;
+    if (type === "AVRO") return this.#findAvro(line, name, beside);
+    // Protobuf's paths begin at the root of all files, which may lie above.
+    const roots = type === "JSON" ? [beside] : [...folders, ...(name.includes("/") ? foldersAbove(beside) : [])];
+    return roots.map((root) => pathBeside(root, name)).find(isFile) ?? null;
+  }
+
+  /** Of several files that define the type, the one that is named after it. */
+  #findAvro(line: number, name: string, folder: string): string | null {
+    const entries = readInputFolder(folder);
+    const files = entries === null || "wrong" in entries ? [] : entries;
+    const defining = files.filter(({ path }) => /\.(avsc|json)$/i.test(path) && this.#avroNameOf(path) === name);
+    const stems = [name, name.replace(/.*\./, "")].map((stem) => stem.toLowerCase());
+    const named = defining.filter((file) => stems.includes(file.name.replace(/\.\w+$/, "").toLowerCase()));
+    const [first, second] = named.length === 1 ? named : defining;
+    if (second === undefined) return first?.path ?? null;
+    const all = listed(defining.map((file) => file.name));
+    throw new Mistake(line, `${all} define ${name}: rename the right one to ${name}.avsc, or give a reference`);
+  }
+
+  #avroNameOf(path: string): string | undefined {
+    if (!this.#avroNames.has(path)) {
+      const bytes = readInputFile(path, SCHEMA_FILE_MAX_BYTES);
+      this.#avroNames.set(path, "wrong" in bytes ? undefined : avroNames(schemaTextOf(bytes)).defined[0]);
+    }
+    return this.#avroNames.get(path);
+  }
+}
+
+function foldersAbove(folder: string): readonly string[] {
+  const parent = pathBeside(folder, "..");
+  return parent === folder ? [] : [parent, ...foldersAbove(parent)];
+}
+
+/** A name that is too long for a path is in no file either. */
+function isFile(path: string): boolean {
+  try {
+    return !("wrong" in readInputFile(path, SCHEMA_FILE_MAX_BYTES));
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,74 @@
+/** What a schema's text needs of other files, found without parsing it as a schema. Pure. */
+import { SchemaError, type SchemaType } from "../../../protocol/schemas/format.js";
+import { isJsonArray, isJsonObject, type Json, parseJson } from "../../../protocol/schemas/json-text.js";
+
+const AVRO_PRIMITIVES = /^(null|boolean|int|long|float|double|bytes|string)$/;
+const AVRO_NAMED = /^(record|error|enum|fixed)$/;
+/** Every registry knows these. */
+const PROTOBUF_BUILT_IN = /^(google\/(protobuf|type)|confluent)\//;
+/** Comments and strings are matched too, so that an import within them is passed over. */
+const PROTOBUF_PART =
+  /\/\/.*|\/\*[^]*?(?:\*\/|$)|\bimport\s*(?:(?:public|weak)\s*)?(?:"([^"\n]*)"|'([^'\n]*)')|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
+/** Keywords of JSON Schema whose values are data. */
+const JSON_DATA = /^(const|default|enum|examples)$/;
+/** Those whose keys are names that a user has chosen. */
+const JSON_MAPS = /^(properties|patternProperties|definitions|\$defs|dependencies|dependentSchemas)$/;
+
+/** The names of its references, each once, in the order of the text. None for a text that is no JSON, if it has to be. */
+export function importsOf(type: SchemaType, text: string): readonly string[] {
+  if (type === "AVRO") {
+    const { used, defined } = avroNames(text);
+    return [...new Set(used)].filter((name) => !defined.includes(name));
+  }
+  if (type === "JSON") return [...new Set(jsonRefs(jsonOf(text)))].filter((name) => name !== "");
+  const paths = Array.from(text.matchAll(PROTOBUF_PART), ([, double, single]) => double ?? single ?? []).flat();
+  return [...new Set(paths)].filter((path) => !PROTOBUF_BUILT_IN.test(path));
+}
+
+/** Full names. The first that is defined is the outermost. */
+export function avroNames(text: string): { readonly defined: readonly string[]; readonly used: readonly string[] } {
+  const [defined, used]: [string[], string[]] = [[], []];
+  const full = (name: string, space: string) => (name.includes(".") || space === "" ? name : `${space}.${name}`);
+  const visit = (json: Json | undefined, space: string): void => {
+    if (typeof json === "string" && !AVRO_PRIMITIVES.test(json)) used.push(full(json, space));
+    if (isJsonArray(json)) for (const branch of json) visit(branch, space);
+    if (!isJsonObject(json)) return;
+    const [type, name, namespace, fields] = ["type", "name", "namespace", "fields"].map((key) => json.get(key));
+    if (type === "array" || type === "map") return visit(json.get(type === "map" ? "values" : "items"), space);
+    if (typeof type !== "string" || !AVRO_NAMED.test(type)) return visit(type, space);
+    if (typeof name !== "string") return;
+    const own = full(name, typeof namespace === "string" ? namespace : space);
+    defined.push(own);
+    for (const field of isJsonArray(fields) ? fields : [])
+      if (isJsonObject(field)) visit(field.get("type"), own.slice(0, Math.max(0, own.lastIndexOf("."))));
+  };
+  visit(jsonOf(text), "");
+  return { defined, used };
+}
+
+/** By the extension. Avro is JSON too, and is often saved as that. */
+export function typeOfFile(path: string, text: string): SchemaType | null {
+  if (/\.avsc$/i.test(path)) return "AVRO";
+  if (/\.proto$/i.test(path)) return "PROTOBUF";
+  if (!/\.(json|jsonschema)$/i.test(path)) return null;
+  return avroNames(text).defined.length > 0 ? "AVRO" : "JSON";
+}
+
+function jsonRefs(json: Json): readonly string[] {
+  if (isJsonArray(json)) return json.flatMap(jsonRefs);
+  if (!isJsonObject(json)) return [];
+  return [...json].flatMap(([key, value]) => {
+    if (key === "$ref" && typeof value === "string") return value.replace(/#.*/s, "");
+    if (JSON_MAPS.test(key) && isJsonObject(value)) return jsonRefs([...value.values()]);
+    return JSON_DATA.test(key) ? [] : jsonRefs(value);
+  });
+}
+
+function jsonOf(text: string): Json {
+  try {
+    return parseJson(text, { comments: true });
+  } catch (error) {
+    if (error instanceof SchemaError) return null;
+    throw error;
+  }
+}

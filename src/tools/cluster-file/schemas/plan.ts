@@ -1,0 +1,199 @@
+/**
+ * What a registry lacks of the wanted subjects, and whether it would take that. It changes nothing.
+ *
+ * A registry can only check a schema whose imports it has, under the level that is in force. So schemas are compared
+ * here too, and where the registry can be asked its verdict counts.
+ */
+import { isRefusal, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "../../../client/schemas/errors.js";
+import type { RegistryClient } from "../../../client/schemas/registry-client.js";
+import type { Level, RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
+import { listed } from "../../../platform/format/lists.js";
+import { SchemaError, type SchemaImport } from "../../../protocol/schemas/format.js";
+import { formatOf } from "../../../protocol/schemas/formats.js";
+import type { Problem } from "../cluster-file.js";
+import { type Break, breaksOf, breakText, comparedVersions, type TypedSource } from "./compare.js";
+import { TYPE_NAMES, type WantedReference, type WantedSchema, type WantedSubject } from "./wanted.js";
+
+export interface SubjectPlan {
+  readonly wanted: WantedSubject;
+  /** Null is the registry's default. */
+  readonly levelChange: { readonly from: Level | null; readonly to: Level | null } | null;
+  /** In force after that change. */
+  readonly level: Level;
+  /** Null for a subject without versions. */
+  readonly latest: number | null;
+  /** The version that has the wanted schema already. */
+  readonly found: RegisteredSchema | null;
+  /** What is to be registered. A reference without a version is to a schema that is registered before it. */
+  readonly added: WantedSchema | null;
+  readonly breaks: readonly Break[];
+}
+
+export interface SchemasPlan {
+  /** Each after those that it refers to. */
+  readonly subjects: readonly SubjectPlan[];
+  /** Subjects that have no plan, and why. Nothing may be changed unless there are neither these nor breaks. */
+  readonly problems: readonly Problem[];
+}
+
+/** Ends the planning of one subject. Without a message: a subject that it refers to has the problem. */
+class Unplanned extends Error {}
+
+/** @throws NoRegistry, and the errors of the transport */
+export async function planSchemas(registry: RegistryClient, wanted: readonly WantedSubject[]): Promise<SchemasPlan> {
+  const planner = new Planner(registry, wanted);
+  for (const subject of wanted) await planner.plan(subject, []);
+  return { subjects: planner.plans, problems: planner.problems };
+}
+
+/** One for each break. */
+export function breakProblems({ wanted: { line, subject, schema }, level, breaks }: SubjectPlan): readonly Problem[] {
+  const what = `subject ${subject}: ${schema?.path ?? "the schema"} breaks ${level}`;
+  return breaks.map((found) => ({ line, message: `${what}: ${breakText(found)}` }));
+}
+
+/** @returns null while a version is not known */
+export function asRegistered({ type, text, references }: WantedSchema): Schema | null {
+  const isKnown = (reference: WantedReference): reference is SchemaReference => reference.version !== null;
+  return references.every(isKnown) ? { type, text, references } : null;
+}
+
+interface Planned {
+  readonly plan: SubjectPlan;
+  /** Of a schema that is to be registered. */
+  readonly source: TypedSource | null;
+}
+
+class Planner {
+  readonly plans: SubjectPlan[] = [];
+  readonly problems: Problem[] = [];
+  readonly #wanted: ReadonlyMap<string, WantedSubject>;
+  readonly #planned = new Map<string, Planned | null>();
+  #defaultLevel: Level | null = null;
+
+  constructor(
+    private readonly registry: RegistryClient,
+    wanted: readonly WantedSubject[],
+  ) {
+    this.#wanted = new Map(wanted.map((subject) => [subject.subject, subject]));
+  }
+
+  /** @param trail the subjects that have led here. @returns null if there is a problem */
+  async plan(wanted: WantedSubject, trail: readonly string[]): Promise<Planned | null> {
+    const { line, subject } = wanted;
+    let planned = this.#planned.get(subject);
+    if (planned !== undefined) return planned;
+    try {
+      planned = await this.#plan(wanted, [...trail, subject]);
+      this.plans.push(planned.plan);
+    } catch (error) {
+      if (!(error instanceof Unplanned || error instanceof SchemaError || isAboutSubject(error))) throw error;
+      const why = error instanceof RegistryRefusal ? error.detail : error.message;
+      if (why !== "") this.problems.push({ line, message: `subject ${subject}: ${why}` });
+      planned = null;
+    }
+    this.#planned.set(subject, planned);
+    return planned;
+  }
+
+  async #plan(wanted: WantedSubject, trail: readonly string[]): Promise<Planned> {
+    const { registry } = this;
+    const { subject } = wanted;
+    const from = await registry.levelOf(subject);
+    const to = wanted.level === "default" ? null : (wanted.level ?? from);
+    const level = to ?? (this.#defaultLevel ??= await registry.defaultLevel());
+    const versions = ((await unlessMissing(registry.versions(subject))) ?? []).toSorted((a, b) => a - b);
+    const levelChange = from === to ? null : { from, to };
+    const plan = { wanted, levelChange, level, latest: versions.at(-1) ?? null, found: null, added: null, breaks: [] };
+    if (wanted.schema === null) return { plan, source: null };
+
+    const added = { ...wanted.schema, references: await this.#withVersions(wanted.schema.references, trail) };
+    const schema = asRegistered(added);
+    const found = schema && versions.length > 0 ? await registry.lookUp(subject, schema).catch(ifInvalid) : null;
+    if (found !== null) return { plan: { ...plan, found }, source: null };
+
+    const source = await this.#sourceOf(added);
+    requireValid(added, source);
+    const compared = comparedVersions(level, versions);
+    const verdict = schema && compared.length > 0 && !levelChange ? await registry.check(subject, schema) : null;
+    const breaks = verdict?.isCompatible === true ? [] : await this.#breaks(subject, level, source, compared);
+    const reported = verdict?.isCompatible === false && breaks.length === 0 ? [reportedBreak(verdict.messages)] : [];
+    return { plan: { ...plan, added, breaks: [...breaks, ...reported] }, source };
+  }
+
+  async #withVersions(references: readonly WantedReference[], trail: readonly string[]) {
+    const resolved: WantedReference[] = [];
+    for (const reference of references)
+      resolved.push({ ...reference, version: await this.#versionOf(reference, trail) });
+    return resolved;
+  }
+
+  async #versionOf({ name, subject, version }: WantedReference, trail: readonly string[]): Promise<number | null> {
+    const wanted = this.#wanted.get(subject);
+    if (version === null && wanted?.schema != null) {
+      if (trail.includes(subject))
+        throw new Unplanned(`references lead in a circle: ${[...trail, subject].join(" -> ")}`);
+      const planned = await this.plan(wanted, trail);
+      if (planned === null) throw new Unplanned();
+      return planned.plan.found?.version ?? null;
+    }
+    const known = await unlessMissing(this.registry.version(subject, version ?? "latest"));
+    if (known !== null) return known.version;
+    const what = version === null ? `subject ${subject}` : `version ${version} of ${subject}`;
+    throw new Unplanned(`the reference ${name} is to ${what}, which does not exist: add that first`);
+  }
+
+  async #sourceOf({ type, text, references }: WantedSchema): Promise<TypedSource> {
+    const imports = new Map<string, SchemaImport>();
+    for (const { name, subject, version } of references) {
+      const imported =
+        version === null
+          ? this.#planned.get(subject)?.source
+          : await this.registry.sourceOf(await this.registry.version(subject, version));
+      if (imported == null) throw new Unplanned();
+      for (const each of [...imported.imports, { name, text: imported.text }])
+        if (!imports.has(each.name)) imports.set(each.name, each);
+    }
+    return { type, text, imports: [...imports.values()] };
+  }
+
+  /** Those with the newest version that has any. */
+  async #breaks(subject: string, level: Level, next: TypedSource, versions: readonly number[]) {
+    for (const version of versions) {
+      const earlier = await this.registry.version(subject, version);
+      const breaks = breaksOf(level, next, { type: earlier.type, ...(await this.registry.sourceOf(earlier)) }, version);
+      if (breaks.length > 0) return breaks;
+    }
+    return [];
+  }
+}
+
+/** The others would be the same for every subject. */
+const isAboutSubject = (error: unknown): error is RegistryRefusal =>
+  error instanceof RegistryRefusal && (error.status === 403 || error.status === 422);
+
+/** The parser here says what is wrong, and names the file. */
+function ifInvalid(error: unknown): null {
+  if (isRefusal(error, REGISTRY_CODES.invalidSchema)) return null;
+  throw error;
+}
+
+function requireValid({ path, type, missing }: WantedSchema, source: TypedSource): void {
+  try {
+    formatOf(type).parse(source, "strict");
+  } catch (error) {
+    if (!(error instanceof SchemaError)) throw error;
+    const lacking = missing.filter((name) => error.message.includes(name.replace(type === "AVRO" ? /.*\./ : /^/, "")));
+    const beside = path === null ? "" : "put its file beside this one, or ";
+    const advice =
+      lacking.length === 0 ? "" : `; to import ${listed(lacking)}, ${beside}give a reference to its subject`;
+    throw new Unplanned(`${path ?? "the schema"} is not valid ${TYPE_NAMES[type]}: ${error.message}${advice}`);
+  }
+}
+
+/** Confluent's registry adds the whole earlier schema to its reasons. */
+function reportedBreak(messages: readonly string[]): Break {
+  const reasons = messages.filter((message) => !/^\{(oldSchema|validateFields|compatibility)\b/.test(message));
+  const message = reasons.join("; ") || "the registry gives no reason";
+  return { version: null, direction: null, kind: "INCOMPATIBLE", path: "", message };
+}

@@ -1,0 +1,65 @@
+/** Reads an entry of the section `schemas`. All functions throw a Mistake. */
+import { LEVELS } from "../../../client/schemas/responses.js";
+import { wholeNumber } from "../../../platform/format/amounts.js";
+import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
+import { bare, entriesOf, fieldsOf, itemsOf, required, textOf } from "../fields.js";
+import { type Entry, Mistake, type Tree } from "../yaml.js";
+import type { SchemaEntry, WantedReference } from "./wanted.js";
+
+export const SCHEMA_EXAMPLE = "{file: order.avsc, compatibility: FULL}";
+const FIELDS = ["file", "schema", "type", "compatibility", "references"] as const;
+const SYNONYMS = { level: "compatibility", compatibilitylevel: "compatibility", schematype: "type" } as const;
+const VERSION_MAX = 2 ** 31 - 1;
+
+/** A single value is the file. */
+export function readSchemaEntry(entry: Entry): SchemaEntry {
+  const { line, key: subject, value } = entry;
+  if (subject === "" || /\p{Cc}/u.test(subject)) throw new Mistake(line, "the name is empty or has control characters");
+  const entries = value.kind === "text" ? [{ ...entry, key: "file" }] : entriesOf(value, SCHEMA_EXAMPLE);
+  const { file, schema, type, compatibility, references } = fieldsOf(entries, FIELDS, SYNONYMS);
+  if (file && schema) throw new Mistake(line, "give either file or schema");
+  if (!file && !schema && (type || references || !compatibility))
+    throw new Mistake(line, `file is missing, as in ${SCHEMA_EXAMPLE}`);
+  if (schema && !type) throw new Mistake(line, `a schema needs its type: ${SCHEMA_TYPES.join(", ")}`);
+  return {
+    line,
+    subject,
+    level: compatibility ? wordOf(compatibility, [...LEVELS, "default"]) : null,
+    source: file ? { file: textOf(file) } : schema ? { text: schemaText(schema) } : null,
+    type: type ? wordOf(type, SCHEMA_TYPES) : null,
+    references: references ? itemsOf(references.value).map(readReference) : [],
+  };
+}
+
+/** A value has at most 32 KiB, so a longer text is a list of its pieces. */
+function schemaText(entry: Entry): string {
+  const pieces = itemsOf(entry.value);
+  if (pieces.length > 0 && pieces.every((piece) => piece.kind === "text"))
+    return pieces.map((value) => textOf({ ...entry, value })).join("");
+  throw new Mistake(entry.line, "schema takes a text: put it in single quotes, or below a line schema: |");
+}
+
+function wordOf<const Word extends string>(entry: Entry, words: readonly Word[]): Word {
+  const found = words.find((word) => bare(word) === bare(textOf(entry)));
+  if (found !== undefined) return found;
+  throw new Mistake(entry.line, `${entry.key}: ${textOf(entry)} must be one of ${words.join(", ")}`);
+}
+
+function readReference(tree: Tree): WantedReference {
+  const entries = entriesOf(tree, "{name: money.proto, subject: money, version: 2}");
+  const { name, subject, version } = fieldsOf(entries, ["name", "subject", "version"]);
+  return {
+    name: textOf(required(name, "name of a reference", tree.line)),
+    subject: textOf(required(subject, "subject of a reference", tree.line)),
+    version: version === undefined ? null : versionOf(version),
+  };
+}
+
+function versionOf(entry: Entry): number {
+  const version = Number(wholeNumber(textOf(entry)));
+  if (version >= 1 && version <= VERSION_MAX) return version;
+  throw new Mistake(
+    entry.line,
+    `version: ${textOf(entry)} must be a whole number from 1 on; leave it out for the latest`,
+  );
+}

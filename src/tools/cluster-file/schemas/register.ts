@@ -1,0 +1,38 @@
+/** Carries out the plans of subjects, in their order. */
+import { UserError } from "../../../client/cluster/errors.js";
+import type { RegistryClient } from "../../../client/schemas/registry-client.js";
+import type { RegisteredSchema } from "../../../client/schemas/responses.js";
+import { assert } from "../../../platform/base/assert.js";
+import { asRegistered, type SubjectPlan } from "./plan.js";
+
+/** Each method throws the errors of RegistryClient. */
+export class Registrar {
+  /** By subject, of the schemas that it has registered. */
+  readonly #versions = new Map<string, number>();
+
+  constructor(private readonly registry: RegistryClient) {}
+
+  async setLevel({ wanted: { subject }, levelChange }: SubjectPlan): Promise<void> {
+    if (levelChange === null) return;
+    await (levelChange.to === null
+      ? this.registry.removeLevel(subject)
+      : this.registry.setLevel(subject, levelChange.to));
+  }
+
+  /** @returns the version that has the wanted schema; null for a plan without one */
+  async register({ wanted: { subject }, found, added }: SubjectPlan): Promise<RegisteredSchema | null> {
+    if (added === null) return found;
+    const references = added.references.map((reference) => ({
+      ...reference,
+      version: reference.version ?? this.#versions.get(reference.subject) ?? null,
+    }));
+    const schema = asRegistered({ ...added, references });
+    assert(schema !== null, "a schema is registered after those that it refers to");
+    const id = await this.registry.register(subject, schema);
+    const registered = await this.registry.lookUp(subject, schema);
+    if (registered === null)
+      throw new UserError(`the schema got the id ${id}, and ${subject} does not show it yet: try again`);
+    this.#versions.set(subject, registered.version);
+    return registered;
+  }
+}

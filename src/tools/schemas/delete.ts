@@ -1,0 +1,75 @@
+/** `kontiki schemas delete`. After a soft deletion a schema's id still resolves, so records stay readable. */
+import { UserError } from "../../client/cluster/errors.js";
+import { unlessMissing } from "../../client/schemas/errors.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import { counted } from "../../platform/base/counted.js";
+import { table } from "../../platform/base/table.js";
+import { someNames } from "../../platform/format/lists.js";
+import type { Ask } from "../common/operator.js";
+import type { CommandResult } from "../common/result.js";
+import { unknownSubject, unknownVersion } from "./subjects.js";
+
+const NOTHING = "nothing was deleted";
+
+export interface DeleteOptions {
+  /** Null: all. */
+  readonly version: number | null;
+  readonly permanent: boolean;
+  readonly dryRun: boolean;
+  readonly ask: Ask;
+}
+
+export async function deleteSchemas(
+  registry: RegistryClient,
+  subject: string,
+  { version, permanent, dryRun, ask }: DeleteOptions,
+): Promise<CommandResult> {
+  const all = await unlessMissing(registry.versions(subject, { deleted: true }));
+  if (all === null) throw await unknownSubject(registry, subject);
+  if (version !== null && !all.includes(version)) throw unknownVersion(subject, version, all);
+  const live = (await unlessMissing(registry.versions(subject))) ?? [];
+  const versions = (permanent ? all : live).filter((number) => version === null || number === version);
+  const what =
+    version === null ? `${subject} with ${counted(versions.length, "version")}` : `version ${version} of ${subject}`;
+  const result = (text: string, deleted: boolean) => ({ text, data: { subject, versions, permanent, deleted } });
+  if (versions.length === 0)
+    return result(`${version === null ? subject : what} is deleted already; --permanent deletes it for good`, false);
+
+  const rows = [];
+  for (const number of versions) {
+    const { id, type } = await registry.version(subject, number, { deleted: true });
+    if (live.includes(number)) await refuseReferenced(registry, subject, number, versions);
+    rows.push([subject, number, id, type]);
+  }
+  const shown = table(["SUBJECT", "VERSION", "ID", "TYPE"], rows);
+  const how = permanent
+    ? `${what} for good: records with these ids cannot be read any more, unless another subject has the id`
+    : `${what}: producers no longer find it, and records that use it can still be read`;
+  if (dryRun) return result(`${shown}\nwould delete ${how}; ${NOTHING}`, false);
+  if (!(await ask(`${shown}\n\nThis deletes ${how}.`)))
+    throw new UserError(`deleting ${what} was not confirmed; ${NOTHING}`);
+
+  const remove = (options: { permanent: boolean }) =>
+    version === null ? registry.deleteSubject(subject, options) : registry.deleteVersion(subject, version, options);
+  // A subject is deleted as a whole, so a version that has come while the user read the question would go too.
+  const now = version === null ? ((await unlessMissing(registry.versions(subject))) ?? []) : versions;
+  if (now.some((number) => !versions.includes(number)))
+    throw new UserError(`${subject} has got a new version meanwhile; ${NOTHING}`);
+  if (versions.some((number) => live.includes(number))) await remove({ permanent: false });
+  if (permanent)
+    await remove({ permanent }).catch((error: unknown) => {
+      throw error instanceof UserError ? error.prepend(`deleted ${what}, but not for good: `) : error;
+    });
+  return result(`deleted ${what}${permanent ? " for good" : "; records that use it can still be read"}`, true);
+}
+
+/** @param doomed versions of the subject that go as well */
+async function refuseReferenced(registry: RegistryClient, subject: string, version: number, doomed: readonly number[]) {
+  const ids = await registry.referencedBy(subject, version);
+  const users = [];
+  for (const id of ids) users.push(...((await unlessMissing(registry.versionsOfId(id))) ?? []));
+  const others = users.filter((user) => user.subject !== subject || !doomed.includes(user.version));
+  if (others.length === 0) return;
+  const names = someNames(others.map((user) => `${user.subject} version ${user.version}`));
+  throw new UserError(`version ${version} of ${subject} is imported by ${names}: delete that first; ${NOTHING}`);
+}

@@ -1,0 +1,109 @@
+/** Any registry, by its URL. The login is never part of a message. */
+import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
+import type { RegistryTransport } from "../../client/schemas/transport.js";
+import { errorCode, errorMessage } from "../../platform/base/realm.js";
+import { sizeText } from "../../platform/format/sizes.js";
+import type { Http, HttpRequest } from "../../platform/host/http/client.js";
+import type { RegistryResponse } from "../../protocol/schemas/call.js";
+
+export const LOGIN_VARIABLE = "KONTIKI_REGISTRY_LOGIN";
+export const TOKEN_VARIABLE = "KONTIKI_REGISTRY_TOKEN";
+const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
+const RESPONSE_MAX_BYTES = 64 << 20;
+const ENCODE_LOGIN = `in a login, write / ? # and % as %2F %3F %23 and %25, or set ${LOGIN_VARIABLE} to USER:PASSWORD`;
+
+export interface RegistryAddress {
+  readonly origin: string;
+  /** What stands before the API's paths; it does not end with a slash. */
+  readonly prefix: string;
+  readonly authorization: string | null;
+}
+
+type Environment = { readonly [name: string]: string | undefined };
+
+/** A login in the URL takes precedence over the variables. @throws UsageError */
+export function registryAddress(given: string, environment: Environment): RegistryAddress {
+  const text = given.trim();
+  const url = /^https?:\/\//i.test(text) && URL.canParse(text) ? new URL(text) : null;
+  // An unescaped sign in a password ends the host early, and makes the rest of it a part of the path.
+  const rest = url === null ? text : url.pathname + url.search + url.hash;
+  const advice = rest.includes("@") ? `; ${ENCODE_LOGIN}` : "";
+  if (url === null || /[@?#,]/.test(rest))
+    throw new UsageError(`--registry: must be one URL such as http://localhost:8081 or https://HOST/PATH${advice}`);
+  return { origin: url.origin, prefix: rest.replace(/\/+$/, ""), authorization: authorizationOf(url, environment) };
+}
+
+function authorizationOf({ username, password }: URL, environment: Environment): string | null {
+  const basic = (login: string) => `Basic ${Buffer.from(login).toString("base64")}`;
+  if (username !== "" || password !== "") {
+    try {
+      return basic(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`);
+    } catch {
+      throw new UsageError(`--registry: ${ENCODE_LOGIN}`);
+    }
+  }
+  const login = environment[LOGIN_VARIABLE]?.replace(/\r?\n$/, "") ?? "";
+  const token = environment[TOKEN_VARIABLE]?.trim() ?? "";
+  if (login !== "" && token !== "") throw new UsageError(`set either ${LOGIN_VARIABLE} or ${TOKEN_VARIABLE}`);
+  if (login !== "" && !login.includes(":")) throw new UsageError(`${LOGIN_VARIABLE} must be USER:PASSWORD`);
+  if (/[^!-~]/.test(token)) throw new UsageError(`${TOKEN_VARIABLE} must be the token alone, without spaces`);
+  return login !== "" ? basic(login) : token !== "" ? `Bearer ${token}` : null;
+}
+
+export function httpTransport(http: Http, { origin, prefix, authorization }: RegistryAddress): RegistryTransport {
+  const name = origin + prefix;
+  const headers = { accept: `${MEDIA_TYPE}, application/json`, ...(authorization !== null && { authorization }) };
+  return {
+    name,
+    async call({ method, target, body }) {
+      const typed = body === "" ? headers : { ...headers, "content-type": MEDIA_TYPE };
+      const request = { method, origin, path: prefix + target, headers: typed, body: Buffer.from(body) };
+      const response = await exchange(http, request)
+        .catch((error: unknown) => {
+          // The server may have closed an idle connection just then.
+          if (method === "DELETE" || errorCode(error) !== "ECONNRESET") throw error;
+          return exchange(http, request);
+        })
+        .catch((error: unknown) => Promise.reject(failureOf(error, name)));
+      if (response.status >= 300 && response.status < 400)
+        throw new UserError(`${name} redirects elsewhere: give --registry the final URL`);
+      if (response.status !== 401) return response;
+      throw new UserError(
+        authorization === null
+          ? `${name} requires a login: set ${LOGIN_VARIABLE} to USER:PASSWORD, or ${TOKEN_VARIABLE} to a token`
+          : `${name} does not accept this login`,
+      );
+    },
+  };
+}
+
+async function exchange(http: Http, request: HttpRequest): Promise<RegistryResponse> {
+  const { status, body } = await http.send(request);
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    chunks.push(chunk);
+    if ((bytes += chunk.length) > RESPONSE_MAX_BYTES)
+      throw new Error(`the response has more than ${sizeText(RESPONSE_MAX_BYTES)}`);
+  }
+  return { status, body: Buffer.concat(chunks).toString() };
+}
+
+/** @param error of Node, from connecting, sending or receiving */
+function failureOf(error: unknown, name: string): UserError {
+  const [code, reason] = [errorCode(error), errorMessage(error)];
+  const lasting = (text: string) => new UserError(`${name} ${text}`);
+  if (code === "ENOTFOUND") return lasting("has no address: check the host of --registry");
+  if (code === "ECONNREFUSED")
+    return new Retriable(`${name} refuses connections: check the host and port of --registry`);
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
+    return lasting("has a certificate for other names: give --registry one of those");
+  if (/SELF_SIGNED|^UNABLE_TO_|CERT_UNTRUSTED|CERT_SIGNATURE/.test(code))
+    return lasting("has a certificate from an untrusted authority: name that authority with --registry-ca FILE");
+  if (code.startsWith("CERT_")) return lasting(`has an invalid certificate: ${reason}`);
+  if (/wrong.version.number|packet.length.too.long/i.test(code + reason))
+    return lasting("does not use TLS: write http:// if that is intended");
+  const isCut = code.startsWith("HPE_") || code === "ECONNRESET";
+  const advice = isCut ? `; check the port${name.startsWith("http:") ? ", and whether it needs https://" : ""}` : "";
+  return new Retriable(`the connection to ${name} failed: ${reason || code}${advice}`);
+}
