@@ -6,6 +6,7 @@ import { lineFormat, TOKENS } from "../../tools/records/line-format.js";
 import type { From } from "../../tools/records/read-topics.js";
 import { type Command, integerBetween, numberFromZero, offering, Option, parsed } from "../command-line.js";
 import { place, separator } from "../options.js";
+import { registryOptions } from "./registry-options.js";
 import type { Given } from "../runs/consume.js";
 
 /** Records that are counted from the end are held in memory, or their offsets are. */
@@ -26,11 +27,11 @@ function groupName(text: string): string {
 }
 
 export function consumeCommand(program: Command): void {
-  program
+  const consume = program
     .command("consume <topics...>")
     .summary("Print the records of topics")
     .description(
-      "Print the records of topics, one per line, and then new ones as they arrive. Ctrl-C stops it. On a terminal, control characters are shown as escapes.",
+      "Print the records of topics, one per line, and then new ones as they arrive. Ctrl-C stops it. What names a schema of the registry is printed as JSON. On a terminal, control characters are shown as escapes.",
     )
     .option(
       "--offset, --from <where>",
@@ -80,9 +81,10 @@ export function consumeCommand(program: Command): void {
     .addOption(
       new Option(
         "--json",
-        "Print records as JSON, with topic, partition, offset, timestamp, key, value and headers",
+        "Print records as JSON, with topic, partition, offset, timestamp, key, value and headers; those with a schema also with schemas and decoded",
       ).conflicts("nullMarker"),
     )
+    .option("--no-decode", "Do not read records through their schemas")
     .addOption(new Option("--from-beginning", "As kafka-console-consumer.sh has it").conflicts("from").hideHelp())
     .overrides("--json", "--key-separator") // JSON has the key in a field of its own
     .examples(
@@ -90,7 +92,9 @@ export function consumeCommand(program: Command): void {
       "kontiki consume orders --last 10 --no-follow --json",
       "kontiki consume orders payments --group audit --format '%t %p %o %k %s\\n'",
       "kontiki consume pictures --max 1 --raw > logo.png",
-    )
+      "kontiki consume orders --registry http://localhost:8081",
+    );
+  registryOptions(consume)
     .clusterOptions()
     .action(
       async (names: readonly string[], options: Given & { readonly isolationLevel: string }, command: Command) => {

@@ -1,6 +1,8 @@
 /** `kontiki dead-letters`. */
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { type Command, integerBetween, repeatable } from "../command-line.js";
 import type { ListOptions } from "../../tools/dead-letters/list.js";
+import { type RegistryOptions, registryOptions } from "./registry-options.js";
 import { confirmation } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 
@@ -22,17 +24,24 @@ export function deadLettersCommands(program: Command): void {
     .summary("List and put back what a share group has given up on")
     .description("List the records that a share group has rejected or failed on too often, and put them back");
 
-  letters
+  const list = letters
     .command("list <group>")
     .description("List the dead letters of a share group that are not put back yet, oldest first")
     .option("--all", "Also those that were put back")
     .option("--max <count>", "Show at most this many", count, 100)
     .option("--from <topic>", FROM)
-    .examples("kontiki dead-letters list mailers", "kontiki dead-letters list mailers --all --json")
-    .onCluster("read", async (client, group: string, options: ListOptions) => {
+    .option("--no-decode", "Do not read records through their schemas")
+    .examples("kontiki dead-letters list mailers", "kontiki dead-letters list mailers --all --json");
+  registryOptions(list).onCluster(
+    "read",
+    async (client, group: string, options: ListOptions & RegistryOptions & { readonly decode: boolean }) => {
       const { listLetters } = await import("../../tools/dead-letters/list.js");
-      return withProgress((line) => listLetters(client, group, options, line));
-    });
+      const { withRegistryIfAny } = await import("../connect/registry.js");
+      const run = (registry: RegistryClient | null) =>
+        withProgress((line) => listLetters(client, group, options, line, registry));
+      return options.decode ? withRegistryIfAny(client, options, run) : run(null);
+    },
+  );
 
   letters
     .command("redrive <group>")

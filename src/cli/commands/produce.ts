@@ -2,11 +2,12 @@
 import { UsageError } from "../../client/cluster/errors.js";
 import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import { type Command, Option, parsed, repeatable, repeated } from "../command-line.js";
-import { moment, separator } from "../options.js";
+import { moment, separator, subjectAndVersion } from "../options.js";
+import { registryOptions } from "./registry-options.js";
 import type { ProduceWords } from "../runs/produce.js";
 
 export function produceCommand(program: Command): void {
-  program
+  const produce = program
     .command("produce <topic>")
     .summary("Write lines of standard input, or whole files, to a topic")
     .description(
@@ -51,6 +52,14 @@ export function produceCommand(program: Command): void {
       "none (default), gzip, snappy, lz4 or zstd",
       parsed(oneOf("none", "gzip", "snappy", "lz4", "zstd")),
     )
+    .option(
+      "--schema [subject]",
+      "Values are JSON, and are written by the latest schema of this subject, or by that of SUBJECT:VERSION (default: TOPIC-value)",
+      parsed(subjectAndVersion),
+    )
+    .option("--key-schema [subject]", "The same for keys (default: TOPIC-key)", parsed(subjectAndVersion))
+    .option("--message <name>", "Protobuf message of the values (default: the first)")
+    .option("--key-message <name>", "The same for keys")
     .examples(
       "kontiki produce orders < orders.txt",
       "echo hello | kontiki produce greetings --create",
@@ -59,10 +68,14 @@ export function produceCommand(program: Command): void {
       "kontiki produce pictures --key logo --file logo.png",
       "echo '3 books' | kontiki produce orders -k paris -H source=shop -z zstd",
       "kontiki produce orders --input-format json < orders.jsonl",
-    )
-    .onCluster("leaders", async (client, topic: string, words: ProduceWords) =>
-      (await import("../runs/produce.js")).produceFromInput(client, topic, words),
+      `echo '{"id": 7, "item": "book"}' | kontiki produce orders --schema`,
     );
+  registryOptions(produce).preparedOnCluster("leaders", (topic: string, words: ProduceWords, command: Command) => {
+    // Without this the lines would be stored as text, which no consumer with that registry expects.
+    if (command.getOptionValueSource("registry") === "cli" && (words.schema ?? words.keySchema) === undefined)
+      throw new UsageError("--registry needs --schema or --key-schema");
+    return async (client) => (await import("../runs/produce.js")).produceFromInput(client, topic, words);
+  });
 }
 
 /** The first `=` ends the name. @throws UsageError */

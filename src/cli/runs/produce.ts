@@ -6,6 +6,8 @@ import { errorName } from "../../protocol/wire/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { produce, type ProduceOptions } from "../../tools/records/produce.js";
+import type { SchemaChoice } from "../../tools/schemas/record-encoder.js";
+import type { RegistryOptions } from "../commands/registry-options.js";
 import { openInput, readInput } from "../input.js";
 import { readFileOf } from "../../tools/common/input-file.js";
 import { withProgress } from "../output/live-line.js";
@@ -17,7 +19,7 @@ const STOPPED = 130; // as a shell has it after Ctrl-C
 /** More than any broker takes in one request, unless its socket.request.max.bytes is above the default of 100 MiB. */
 const FILE_MAX_BYTES = 256 * 1024 * 1024;
 
-export interface ProduceWords {
+export interface ProduceWords extends RegistryOptions {
   readonly create?: boolean;
   readonly keySeparator?: string;
   readonly key?: string;
@@ -30,6 +32,11 @@ export interface ProduceWords {
   readonly partition?: ProduceOptions["partition"];
   readonly timestamp?: Moment | "now";
   readonly compression?: ProduceOptions["codec"];
+  /** True: the topic's own subject. */
+  readonly schema?: SchemaChoice | true;
+  readonly keySchema?: SchemaChoice | true;
+  readonly message?: string;
+  readonly keyMessage?: string;
 }
 
 export async function produceFromInput(
@@ -52,6 +59,7 @@ export async function produceFromInput(
     note(
       'bytes in --key and --header that are not UTF-8 are stored as U+FFFD: --input-format json takes {"base64": "…"}',
     );
+  const encoder = await encoderOf(client, topic, words);
   const input = files === undefined ? openInput() : null;
   if (words.create === true) await createIfMissing(client, topic);
   const typed = input?.kind === "typed";
@@ -75,6 +83,7 @@ export async function produceFromInput(
       partition: words.partition,
       timestamp,
       codec: words.compression,
+      encoder,
       note: line.warn,
       stop,
       onProgress(lines, size) {
@@ -82,6 +91,27 @@ export async function produceFromInput(
       },
     }),
   );
+}
+
+async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords): Promise<ProduceOptions["encoder"]> {
+  const { schema, keySchema, message, keyMessage } = words;
+  if (message !== undefined && schema === undefined) throw new UsageError("--message needs --schema");
+  if (keyMessage !== undefined && keySchema === undefined) throw new UsageError("--key-message needs --key-schema");
+  if (keySchema !== undefined && (words.key ?? words.keySeparator) === undefined && words.inputFormat !== "json")
+    throw new UsageError("--key-schema needs keys: give --key-separator, --key or --input-format json");
+  if (schema === undefined && keySchema === undefined) return undefined;
+  const { withRegistryOf } = await import("../connect/registry.js");
+  const { partEncoder, recordEncoder } = await import("../../tools/schemas/record-encoder.js");
+  return withRegistryOf(client, words, async (registry) => {
+    const encoderFor = (part: string, given: SchemaChoice | true | undefined, name: string | undefined) => {
+      const choice = given === true ? { subject: `${topic}-${part}`, version: null } : given;
+      return choice === undefined ? null : partEncoder(registry, { ...choice, message: name });
+    };
+    return recordEncoder({
+      key: await encoderFor("key", keySchema, keyMessage),
+      value: await encoderFor("value", schema, message),
+    });
+  });
 }
 
 /** @throws UsageError */

@@ -3,6 +3,7 @@ import { counted, thousands } from "../../platform/base/counted.js";
 import { table } from "../../platform/base/table.js";
 import { commandOn } from "../common/advice.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { timeText } from "../../platform/format/times.js";
 import type { ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
@@ -10,7 +11,7 @@ import { textOrBase64 } from "../records/consume.js";
 import type { Letter } from "./letter.js";
 import { lettersIn, withLetterBox } from "./letter-box.js";
 
-/** Of a reason in the table. */
+/** Of a reason or a value in the table. */
 const REASON_MAX = 80;
 
 export interface ListOptions {
@@ -25,13 +26,24 @@ export async function listLetters(
   group: string,
   options: ListOptions,
   line: Pick<ProgressLine, "show">,
+  registry: RegistryClient | null = null,
 ): Promise<CommandResult> {
   const { from, all = false } = options;
   const data = await waitingLetters(client, group, options, line);
   const { topic, total, letters } = data;
   if (total === 0) return { text: `no dead letters of group ${group} ${all ? "are" : "wait"} in ${topic}`, data };
-  const head = ["TIME", "TOPIC", "PARTITION", "OFFSET", "DELIVERIES", ...(all ? ["STATE"] : []), "REASON"];
-  const rows = letters.map(({ timestamp, source, deliveryCount, redriven, reason, message }) => [
+  const read = registry && (await (await import("./decoded.js")).decodeLetters(registry, client.reach.clock, data));
+  const head = [
+    "TIME",
+    "TOPIC",
+    "PARTITION",
+    "OFFSET",
+    "DELIVERIES",
+    ...(all ? ["STATE"] : []),
+    "REASON",
+    ...(read ? ["VALUE"] : []),
+  ];
+  const rows = letters.map(({ timestamp, source, deliveryCount, redriven, reason, message }, i) => [
     timeText(timestamp),
     source.topic,
     source.partition,
@@ -39,12 +51,14 @@ export async function listLetters(
     deliveryCount ?? "-",
     ...(all ? [redriven ? "redriven" : "waiting"] : []),
     shortened(reason ?? message ?? "-"),
+    ...(read ? [shortened(read.values[i] ?? "-")] : []),
   ]);
   const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
   const advice = all
     ? ""
     : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
-  return { text: `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`, data };
+  const text = `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`;
+  return { text, data, ...(read && { json: read.json }) };
 }
 
 /** Counts all, and returns the oldest. */

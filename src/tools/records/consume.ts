@@ -12,9 +12,11 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { groupBy } from "../../platform/base/group-by.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
+import { decodedJson, schemasOf, withField } from "../schemas/decoded-text.js";
 import { GroupConsumer } from "./consume-group.js";
 import { bytesOf, type Consumed } from "./fetch-records.js";
 import { inTimeOrder, lastOfPartition } from "./last-records.js";
+import type { Printed } from "./line-format.js";
 import { type Output, Printer } from "./printer.js";
 import { type From, ReadTopics } from "./read-topics.js";
 import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
@@ -139,10 +141,10 @@ export function textOf(
   return Buffer.concat([...front, value ?? absent, Buffer.from("\n")]);
 }
 
-/** All fields of a record, on one line. Bytes that are not UTF-8 become `{ "base64": … }`. */
+/** All fields of a record, on one line. Bytes that are not UTF-8 become `{ "base64": … }`; what a schema makes of them comes in further fields. */
 export function jsonOf(
   topic: string,
-  { partition, offset, timestamp, key, value, headers }: Omit<Consumed, "topic">,
+  { partition, offset, timestamp, key, value, headers, decoded }: Omit<Printed, "topic">,
 ): Uint8Array {
   const shown = {
     topic,
@@ -153,7 +155,9 @@ export function jsonOf(
     value: textOrBase64(value),
     headers: headers.map((one) => ({ key: one.key, value: textOrBase64(one.value) })),
   };
-  return Buffer.from(`${JSON.stringify(shown)}\n`);
+  const schemas = decoded && schemasOf(decoded);
+  if (!schemas) return Buffer.from(`${JSON.stringify(shown)}\n`);
+  return Buffer.from(`${withField(JSON.stringify({ ...shown, schemas }), "decoded", decodedJson(decoded))}\n`);
 }
 
 export function textOrBase64(bytes: Uint8Array | null): string | null | { readonly base64: string } {

@@ -5,6 +5,8 @@ import type { RecordToWrite } from "../../client/producer/write-record.js";
 
 /** `topic` and `offset` say where the record came from, and are not used. */
 const FIELDS: readonly string[] = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
+/** What `consume --json` adds to the bytes of a record with a schema. */
+const SCHEMA_FIELDS: readonly string[] = ["schemas", "decoded"];
 const EXAMPLE = 'such as {"key": "paris", "value": "3 books"}';
 const SHOWN_CHARACTERS = 40;
 
@@ -22,7 +24,7 @@ export function recordOfJson(line: Uint8Array): RecordToWrite | null {
   if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
   if ("tstype" in fields && "payload" in fields)
     throw new BadLine('is from kcat -J, whose fields differ: save the records with "kontiki consume --json"');
-  const other = Object.keys(fields).find((name) => !FIELDS.includes(name));
+  const other = Object.keys(fields).find((name) => !FIELDS.includes(name) && !SCHEMA_FIELDS.includes(name));
   if (other !== undefined || fields["value"] === undefined)
     throw new BadLine(
       `${other === undefined ? 'has no "value"' : `has the unknown field ${JSON.stringify(other.slice(0, SHOWN_CHARACTERS))}`}: a record has "value", and may have "key", "headers", "partition" and "timestamp"; to store each line as a value, leave out --input-format`,

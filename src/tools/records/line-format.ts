@@ -1,9 +1,19 @@
 /** The lines of `kontiki consume --format`, with the tokens of kcat's -f. Pure. */
 import { UsageError } from "../../client/cluster/errors.js";
+import type { Decoded, DecodedRecord } from "../schemas/record-decoder.js";
 import type { Consumed } from "./fetch-records.js";
 
+export interface Printed extends Consumed {
+  /** Left out where records are not read through their schemas. */
+  readonly decoded?: DecodedRecord | undefined;
+}
+
+/** The JSON of a key or a value that was decoded, and else its bytes. */
+export const jsonOrBytes = (read: Decoded | undefined, bytes: Uint8Array | null): Uint8Array | null =>
+  read?.kind === "decoded" ? Buffer.from(read.json) : bytes;
+
 /** Bytes are the record's, and text is ours. */
-type Field = (record: Consumed, absent: string | undefined) => readonly (Uint8Array | string)[];
+type Field = (record: Printed, absent: string | undefined) => readonly (Uint8Array | string)[];
 
 const FIELDS: { readonly [letter: string]: Field } = {
   t: ({ topic }) => [topic],
@@ -12,6 +22,8 @@ const FIELDS: { readonly [letter: string]: Field } = {
   T: ({ timestamp }) => [String(timestamp)],
   k: ({ key }, absent) => [key ?? absent ?? ""],
   s: ({ value }, absent) => [value ?? absent ?? ""],
+  J: ({ key, decoded }, absent) => [jsonOrBytes(decoded?.key, key) ?? absent ?? ""],
+  j: ({ value, decoded }, absent) => [jsonOrBytes(decoded?.value, value) ?? absent ?? ""],
   K: ({ key }) => [String(key?.length ?? -1)],
   S: ({ value }) => [String(value?.length ?? -1)],
   h: ({ headers }, absent) =>
@@ -19,7 +31,7 @@ const FIELDS: { readonly [letter: string]: Field } = {
   "%": () => ["%"],
 };
 export const TOKENS =
-  "%t topic, %p partition, %o offset, %T timestamp, %k key, %s value, %h headers, %K and %S bytes of key and value";
+  "%t topic, %p partition, %o offset, %T timestamp, %k key, %s value, %h headers, %K and %S bytes of key and value, %J and %j key and value through their schemas";
 
 const PART = /%(.?)|\\x([0-9a-fA-F]{2})|\\([nrt0\\])|[^%\\]+|\\/gsu;
 const ESCAPES: { readonly [letter: string]: string } = { n: "\n", r: "\r", t: "\t", 0: "\0", "\\": "\\" };
@@ -43,13 +55,18 @@ export function lineFormat(text: string): LineFormat {
   );
 }
 
+/** Whether it has the token that prints the key, and the value, through its schema. */
+export function decodedIn(format: LineFormat): { readonly key: boolean; readonly value: boolean } {
+  return { key: format.some((part) => part === FIELDS["J"]), value: format.some((part) => part === FIELDS["j"]) };
+}
+
 /**
  * @param absent printed for null. Left out: nothing, and NULL in headers
  * @param shown  changes the record's bytes, and not those of the format
  */
 export function formatLine(
   format: LineFormat,
-  record: Consumed,
+  record: Printed,
   absent: string | undefined,
   shown: (bytes: Uint8Array) => Uint8Array,
 ): Uint8Array {

@@ -27,6 +27,16 @@ export interface RecordOptions {
   /** Milliseconds since 1970; `now`: when the line is read. */
   readonly timestamp?: number | "now" | undefined;
   readonly codec?: CodecName | undefined;
+  /** Left out: keys and values are written as they are. */
+  readonly encoder?: RecordEncoder | undefined;
+}
+
+/** Writes keys or values through their schemas. Its methods throw BadLine. */
+export interface RecordEncoder {
+  readonly hasValueSchema: boolean;
+  /** The same line of `consume --json`, with strings of JSON for what is to be encoded. */
+  withJsonTexts(line: Uint8Array): Uint8Array;
+  encode(record: RecordToWrite): RecordToWrite;
 }
 
 /** Texts for null, which a line cannot express otherwise. */
@@ -36,6 +46,8 @@ export interface NullText {
   /** A key or a value that is this text is null. */
   readonly marker: string | null;
 }
+
+const SPACE = 0x20;
 
 type Subject = "encoding" | "partition" | "timestamp";
 
@@ -51,8 +63,9 @@ export class LineRecords {
   /** @throws BadLine for a line that cannot be read, or that the topic would refuse */
   read(bytes: Uint8Array, number: number, nowMs: number): Line {
     const { options } = this;
-    const given = options.format === "json" ? this.#json(bytes) : this.#plain(bytes, number);
-    if (given === null) return { number, record: null };
+    const read = options.format === "json" ? this.#json(bytes) : this.#plain(bytes, number);
+    if (read === null) return { number, record: null };
+    const given = options.encoder?.encode(read) ?? read;
     const timestamp = options.timestamp === "now" ? undefined : (options.timestamp ?? given.timestamp);
     const record = {
       key: given.key,
@@ -67,17 +80,19 @@ export class LineRecords {
   }
 
   #json(line: Uint8Array): RecordToWrite | null {
-    const given = recordOfJson(line);
+    const given = recordOfJson(this.options.encoder?.withJsonTexts(line) ?? line);
     return given && { ...given, key: this.options.key ?? given.key };
   }
 
-  #plain(line: Uint8Array, number: number): RecordToWrite {
-    const { key, keySeparator, nulls, whole } = this.options;
+  #plain(line: Uint8Array, number: number): RecordToWrite | null {
+    const { key, keySeparator, nulls, whole, encoder } = this.options;
+    const isJson = encoder?.hasValueSchema === true;
+    if (isJson && whole !== true && nulls === undefined && line.every((byte) => byte <= SPACE)) return null;
     if (whole !== true && number === 1 && isJsonRecord(line))
       this.note(
         'the input looks like that of "kontiki consume --json", and each whole line is stored as a value: --input-format json reads the records back',
       );
-    if (whole !== true && !this.#noted.has("encoding") && isLegacyEncoding(line))
+    if (whole !== true && !isJson && !this.#noted.has("encoding") && isLegacyEncoding(line))
       this.#noteOnce("encoding", `line ${number} is not valid UTF-8: such lines are sent unchanged`);
     const pair = key === undefined ? keyAndValue(line, keySeparator) : { key, value: line };
     return nulls === undefined ? pair : withNulls(pair, nulls);

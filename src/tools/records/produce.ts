@@ -49,7 +49,7 @@ export async function produce(
     }, `stopped\n  ${tally.text()}`);
     const rounds = new Rounds(leaders, id, { maxBytes: target.maxBytes, codec, tally, note, stop });
     const reader = new LineRecords(options, target, note);
-    const isVerbatim = codec === "none" && options.format !== "json";
+    const isVerbatim = codec === "none" && options.format !== "json" && options.encoder === undefined;
     const lineMaxBytes = isVerbatim ? target.maxBytes + Buffer.byteLength(keySeparator ?? "") : LINE_MAX_BYTES;
     const chunks = options.whole
       ? eachAlone(untilStopped(input, stopping))

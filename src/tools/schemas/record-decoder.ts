@@ -129,8 +129,12 @@ function causeOf(error: unknown): Failure["cause"] {
 }
 
 function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed): Decoded {
-  if ("cause" in schema)
-    return schema.cause === "no-registry" ? PLAIN : { kind: "unread", id, cause: schema.cause, reason: schema.reason };
+  if ("cause" in schema) {
+    const { cause, reason } = schema;
+    // Ids rise from 1, and every small number of 64 bits starts like the id 0.
+    const isOtherData = cause === "unknown" && typeof id === "number" && id <= 0;
+    return cause === "no-registry" || isOtherData ? PLAIN : { kind: "unread", id, cause, reason };
+  }
   try {
     return { kind: "decoded", id, type: schema.type, json: schema.codec.decode(body) };
   } catch (error) {

@@ -1,0 +1,47 @@
+/** Dead letters through their schemas. A letter has no copy of its record's headers, so only an id in the bytes counts. */
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import type { Clock } from "../../platform/world/clock.js";
+import { SCHEMA_LIMITS } from "../../protocol/schemas/format.js";
+import { parseJson, printJson } from "../../protocol/schemas/json-text.js";
+import type { textOrBase64 } from "../records/consume.js";
+import { decodedJson, schemasOf, withField } from "../schemas/decoded-text.js";
+import { type Decoded, RecordDecoder } from "../schemas/record-decoder.js";
+
+type Shown = ReturnType<typeof textOrBase64>;
+
+/** Avro's unions may nest a record's JSON deeper than the record. */
+const LIST_DEPTH = 4 * SCHEMA_LIMITS.depth;
+
+export interface DecodedLetters {
+  /** Of each letter: its value as JSON, or why that cannot be read. */
+  readonly values: readonly (string | null)[];
+  /** Of the whole list, whose letters have `schemas` and `decoded` as in `consume --json`. */
+  readonly json: string;
+}
+
+/** @returns null if no letter names a schema */
+export async function decodeLetters(
+  registry: RegistryClient,
+  clock: Pick<Clock, "nowMs">,
+  { letters, ...rest }: { readonly letters: readonly { readonly key: Shown; readonly value: Shown }[] },
+): Promise<DecodedLetters | null> {
+  const records = letters.map(({ key, value }) => ({ key: bytesOf(key), value: bytesOf(value), headers: [] }));
+  const all = await new RecordDecoder(registry, clock).decodeAll(records);
+  if (all.every((read) => schemasOf(read) === null)) return null;
+  const texts = all.map((read, i) => {
+    const text = JSON.stringify({ ...letters[i], schemas: schemasOf(read) ?? undefined });
+    return withField(text, "decoded", decodedJson(read));
+  });
+  const list = withField(JSON.stringify(rest), "letters", `[${texts.join(",")}]`);
+  const json = printJson(parseJson(list, { maxDepth: LIST_DEPTH }), "  ");
+  return { values: all.map(({ value }) => valueText(value)), json };
+}
+
+function bytesOf(shown: Shown): Uint8Array | null {
+  if (shown === null) return null;
+  return typeof shown === "string" ? Buffer.from(shown) : Buffer.from(shown.base64, "base64");
+}
+
+function valueText(read: Decoded): string | null {
+  return read.kind === "plain" ? null : read.kind === "decoded" ? read.json : `not decoded: ${read.reason}`;
+}

@@ -1,0 +1,126 @@
+/** `kontiki produce --schema`: keys and values that are given as JSON are written by a registered schema. */
+import { UserError } from "../../client/cluster/errors.js";
+import type { RecordToWrite } from "../../client/producer/write-record.js";
+import { unlessMissing } from "../../client/schemas/errors.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import { decodeText } from "../../platform/base/text-file.js";
+import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
+import { formatOf } from "../../protocol/schemas/formats.js";
+import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/framing.js";
+import { isJsonObject, type Json, parseJson, printJson } from "../../protocol/schemas/json-text.js";
+import { JSON_SCHEMA } from "../../protocol/schemas/json/json-schema.js";
+import { validatorOf } from "../../protocol/schemas/json/validate.js";
+import { commandOn } from "../common/advice.js";
+import { BadLine } from "../records/json-records.js";
+import type { RecordEncoder } from "../records/line-records.js";
+import { existingVersion, similarSubject } from "./subjects.js";
+
+const PARTS = ["key", "value"] as const;
+/** A record's JSON lies within the line's object, and within `decoded`. */
+const LINE_DEPTH = SCHEMA_LIMITS.depth + 2;
+
+export interface SchemaChoice {
+  readonly subject: string;
+  /** Null: the latest. */
+  readonly version: number | null;
+  /** Of Protobuf. Left out: the first. */
+  readonly message?: string | undefined;
+}
+
+export interface PartEncoder {
+  /** For messages. */
+  readonly name: string;
+  /** @returns the bytes with the schema's id. @throws SchemaError */
+  encode(json: string): Uint8Array;
+}
+
+/** @throws UserError */
+export async function partEncoder(registry: RegistryClient, choice: SchemaChoice): Promise<PartEncoder> {
+  const { subject, version, message } = choice;
+  if ((await unlessMissing(registry.versions(subject))) === null) {
+    const advice =
+      (await similarSubject(registry, subject)) || `; "${commandOn("schemas add", subject, "FILE")}" adds it`;
+    throw new UserError(`subject ${subject} does not exist${advice}`);
+  }
+  const schema = await existingVersion(registry, subject, version ?? "latest");
+  const name = `version ${schema.version} of ${subject}`;
+  if (message !== undefined && schema.type !== "PROTOBUF")
+    throw new UserError(`${name} is not Protobuf, so it has no messages`);
+  try {
+    const format = formatOf(schema.type);
+    const source = await registry.sourceOf(schema);
+    const codec = format.codec(format.parse(source, "lenient"), message);
+    // The codec of JSON Schema takes any JSON.
+    const validate = schema.type === "JSON" ? validatorOf(JSON_SCHEMA.parse(source, "lenient")) : null;
+    const encode = (json: string) => {
+      validate?.(parseJson(json));
+      return writeFramed(schema.id, codec.encode(json));
+    };
+    return { name, encode };
+  } catch (error) {
+    throw error instanceof SchemaError ? new UserError(`cannot write by ${name}: ${error.message}`) : error;
+  }
+}
+
+export function recordEncoder(encoders: { readonly [part in RecordPart]: PartEncoder | null }): RecordEncoder {
+  const parts = PARTS.filter((part) => encoders[part] !== null);
+  // A header with the id of another schema would count in place of the new one.
+  const stale: readonly string[] = parts.map((part) => SCHEMA_ID_HEADERS[part]);
+  return {
+    hasValueSchema: encoders.value !== null,
+    withJsonTexts: (line) => withJsonTexts(line, parts),
+    encode: ({ key, value, headers, ...rest }): RecordToWrite => ({
+      ...rest,
+      key: key && encoders.key ? encodePart("key", encoders.key, key) : key,
+      value: value && encoders.value ? encodePart("value", encoders.value, value) : value,
+      ...(headers && { headers: headers.filter((header) => !stale.includes(header.key)) }),
+    }),
+  };
+}
+
+/** A key that does not fit as JSON may be meant as a string, which people write without quotes. */
+function encodePart(part: RecordPart, encoder: PartEncoder, bytes: Uint8Array): Uint8Array {
+  const { text, encoding } = decodeText(bytes);
+  if (encoding === "Latin-1") throw new BadLine("is not valid UTF-8: save the input as UTF-8");
+  const first = attempt(encoder, text);
+  const second = first instanceof SchemaError && part === "key" ? attempt(encoder, JSON.stringify(text)) : first;
+  if (!(second instanceof SchemaError)) return second;
+  const reason = first instanceof SchemaError ? first : second;
+  throw new BadLine(`has a ${part} that does not fit ${encoder.name}: ${reason.message}`);
+}
+
+function attempt(encoder: PartEncoder, json: string): Uint8Array | SchemaError {
+  try {
+    return encoder.encode(json);
+  } catch (error) {
+    if (error instanceof SchemaError) return error;
+    throw error;
+  }
+}
+
+/** What `consume --json` has decoded takes the place of the bytes. A string is JSON's text, as everywhere in such a line. */
+function withJsonTexts(line: Uint8Array, parts: readonly RecordPart[]): Uint8Array {
+  const { text, encoding } = decodeText(line);
+  const json = encoding === "UTF-8" ? parsedLine(text) : null;
+  if (!isJsonObject(json)) return line; // its reader says what is wrong
+  const fields = new Map(json);
+  const decoded = json.get("decoded");
+  for (const part of parts) {
+    const [read, given] = [isJsonObject(decoded) ? decoded.get(part) : undefined, json.get(part)];
+    if (read !== undefined) fields.set(part, printJson(read));
+    else if (isJsonObject(given) && given.size === 1 && given.has("base64"))
+      throw new BadLine(`has a ${part} in base64 that was not decoded: leave out the schema to write its bytes`);
+    else if (given != null && typeof given !== "string") fields.set(part, printJson(given));
+  }
+  fields.delete("decoded");
+  return Buffer.from(printJson(fields));
+}
+
+function parsedLine(text: string): Json {
+  try {
+    return parseJson(text, { maxDepth: LINE_DEPTH });
+  } catch (error) {
+    if (error instanceof SchemaError) return null;
+    throw error;
+  }
+}
