@@ -125,7 +125,8 @@ export async function consoleConsumer(given: readonly string[]): Promise<void> {
     flags: ["from-beginning"],
     instead: "kontiki consume",
   });
-  const words = ["consume", "--from", line.has("from-beginning") ? "beginning" : "latest"];
+  // The script that this stands for prints bytes.
+  const words = ["consume", "--no-decode", "--from", line.has("from-beginning") ? "beginning" : "latest"];
   const most = line.all("max-messages").flatMap((count) => ["--max", count]);
   await runCommand((await import("../commands/consume.js")).consumeCommand, line, [...words, ...most]);
 }
