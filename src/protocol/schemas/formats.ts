@@ -1,9 +1,11 @@
 import { AVRO } from "./avro/avro.js";
 import { SchemaError, type SchemaFormat, type SchemaType } from "./format.js";
 import { JSON_SCHEMA } from "./json/json-schema.js";
+import { PROTOBUF } from "./protobuf/protobuf.js";
 
 const FORMATS: { readonly [type in SchemaType]?: SchemaFormat } = {
   AVRO,
+  PROTOBUF,
   JSON: JSON_SCHEMA,
 };
 

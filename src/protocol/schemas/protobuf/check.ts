@@ -1,0 +1,80 @@
+/**
+ * What a linked file must satisfy beyond its grammar. These are the faults that make records ambiguous or that no
+ * parser takes. `protoc` has more rules, but schemas that break only those are in use with other libraries.
+ */
+
+import { allMessages, MAX_FIELD_NUMBER, qualify } from "./model.js";
+import type { Container, Declaration, Enum, Field, Message, ProtoFile, Range, Reserving } from "./model.js";
+
+/** Is told the place and the reason of a fault. */
+export type Refuse = (place: string, reason: string) => void;
+
+const KEPT_BY_PROTOBUF: Range = { first: 19_000, last: 19_999 };
+
+export function checkFile(file: ProtoFile, refuse: Refuse): void {
+  checkNames(file.package, [...declarationsOf(file), ...file.services], refuse);
+  for (const service of file.services) checkNames(qualify(file.package, service.name), service.methods, refuse);
+  const messages = allMessages(file);
+  for (const message of messages) checkMessage(message, refuse);
+  for (const container of [file, ...messages]) {
+    for (const type of container.enums) checkEnum(type, refuse);
+    for (const field of container.extensions) checkField(field, refuse);
+  }
+}
+
+function checkMessage(message: Message, refuse: Refuse): void {
+  checkNames(message.fullName, [...declarationsOf(message), ...message.fields, ...message.oneofs], refuse);
+  checkReserved(message, message.fields, refuse);
+  for (const field of message.fields) {
+    checkField(field, refuse);
+    const first = message.fieldsByNumber.get(field.number);
+    if (first !== field) refuse(field.fullName, `the number ${field.number} is that of ${first?.name} too`);
+  }
+  for (const { first, last } of [...message.reservedRanges, ...message.extensionRanges])
+    if (first < 1 || last < first) refuse(message.fullName, `${first} to ${last} is not a range of field numbers`);
+  const used = new Set(message.fields.map((field) => field.oneof));
+  for (const oneof of message.oneofs)
+    if (!used.has(oneof)) refuse(qualify(message.fullName, oneof.name), "a oneof needs at least one field");
+}
+
+function checkField({ fullName, number, syntax, label, type, defaultValue }: Field, refuse: Refuse): void {
+  if (number < 1 || number > MAX_FIELD_NUMBER || (number >= KEPT_BY_PROTOBUF.first && number <= KEPT_BY_PROTOBUF.last))
+    refuse(fullName, `a field's number is from 1 to ${MAX_FIELD_NUMBER}, and not from 19000 to 19999`);
+  if (syntax === "proto2") return;
+  if (label === "required") refuse(fullName, "proto3 has no required fields");
+  if (type === "group") refuse(fullName, "proto3 has no groups");
+  if (defaultValue !== null) refuse(fullName, "proto3 has no defaults");
+}
+
+function checkEnum(type: Enum, refuse: Refuse): void {
+  if (type.values.length === 0) refuse(type.fullName, "an enum needs at least one value");
+  checkNames(type.fullName, type.values, refuse);
+  checkReserved(type, type.values, refuse);
+}
+
+function checkReserved(
+  owner: Reserving & { readonly fullName: string },
+  members: readonly { readonly name: string; readonly number: number }[],
+  refuse: Refuse,
+): void {
+  const names = new Set(owner.reservedNames);
+  const ranges = owner.reservedRanges.toSorted((a, b) => b.first - a.first);
+  for (const { name, number } of members.toSorted((a, b) => a.number - b.number)) {
+    while ((ranges.at(-1)?.last ?? Infinity) < number) ranges.pop();
+    const place = qualify(owner.fullName, name);
+    if ((ranges.at(-1)?.first ?? Infinity) <= number) refuse(place, `the number ${number} is reserved`);
+    if (names.has(name)) refuse(place, "the name is reserved");
+  }
+}
+
+function checkNames(scope: string, declarations: readonly Declaration[], refuse: Refuse): void {
+  const seen = new Set<string>();
+  for (const { name } of declarations) {
+    if (seen.has(name)) refuse(qualify(scope, name), "the name is declared twice");
+    seen.add(name);
+  }
+}
+
+function declarationsOf({ messages, enums, extensions }: Container): Declaration[] {
+  return [...messages, ...enums, ...extensions];
+}

@@ -1,0 +1,118 @@
+/** A message from proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
+
+import { SchemaError } from "../format.js";
+import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../json-text.js";
+import { mapOf, type Field, type FieldType, type Message } from "./model.js";
+import type { Symbols } from "./symbols.js";
+import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./values.js";
+import { isAny, specialFormOf } from "./well-known-json.js";
+import { checkDepth } from "./wire.js";
+
+const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
+
+/** @throws SchemaError that names the place, such as `items[2].price` */
+export function fromJson(root: Message, rootJson: Json, symbols: Symbols): MessageValue {
+  return read(root, rootJson, "", 1);
+
+  function read(type: Message, json: Json, path: string, depth: number): MessageValue {
+    checkDepth(depth);
+    const plain = specialFormOf(type)?.read(json) ?? json;
+    if (!isJsonObject(plain)) throw invalid(path, `${describeJson(json)} is not a ${type.fullName}`);
+    const message = new MessageValue(type);
+    for (const [key, value] of isAny(type) && plain.has("@type") ? packAny(plain, path, depth) : plain) {
+      const place = path === "" ? key : `${path}.${key}`;
+      const field = type.fieldsByKey.get(key) ?? extensionNamed(type, key);
+      if (field === undefined) throw invalid(place, `${type.fullName} has no such field`);
+      if (value === null && !takesNull(field)) continue;
+      const other = message.occupant(field);
+      if (other !== undefined) throw invalid(place, `${other.name} is set already`);
+      for (const item of readField(field, value, place, depth)) message.add(field, item);
+    }
+    const missing = type.fields.find((field) => field.label === "required" && message.occupant(field) === undefined);
+    if (missing !== undefined) throw invalid(path, `the required field ${missing.name} is missing`);
+    return message;
+  }
+
+  function readField(field: Field, json: Json, path: string, depth: number): Value[] {
+    const [map, entry] = [mapOf(field), field.message];
+    if (map !== null && entry !== null) {
+      if (!isJsonObject(json)) throw invalid(path, `${describeJson(json)} is not an object`);
+      return [...json].map(([key, value]) => {
+        const keyJson = map.key.type === "bool" && /^(true|false)$/.test(key) ? key === "true" : key;
+        return new MessageValue(entry)
+          .add(map.key, readValue(map.key, keyJson, `${path}.${key}`, depth + 1))
+          .add(map.value, readValue(map.value, value, `${path}.${key}`, depth + 1));
+      });
+    }
+    if (field.label !== "repeated") return [readValue(field, json, path, depth)];
+    if (!isJsonArray(json)) throw invalid(path, `${describeJson(json)} is not an array`);
+    return json.map((item, index) => readValue(field, item, `${path}[${index}]`, depth));
+  }
+
+  function readValue(field: Field, json: Json, path: string, depth: number): Value {
+    if (field.message !== null) return read(field.message, json, path, depth + 1);
+    if (field.type === null) throw invalid(path, `the type ${field.typeName} is not declared`);
+    const named =
+      typeof json === "string" ? field.enum?.numbers.get(json) : json === null && takesNull(field) ? 0 : undefined;
+    const value = named === undefined ? scalarOf(field.type, json) : BigInt(named);
+    if (value === null)
+      throw invalid(path, `${describeJson(json)} is not a valid ${field.enum?.fullName ?? field.type}`);
+    return value;
+  }
+
+  /** The plain form of an Any, with the message inside as bytes. */
+  function packAny(any: JsonObject, path: string, depth: number): JsonObject {
+    const url = any.get("@type") ?? null;
+    const found = typeof url === "string" ? symbols.get(url.split("/").at(-1) ?? "") : undefined;
+    if (found?.kind !== "message") throw invalid(path, `the schema does not declare the type ${describeJson(url)}`);
+    const isSpecial = isAny(found.message) || specialFormOf(found.message) !== undefined;
+    const inner = isSpecial ? (any.get("value") ?? null) : new Map([...any].filter(([key]) => key !== "@type"));
+    const value = writeMessage(read(found.message, inner, path, depth + 1), depth + 1).toString("base64");
+    return new Map(Object.entries({ type_url: url, value }));
+  }
+
+  function extensionNamed(type: Message, key: string): Field | undefined {
+    const found = key.startsWith("[") && key.endsWith("]") ? symbols.get(key.slice(1, -1)) : undefined;
+    return found?.kind === "extension" && found.field.extendee === `.${type.fullName}` ? found.field : undefined;
+  }
+}
+
+/** For any other field null means that it is not set. */
+function takesNull({ typeName }: Field): boolean {
+  return typeName === ".google.protobuf.Value" || typeName === ".google.protobuf.NullValue";
+}
+
+function scalarOf(type: FieldType, json: Json): Scalar | null {
+  if (type === "bool") return typeof json === "boolean" ? BigInt(json) : null;
+  if (type === "string") return typeof json === "string" ? Buffer.from(json) : null;
+  if (type === "bytes") return typeof json === "string" && isBase64(json) ? Buffer.from(json, "base64") : null;
+  const text = json instanceof JsonNumber ? json.text : typeof json === "string" ? json : "";
+  if (type === "float" || type === "double") {
+    if (/^(NaN|-?Infinity)$/.test(text)) return Number(text);
+    const value = type === "float" ? Math.fround(Number(text)) : Number(text);
+    return DECIMAL.test(text) && Number.isFinite(value) ? value : null;
+  }
+  const value = exactInteger(text);
+  return value !== null && narrow(type, value) === value ? value : null;
+}
+
+/** Also `1.0` and `1e3`, and never by way of a double. */
+function exactInteger(text: string): bigint | null {
+  const match = text.length > 100 ? null : DECIMAL.exec(text);
+  if (match === null) return null;
+  const [, sign, whole, fraction = "", exponent = "0"] = match;
+  const shift = Number(exponent) - fraction.length;
+  if (Math.abs(shift) > 100) return null;
+  const [digits, scale] = [BigInt(`${sign}${whole}${fraction}`), 10n ** BigInt(Math.abs(shift))];
+  return shift >= 0 ? digits * scale : digits % scale === 0n ? digits / scale : null;
+}
+
+/** Standard or for URLs, with or without padding. */
+function isBase64(text: string): boolean {
+  const digits = /^([\w+/-]*)={0,2}$/.exec(text)?.[1];
+  return digits !== undefined && digits.length % 4 !== 1;
+}
+
+function invalid(path: string, reason: string): SchemaError {
+  return new SchemaError(path === "" ? reason : `${path}: ${reason}`);
+}

@@ -1,0 +1,95 @@
+/** Reads a schema and all that it imports, each as text or as a descriptor, and links them. */
+
+import { assert } from "../../../platform/base/assert.js";
+import { lazy } from "../../../platform/base/lazy.js";
+import { SCHEMA_LIMITS, SchemaError, type SchemaSource } from "../format.js";
+import { builtInImport } from "./built-ins.js";
+import { linkFile } from "./link.js";
+import type { Import, Message, ProtoFile } from "./model.js";
+import { readDescriptor } from "./read-descriptor.js";
+import { readText } from "./read-text.js";
+import { Symbols } from "./symbols.js";
+
+export interface ProtobufSchema {
+  readonly file: ProtoFile;
+  /** The file's imports that are references or built in. Another one is harmless while no type is needed from it. */
+  readonly knownImports: readonly Import[];
+  readonly symbols: Symbols;
+}
+
+interface Loaded extends ProtobufSchema {
+  /** Itself and what it imports publicly. */
+  readonly exported: ReadonlySet<ProtoFile>;
+}
+
+export function loadSchema(source: SchemaSource, how: "strict" | "lenient"): ProtobufSchema {
+  if (source.text.trim() === "") throw new SchemaError("Invalid Protobuf: the schema is empty");
+  if (source.imports.length > SCHEMA_LIMITS.imports)
+    throw new SchemaError(`A schema refers to at most ${SCHEMA_LIMITS.imports} others`);
+  const texts = new Map(source.imports.map(({ name, text }) => [name, text]));
+  const symbols = new Symbols();
+  const loaded = new Map<string, Loaded | "loading">();
+
+  // Each comes after those that it needs, so a long chain of imports is no deep recursion.
+  for (const { name } of source.imports) loadImport(name);
+  return load(source.text, how);
+
+  function load(text: string, rigour: "strict" | "lenient"): Loaded {
+    const file = read(text);
+    const visible = new Set([file]);
+    const exported = new Set([file]);
+    const knownImports: Import[] = [];
+    const missing: string[] = [];
+    for (const wanted of new Map(file.imports.map((found) => [found.path, found])).values()) {
+      const imported = loadImport(wanted.path);
+      if (imported === null) missing.push(wanted.path);
+      else knownImports.push(wanted);
+      for (const other of imported?.exported ?? []) {
+        visible.add(other);
+        if (wanted.kind === "public") exported.add(other);
+      }
+    }
+    linkFile(file, { symbols, isVisible: (other) => visible.has(other), missing, how: rigour, optionsType });
+    return { file, knownImports, symbols, exported };
+  }
+
+  function loadImport(path: string): Loaded | null {
+    const known = loaded.get(path);
+    if (known === "loading") throw new SchemaError(`Invalid Protobuf: ${path} imports itself`);
+    if (known !== undefined) return known;
+    const text = texts.get(path) ?? builtInImport(path);
+    if (text === undefined) return null;
+    loaded.set(path, "loading");
+    try {
+      const imported = load(text, "lenient");
+      loaded.set(path, imported);
+      return imported;
+    } catch (error) {
+      if (!(error instanceof SchemaError) || error.message.startsWith("In the import")) throw error;
+      throw new SchemaError(`In the import ${path}: ${error.message}`);
+    }
+  }
+}
+
+/** Text with any declaration in it has a semicolon or a brace, and so is never base64. */
+function read(text: string): ProtoFile {
+  const trimmed = text.trim();
+  if (!/^[A-Za-z0-9+/]+={0,2}$/.test(trimmed) || trimmed.startsWith("//")) return readText(text);
+  try {
+    return readDescriptor(Buffer.from(trimmed, "base64"));
+  } catch (error) {
+    if (!(error instanceof SchemaError)) throw error;
+    throw new SchemaError(`Invalid Protobuf descriptor: ${error.message}`);
+  }
+}
+
+/** Parsed when the first option is met. Nothing changes it afterwards, so all schemas share it. */
+const descriptorProto = lazy(() =>
+  loadSchema({ text: 'import "google/protobuf/descriptor.proto";', imports: [] }, "strict"),
+);
+
+function optionsType(name: string): Message {
+  const found = descriptorProto().symbols.get(`google.protobuf.${name}`);
+  assert(found?.kind === "message", "descriptor.proto declares the options of every kind of declaration");
+  return found.message;
+}

@@ -1,0 +1,208 @@
+/**
+ * A `.proto` file, shaped like FileDescriptorProto. The two readers make it with names as they were written, and
+ * linking fills in the properties that are not read-only. After that nothing changes it.
+ */
+
+/** In the order of FieldDescriptorProto.Type, which counts from 1. */
+// prettier-ignore
+export const FIELD_TYPES = [
+  "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string",
+  "group", "message", "bytes", "uint32", "enum", "sfixed32", "sfixed64", "sint32", "sint64",
+] as const;
+export type FieldType = (typeof FIELD_TYPES)[number];
+
+/** In the order of FieldDescriptorProto.Label, which counts from 1. */
+export const LABELS = ["optional", "required", "repeated"] as const;
+export type Label = (typeof LABELS)[number];
+
+export type Syntax = "proto2" | "proto3";
+
+export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
+export const MAX_INT32 = 2 ** 31 - 1;
+
+/** The value of an option, or a default. A word is a number or an identifier, with its sign. */
+export type Literal =
+  | { readonly kind: "word"; readonly text: string }
+  | { readonly kind: "string"; readonly bytes: Uint8Array }
+  | { readonly kind: "list"; readonly items: readonly Literal[] }
+  | { readonly kind: "message"; readonly fields: readonly (readonly [name: string, value: Literal])[] };
+
+export interface Option {
+  /** `(a.b).c` is `["(a.b)", "c"]`. */
+  readonly path: readonly string[];
+  readonly value: Literal;
+}
+
+/** Each reader gives one of the two forms, and linking makes both from it. */
+export interface Options {
+  list: readonly Option[];
+  /** A message such as google.protobuf.FieldOptions. */
+  bytes: Uint8Array;
+}
+
+export interface Declaration {
+  readonly name: string;
+  readonly options: Options;
+}
+
+export type Oneof = Declaration;
+
+export interface Field extends Declaration {
+  readonly number: number;
+  readonly label: Label;
+  /** Null while `typeName` is not resolved. */
+  type: FieldType | null;
+  /** Empty for a scalar. Linking makes it the full name with a leading dot. */
+  typeName: string;
+  /** Empty unless the field is an extension. */
+  extendee: string;
+  defaultValue: Literal | null;
+  readonly jsonName: string;
+  /** Never the synthetic oneof that a descriptor has for proto3's `optional`. */
+  readonly oneof: Oneof | null;
+  readonly isProto3Optional: boolean;
+  /** Whether a list of numbers is written in one piece. */
+  readonly isPacked: boolean;
+  /** Of its file, which for an extension need not be that of the message. */
+  readonly syntax: Syntax;
+  fullName: string;
+  message: Message | null;
+  enum: Enum | null;
+}
+
+export interface Range {
+  readonly first: number;
+  readonly last: number;
+}
+
+export interface Reserving {
+  readonly reservedRanges: readonly Range[];
+  readonly reservedNames: readonly string[];
+}
+
+/** A file or a message. */
+export interface Container {
+  /** With map entries and groups. A record names its message by the index in this list. */
+  readonly messages: readonly Message[];
+  readonly enums: readonly Enum[];
+  readonly extensions: readonly Field[];
+}
+
+export interface Message extends Declaration, Container, Reserving {
+  readonly fields: readonly Field[];
+  readonly oneofs: readonly Oneof[];
+  readonly extensionRanges: readonly (Range & { readonly options: Options })[];
+  /** It has the option `map_entry`, and the shape of one. */
+  readonly isMapEntry: boolean;
+  fullName: string;
+  /** The full name without the package. */
+  localName: string;
+  fieldsByNumber: ReadonlyMap<number, Field>;
+  /** By declared name, and by JSON name where that is still free. */
+  fieldsByKey: ReadonlyMap<string, Field>;
+}
+
+export interface EnumValue extends Declaration {
+  readonly number: number;
+}
+
+export interface Enum extends Declaration, Reserving {
+  readonly values: readonly EnumValue[];
+  fullName: string;
+  /** Of several names for one number, the first. */
+  names: ReadonlyMap<number, string>;
+  numbers: ReadonlyMap<string, number>;
+}
+
+export interface MethodSide {
+  typeName: string;
+  readonly isStream: boolean;
+}
+
+export interface Method extends Declaration {
+  readonly input: MethodSide;
+  readonly output: MethodSide;
+}
+
+export interface Service extends Declaration {
+  readonly methods: readonly Method[];
+}
+
+export interface Import {
+  readonly path: string;
+  readonly kind: "plain" | "public" | "weak";
+}
+
+export interface ProtoFile extends Container {
+  readonly syntax: Syntax;
+  readonly package: string;
+  readonly imports: readonly Import[];
+  readonly services: readonly Service[];
+  readonly options: Options;
+}
+
+const NO_BYTES = new Uint8Array(0);
+const NOT_LINKED: ReadonlyMap<never, never> = new Map<never, never>();
+
+export const UNLINKED_FIELD = { fullName: "", message: null, enum: null } as const;
+export const UNLINKED_MESSAGE = {
+  fullName: "",
+  localName: "",
+  fieldsByNumber: NOT_LINKED,
+  fieldsByKey: NOT_LINKED,
+} as const;
+export const UNLINKED_ENUM = { fullName: "", names: NOT_LINKED, numbers: NOT_LINKED } as const;
+
+export const EDITIONS_REFUSAL = 'editions are not supported: use syntax = "proto2" or "proto3"';
+
+export function optionsOf(list: readonly Option[], bytes: Uint8Array = NO_BYTES): Options {
+  return { list, bytes };
+}
+
+export function scalarType(name: string): FieldType | null {
+  if (name === "group" || name === "message" || name === "enum") return null;
+  return FIELD_TYPES.find((type) => type === name) ?? null;
+}
+
+export function qualify(scope: string, name: string): string {
+  return scope === "" ? name : `${scope}.${name}`;
+}
+
+export function defaultJsonName(name: string): string {
+  return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
+}
+
+export function mapEntryName(fieldName: string): string {
+  return `${defaultJsonName(`_${fieldName}`)}Entry`;
+}
+
+export function isMapKey(type: FieldType | null): boolean {
+  return type !== null && /int|fixed|bool|string/.test(type);
+}
+
+export function hasMapEntryShape(fields: readonly Field[]): boolean {
+  const shape = fields.map((field) => `${field.label} ${field.name} ${field.number} ${field.oneof === null}`);
+  return shape.join() === "optional key 1 true,optional value 2 true" && isMapKey(fields[0]?.type ?? null);
+}
+
+/** The key and the value, if the field is a map. */
+export function mapOf(field: Field): { readonly key: Field; readonly value: Field } | null {
+  if (field.label !== "repeated" || field.message?.isMapEntry !== true) return null;
+  const [key, value] = field.message.fields;
+  return key === undefined || value === undefined ? null : { key, value };
+}
+
+/** The label as `.proto` text has it, or null where it has none. */
+export function writtenLabel(field: Field): Label | null {
+  if (field.oneof !== null) return null;
+  return field.syntax === "proto3" && field.label === "optional" && !field.isProto3Optional ? null : field.label;
+}
+
+/** Every message in a file or a message, each before those nested in it. */
+export function allMessages(container: Container, found: Message[] = []): Message[] {
+  for (const message of container.messages) {
+    found.push(message);
+    allMessages(message, found);
+  }
+  return found;
+}

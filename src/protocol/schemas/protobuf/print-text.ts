@@ -1,0 +1,222 @@
+/** Prints a linked file as `.proto` text, from nothing but what its descriptor holds. */
+
+import { groupBy } from "../../../platform/base/group-by.js";
+import { SCHEMA_LIMITS, SchemaError } from "../format.js";
+import { printLiteral, printOption, quote } from "./literals.js";
+import {
+  defaultJsonName,
+  mapEntryName,
+  mapOf,
+  MAX_FIELD_NUMBER,
+  MAX_INT32,
+  writtenLabel,
+  type Container,
+  type Enum,
+  type Field,
+  type Message,
+  type MethodSide,
+  type Options,
+  type ProtoFile,
+  type Range,
+  type Reserving,
+  type Service,
+} from "./model.js";
+
+/** @param order "sorted" sorts all whose order has no meaning. Messages stay, since records name them by index. */
+export function printText(file: ProtoFile, order: "declared" | "sorted"): string {
+  return new TextPrinter(order).file(file);
+}
+
+/** Fields that are printed together: one field, a oneof, or extensions of one message. */
+type Run = readonly Field[];
+
+class TextPrinter {
+  readonly #order: "declared" | "sorted";
+  readonly #lines: string[] = [];
+  #bytes = 0;
+  #margin = "";
+  #wantsGap = false;
+
+  constructor(order: "declared" | "sorted") {
+    this.#order = order;
+  }
+
+  file(file: ProtoFile): string {
+    this.#line(`syntax = "${file.syntax}";`);
+    if (file.package !== "") this.#line(`package ${file.package};`);
+    this.#wantsGap = true;
+    for (const { path, kind } of this.#sorted(file.imports, ({ path }) => path))
+      this.#line(`import ${kind === "plain" ? "" : `${kind} `}${quoteText(path)};`);
+    this.#wantsGap = true;
+    this.#options(file.options);
+    this.#members(file, []);
+    for (const service of this.#sorted(file.services, ({ name }) => name)) this.#service(service);
+    return `${this.#lines.join("\n")}\n`;
+  }
+
+  /**
+   * A map or a group declares a message where it stands. So the other messages are printed between the fields in such
+   * a way that each keeps its index.
+   */
+  #members(container: Container, fields: readonly Field[]): void {
+    const extensions = this.#sorted(
+      this.#sorted(container.extensions, ({ number }) => number),
+      ({ extendee }) => extendee,
+    );
+    const siblings = new Set(container.messages);
+    const inlined = new Map<Field, Message>();
+    for (const field of [...fields, ...extensions])
+      if (field.message !== null && declaresItsType(field) && siblings.delete(field.message))
+        inlined.set(field, field.message);
+
+    let next = 0;
+    const waiting = container.messages.map((message) => (siblings.has(message) ? message : null));
+    const printWaiting = () => {
+      for (let message = waiting[next]; message !== null && message !== undefined; message = waiting[++next])
+        this.#block(`message ${message.name}`, () => this.#messageBody(message));
+    };
+    const runs = [...groupBy(fields, (field) => field.oneof ?? field).values(), ...extensionRuns(extensions, inlined)];
+    for (const run of runs) {
+      // Extensions follow the messages, since kafkajs' client takes the first declaration as the record's type.
+      if (run[0]?.extendee !== "") printWaiting();
+      for (const _ of run.filter((field) => inlined.has(field))) {
+        printWaiting();
+        next++;
+      }
+      this.#run(run, inlined);
+    }
+    printWaiting();
+    for (const type of this.#sorted(container.enums, ({ name }) => name)) this.#enum(type);
+  }
+
+  #run(run: Run, inlined: ReadonlyMap<Field, Message>): void {
+    const printFields = () => run.forEach((field) => this.#field(field, inlined.get(field)));
+    const { oneof = null, extendee = "" } = run[0] ?? {};
+    if (extendee !== "") this.#block(`extend ${extendee}`, printFields);
+    else if (oneof === null) printFields();
+    else
+      this.#block(`oneof ${oneof.name}`, () => {
+        this.#options(oneof.options);
+        printFields();
+      });
+  }
+
+  #field(field: Field, inlined: Message | undefined): void {
+    const pseudo: string[] = [];
+    if (field.defaultValue !== null) pseudo.push(`default = ${printLiteral(field.defaultValue)}`);
+    if (field.jsonName !== defaultJsonName(field.name)) pseudo.push(`json_name = ${quoteText(field.jsonName)}`);
+    const tail = `= ${field.number}${bracketed(field.options, pseudo)}`;
+    const label = writtenLabel(field)?.concat(" ") ?? "";
+    const map = mapOf(field);
+    if (inlined === undefined) this.#line(`${label}${typeOf(field)} ${field.name} ${tail};`);
+    else if (map !== null) this.#line(`map<${typeOf(map.key)}, ${typeOf(map.value)}> ${field.name} ${tail};`);
+    else this.#block(`${label}group ${inlined.name} ${tail}`, () => this.#messageBody(inlined));
+  }
+
+  #messageBody(message: Message): void {
+    this.#options(message.options);
+    this.#reserved(message, MAX_FIELD_NUMBER);
+    for (const range of this.#sorted(message.extensionRanges, ({ first }) => first))
+      this.#line(`extensions ${printRange(range, MAX_FIELD_NUMBER)}${bracketed(range.options)};`);
+    this.#members(
+      message,
+      this.#sorted(message.fields, ({ number }) => number),
+    );
+  }
+
+  #enum(type: Enum): void {
+    this.#block(`enum ${type.name}`, () => {
+      this.#options(type.options);
+      this.#reserved(type, MAX_INT32);
+      // The first value is the default, and so it stays the first.
+      for (const value of [...type.values.slice(0, 1), ...this.#sorted(type.values.slice(1), ({ number }) => number)])
+        this.#line(`${value.name} = ${value.number}${bracketed(value.options)};`);
+    });
+  }
+
+  #service(service: Service): void {
+    const side = ({ isStream, typeName }: MethodSide) => `(${isStream ? "stream " : ""}${typeName})`;
+    this.#block(`service ${service.name}`, () => {
+      this.#options(service.options);
+      for (const { name, input, output, options } of this.#sorted(service.methods, ({ name }) => name)) {
+        const head = `rpc ${name}${side(input)} returns ${side(output)}`;
+        if (options.list.length === 0) this.#line(`${head};`);
+        else this.#block(head, () => this.#options(options));
+      }
+    });
+  }
+
+  #reserved({ reservedRanges, reservedNames }: Reserving, max: number): void {
+    const ranges = this.#sorted(reservedRanges, ({ first }) => first).map((range) => printRange(range, max));
+    const names = this.#sorted(reservedNames, (name) => name).map(quoteText);
+    for (const list of [ranges, names]) if (list.length > 0) this.#line(`reserved ${list.join(", ")};`);
+  }
+
+  #options({ list }: Options): void {
+    for (const option of list) this.#line(`option ${printOption(option)};`);
+    if (list.length > 0) this.#wantsGap = true;
+  }
+
+  #block(head: string, body: () => void): void {
+    this.#wantsGap = true;
+    this.#line(`${head} {`);
+    this.#margin += "  ";
+    body();
+    this.#margin = this.#margin.slice(2);
+    this.#wantsGap = false;
+    this.#line("}");
+    this.#wantsGap = true;
+  }
+
+  #line(text: string): void {
+    const gap = this.#wantsGap && this.#lines.at(-1)?.endsWith("{") === false ? "\n" : "";
+    const line = gap + this.#margin + text;
+    this.#wantsGap = false;
+    this.#bytes += Buffer.byteLength(line) + 1;
+    if (this.#bytes > SCHEMA_LIMITS.textBytes)
+      throw new SchemaError(`With its names in full the schema is larger than ${SCHEMA_LIMITS.textBytes} bytes`);
+    this.#lines.push(line);
+  }
+
+  #sorted<T>(items: readonly T[], keyOf: (item: T) => string | number): readonly T[] {
+    if (this.#order === "declared") return items;
+    return items.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0));
+  }
+}
+
+/** Whether the syntax of a group or a map says all that there is to say of the field's type. */
+function declaresItsType(field: Field): boolean {
+  if (field.type === "group") return true;
+  const entry = field.message;
+  if (entry === null || mapOf(field) === null || field.extendee !== "") return false;
+  const isBare = entry.options.list.length + entry.messages.length + entry.enums.length + entry.extensions.length === 1;
+  return isBare && entry.name === mapEntryName(field.name);
+}
+
+/** A group gets a block of its own, so that a message can stand between two of them. */
+function extensionRuns(extensions: readonly Field[], inlined: ReadonlyMap<Field, Message>): Run[] {
+  const runs: Field[][] = [];
+  for (const field of extensions) {
+    const run = runs.at(-1);
+    if (run?.[0]?.extendee === field.extendee && !inlined.has(field)) run.push(field);
+    else runs.push([field]);
+  }
+  return runs;
+}
+
+function typeOf(field: Field): string {
+  return field.typeName || (field.type ?? "");
+}
+
+function bracketed({ list }: Options, pseudo: readonly string[] = []): string {
+  const all = [...pseudo, ...list.map(printOption)];
+  return all.length === 0 ? "" : ` [${all.join(", ")}]`;
+}
+
+function printRange({ first, last }: Range, max: number): string {
+  return first === last ? `${first}` : `${first} to ${last === max ? "max" : last}`;
+}
+
+function quoteText(text: string): string {
+  return quote(Buffer.from(text));
+}

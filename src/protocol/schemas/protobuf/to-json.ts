@@ -1,0 +1,84 @@
+/** A message in proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
+
+import { SchemaError } from "../format.js";
+import { isJsonObject, JsonNumber, type Json } from "../json-text.js";
+import { mapOf, type Field, type Message } from "./model.js";
+import type { Symbols } from "./symbols.js";
+import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./values.js";
+import { isAny, specialFormOf } from "./well-known-json.js";
+import { bufferOf, utf8 } from "./wire.js";
+
+/** Two bytes of a record can stand for a long name, so the names in one record's JSON have a limit. */
+export const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
+
+export function toJson(root: MessageValue, symbols: Symbols): Json {
+  let nameCharacters = 0;
+  return show(root, 1);
+
+  function show(message: MessageValue, depth: number): Json {
+    const any = isAny(message.type) ? showAny(message, depth) : undefined;
+    if (any !== undefined) return any;
+    const plain = new Map<string, Json>();
+    for (const { field, values } of message.entries())
+      plain.set(counted(keyOf(field, message.type)), showField(field, values, depth));
+    const special = specialFormOf(message.type)?.show(plain);
+    return special === undefined ? plain : special;
+  }
+
+  function showField(field: Field, values: readonly Value[], depth: number): Json {
+    const map = mapOf(field);
+    if (map === null) {
+      const items = values.map((value) => showValue(field, value, depth));
+      return field.label === "repeated" ? items : (items[0] ?? null);
+    }
+    const object = new Map<string, Json>();
+    for (const entry of values.filter((value) => value instanceof MessageValue)) {
+      const key = showValue(map.key, entry.get(map.key), depth);
+      object.set(
+        key instanceof JsonNumber ? key.text : String(key),
+        showValue(map.value, entry.get(map.value), depth + 1),
+      );
+    }
+    return object;
+  }
+
+  function showValue(field: Field, value: Value, depth: number): Json {
+    if (value instanceof MessageValue) return show(value, depth + 1);
+    if (field.enum?.fullName === "google.protobuf.NullValue") return null;
+    const name = field.enum?.names.get(Number(value));
+    return name === undefined ? showScalar(field, value) : counted(name);
+  }
+
+  /** Undefined if the schema does not have the type inside: then the Any is shown with its bytes. */
+  function showAny(any: MessageValue, depth: number): Json | undefined {
+    const [url, bytes] = any.type.fields.map((field) => any.get(field));
+    if (!ArrayBuffer.isView(url) || !ArrayBuffer.isView(bytes)) return undefined;
+    const found = symbols.get(utf8(url).split("/").at(-1) ?? "");
+    if (found?.kind !== "message") return undefined;
+    const inner = show(readMessage(found.message, bytes, symbols.extensionOf, depth + 1), depth + 1);
+    const isSpecial = isAny(found.message) || specialFormOf(found.message) !== undefined;
+    return new Map<string, Json>([
+      ["@type", utf8(url)],
+      ...(!isSpecial && isJsonObject(inner) ? inner : [["value", inner] as const]),
+    ]);
+  }
+
+  function counted(name: string): string {
+    nameCharacters += name.length;
+    if (nameCharacters > MAX_NAME_CHARACTERS) throw new SchemaError("its JSON is too large");
+    return name;
+  }
+}
+
+/** In proto2 two fields may have one JSON name. Then the later one goes by its declared name. */
+function keyOf(field: Field, owner: Message): string {
+  if (field.extendee !== "") return `[${field.fullName}]`;
+  return owner.fieldsByKey.get(field.jsonName) === field ? field.jsonName : field.name;
+}
+
+function showScalar({ type }: Field, value: Scalar): Json {
+  if (typeof value === "object") return type === "string" ? utf8(value) : bufferOf(value).toString("base64");
+  if (typeof value === "number") return Number.isFinite(value) ? new JsonNumber(floatText(type, value)) : `${value}`;
+  if (type === "bool") return value !== 0n;
+  return type?.endsWith("64") === true ? `${value}` : new JsonNumber(`${value}`);
+}

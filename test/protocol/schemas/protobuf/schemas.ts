@@ -1,0 +1,20 @@
+/** What the tests of Protobuf share. */
+import * as fs from "node:fs";
+import * as path from "node:path";
+import { PROTOBUF } from "../../../../src/protocol/schemas/protobuf/protobuf.js";
+
+export type Imports = { readonly [name: string]: string };
+
+export function parse(text: string, imports: Imports = {}, how: "strict" | "lenient" = "strict") {
+  return PROTOBUF.parse({ text, imports: Object.entries(imports).map(([name, text]) => ({ name, text })) }, how);
+}
+
+export const proto2 = (body: string) => `syntax = "proto2"; ${body}`;
+export const proto3 = (body: string) => `syntax = "proto3"; ${body}`;
+
+/** test/foreign/buf.sh has `buf` judge these too. */
+export const CORPUS = ["shop", "proto2", "options", "scopes"] as const;
+
+export function corpus(name: (typeof CORPUS)[number]): string {
+  return fs.readFileSync(path.join(__dirname, "corpus", `${name}.proto`), "utf8");
+}
