@@ -85,6 +85,8 @@ test("shared types are compared once, and 100 differences are reported", () => {
 test("a union of 5,000 records is compared by name", () => {
   const union = Array.from({ length: 5_000 }, (_, index) => record(`R${index}`, [a]));
   expect(found(union.toReversed(), union)).toEqual([]);
+  const reader = [...union, "long", record("New", [], { aliases: ["Old"] })];
+  expect(found(reader, ["int", record("Old"), record("x.R7", [a]), record("R8")])).toEqual(["MISSING_UNION_BRANCH /3"]);
 });
 
 test("a chain of names that is too long to follow is incompatible", () => {
