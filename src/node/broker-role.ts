@@ -36,6 +36,7 @@ import type { MetadataImage } from "../controller/metadata/image.js";
 import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/records.js";
 import { listOf } from "../controller/metadata/setting-value.js";
 import { initCodecs } from "../protocol/records/codecs.js";
+import { RegisteredSchemas } from "../broker/schemas/registered-schemas.js";
 import { RegistryRouter } from "../broker/schemas/router.js";
 import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
 import { SharePartitions } from "../broker/share/share-partitions.js";
@@ -138,6 +139,7 @@ export async function startBroker(
     listener: config.interBrokerListener,
     tls: config.peerTls,
     verifier,
+    schemas: new RegisteredSchemas(world, () => schemas),
   });
   const shareState = new ShareCoordinator(world, { replicas, coordination, settings });
   const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });
@@ -175,7 +177,7 @@ export async function startBroker(
   await replicas.start(); // before registration, which reports data that recovery has lost
   const admission = new Admission(world, nodeId, coordination);
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
-  const schemas = new RegistryRouter(world, {
+  const schemas: RegistryRouter = new RegistryRouter(world, {
     nodeId,
     coordination,
     settings,

@@ -4,6 +4,7 @@ import type { Coordination } from "../../controller/coordination/coordination.js
 import type { BrokerDefaults } from "../../controller/metadata/setting-layers.js";
 import type { PeerTls } from "./follower/replica-client.js";
 import type { LogDirectories } from "./log-directories.js";
+import type { SchemaVerifier } from "./schema-verifier.js";
 import type { TransactionVerifier } from "./transaction-verifier.js";
 
 export type ReplicaSettings = { number(name: string): number; flag(name: string): boolean };
@@ -21,4 +22,6 @@ export interface ReplicaManagerParts {
   readonly tls?: PeerTls;
   /** Left out if there are no transactions. */
   readonly verifier?: TransactionVerifier;
+  /** Left out if there is no registry: then a topic that demands schemas takes no records. */
+  readonly schemas?: SchemaVerifier;
 }

@@ -9,7 +9,7 @@ import {
   type Uuid,
 } from "../../platform/base/ids.js";
 import type { PartitionImage } from "../../controller/metadata/image.js";
-import type { EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
+import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings, PartitionLog } from "../log/partition-log.js";
 import {
@@ -27,6 +27,8 @@ export interface TopicRules {
   readonly log: LogSettings;
   readonly durable: boolean;
   readonly compacted: boolean;
+  readonly keyNeedsSchema: boolean;
+  readonly valueNeedsSchema: boolean;
   readonly logAppendTime: boolean;
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
@@ -362,6 +364,8 @@ export function topicRules(settings: EffectiveTopicSettings, producerExpirationM
     },
     durable: settings.flag("kontiki.acks.durable"),
     compacted: cleanup.includes("compact"),
+    keyNeedsSchema: demandsSchema(settings, "key"),
+    valueNeedsSchema: demandsSchema(settings, "value"),
     logAppendTime: settings.text("message.timestamp.type") === "LogAppendTime",
     timestampBeforeMaxMs: settings.number("message.timestamp.before.max.ms"),
     timestampAfterMaxMs: settings.number("message.timestamp.after.max.ms"),

@@ -20,7 +20,7 @@ import type { PartitionState, ReassignedRow, RowChange } from "./partition-colum
  *   3  records and commands of their own for unregistered brokers, for rules, users and quotas, and for this level
  *      (see `toOlder`)
  *   4  share groups and streams groups; the journal of a log directory
- *   5  the tail: a short round of replication; a journal in two halves
+ *   5  the tail: a short round of replication; a journal in two halves; topics that demand schemas
  */
 export const FEATURE_LEVEL = 5;
 
@@ -38,6 +38,9 @@ export const JOURNAL_HALVES_LEVEL = 5;
  * stored, so the cluster need not be at it.
  */
 export const TAIL_LEVEL = 5;
+
+/** From this level on, a topic may demand registered schemas: an earlier build would take any record. */
+export const SCHEMA_VALIDATION_LEVEL = 5;
 
 /** A node that cannot read the cluster's metadata stops before it does harm. */
 export function checkFeatureLevel(level: number): void {

@@ -21,6 +21,9 @@ export interface TopicSetting extends LayeredSetting {
   readonly internal?: boolean;
 }
 
+/** The only subject strategy that brokers follow: a topic's subjects are TOPIC-key and TOPIC-value. */
+const TOPIC_NAME_STRATEGY = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+
 // prettier-ignore
 export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "cleanup.policy", type: "list", default: "delete", oneOf: ["compact", "delete"], synonyms: [{ name: "log.cleanup.policy" }] },
@@ -28,6 +31,10 @@ export const TOPIC_SETTINGS: readonly TopicSetting[] = [
   { name: "compression.lz4.level", type: "int", default: "9", use: "none", min: 1, max: 17, synonyms: [{ name: "compression.lz4.level" }] },
   { name: "compression.type", type: "string", default: "producer", oneOf: ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], synonyms: [{ name: "compression.type" }] },
   { name: "compression.zstd.level", type: "int", default: "3", use: "none", min: -131072, max: 22, synonyms: [{ name: "compression.zstd.level" }] },
+  { name: "confluent.key.schema.validation", type: "boolean", default: "false", synonyms: [] },
+  { name: "confluent.key.subject.name.strategy", type: "string", default: TOPIC_NAME_STRATEGY, oneOf: [TOPIC_NAME_STRATEGY], synonyms: [] },
+  { name: "confluent.value.schema.validation", type: "boolean", default: "false", synonyms: [] },
+  { name: "confluent.value.subject.name.strategy", type: "string", default: TOPIC_NAME_STRATEGY, oneOf: [TOPIC_NAME_STRATEGY], synonyms: [] },
   { name: "delete.retention.ms", type: "long", default: "86400000", min: 0, synonyms: [{ name: "log.cleaner.delete.retention.ms" }] },
   { name: "errors.deadletterqueue.group.enable", type: "boolean", default: "false", synonyms: [] },
   { name: "file.delete.delay.ms", type: "long", default: "60000", min: 0, synonyms: [{ name: "log.segment.delete.delay.ms" }] },
@@ -118,6 +125,14 @@ export class EffectiveTopicSettings {
   list(name: string): readonly string[] {
     return listOf(this.text(name) ?? "");
   }
+}
+
+/** Another strategy can only have come with another broker's metadata in ZooKeeper. Its subjects are not known here. */
+export function demandsSchema(settings: EffectiveTopicSettings, part: "key" | "value"): boolean {
+  return (
+    settings.flag(`confluent.${part}.schema.validation`) &&
+    settings.text(`confluent.${part}.subject.name.strategy`) === TOPIC_NAME_STRATEGY
+  );
 }
 
 export function effectiveTopicSettings(

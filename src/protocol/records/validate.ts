@@ -3,6 +3,7 @@
  * refused, accepted unchanged but for two header fields, or re-encoded. The checks change nothing, so they can run in
  * a worker thread (validate-job.ts); the verdict is applied in this one.
  */
+import type { RecordPart } from "../schemas/framing.js";
 import type { ErrorName } from "../wire/errors.js";
 import {
   asBuffer,
@@ -20,6 +21,7 @@ import {
 import { assembleBatch, Section, varintBytes } from "./builder.js";
 import { CodecError, compress } from "./codecs.js";
 import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, recordsSection } from "./record.js";
+import { schemaUses, type SchemaUse } from "./schema-uses.js";
 
 export interface ProduceRules {
   /** Topic setting max.message.bytes. */
@@ -37,6 +39,9 @@ export interface ProduceRules {
   readonly zstd: boolean;
   /** The request names a transactional id. */
   readonly transactional: boolean;
+  /** confluent.key.schema.validation and confluent.value.schema.validation: each that is not null names a schema. */
+  readonly keyNeedsSchema?: boolean;
+  readonly valueNeedsSchema?: boolean;
 }
 
 export interface RecordError {
@@ -54,7 +59,9 @@ export interface Refused {
 }
 
 /** `batch` is a view of the caller's memory, stamped in place if necessary, or new bytes if it was re-encoded. */
-export type Validated = { readonly ok: true; readonly batch: Uint8Array; readonly header: BatchHeader } | Refused;
+export type Validated =
+  | ({ readonly ok: true; readonly batch: Uint8Array; readonly header: BatchHeader } & Pick<Accepted, "schemas">)
+  | Refused;
 
 export interface Accepted {
   readonly ok: true;
@@ -64,6 +71,8 @@ export interface Accepted {
   readonly stamp: { readonly attributes: number; readonly maxTimestamp: number } | null;
   /** The re-encoded batch, or null if the sent bytes are stored. */
   readonly rebuilt: Uint8Array | null;
+  /** If the topic demands schemas: those that the batch names. The caller finds out whether they are registered. */
+  readonly schemas?: readonly SchemaUse[] | undefined;
 }
 
 export type ProduceCheck = Accepted | Refused;
@@ -97,7 +106,7 @@ export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validate
   if (!verdict.ok) return verdict;
   const batch = verdict.rebuilt ?? asBuffer(bytes).subarray(0, verdict.bytes);
   if (verdict.stamp !== null) stampAttributes(batch, verdict.stamp);
-  return { ok: true, batch, header: readBatchHeader(batch) };
+  return { ok: true, batch, header: readBatchHeader(batch), schemas: verdict.schemas };
 }
 
 /** Checks one partition's records of a Produce request. Changes nothing. */
@@ -169,12 +178,15 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): 
     const section = recordsSection(batch, header, decompressedMaxBytes(rules));
     const walk = walkRecords(section, header, rules);
     if (walk.refused !== null) return walk.refused;
+    const parts = partsWithSchema(rules);
+    const schemas = parts === null ? undefined : schemaUses(section, header.recordCount, parts);
     const codec = rules.compression === "producer" ? header.codec : CODECS.indexOf(rules.compression);
     const attributes = (header.attributes & CLIENT_ATTRIBUTES & ~7) | codec | (rules.logAppendTime ? 8 : 0);
     const maxTimestamp = rules.logAppendTime ? rules.nowMs : walk.maxTimestamp;
     if (codec === header.codec && walk.gapless) {
       const right = attributes === header.attributes && maxTimestamp === header.maxTimestamp;
-      return { ok: true, bytes: batch.length, stamp: right ? null : { attributes, maxTimestamp }, rebuilt: null };
+      const stamp = right ? null : { attributes, maxTimestamp };
+      return { ok: true, bytes: batch.length, stamp, rebuilt: null, schemas };
     }
     const rebuilt = rebuild(section, header, {
       codec: CODECS[codec] ?? "none",
@@ -187,7 +199,7 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): 
         "MESSAGE_TOO_LARGE",
         `the batch has ${rebuilt.length} bytes in the topic's compression, max.message.bytes allows ${rules.maxMessageBytes}`,
       );
-    return { ok: true, bytes: batch.length, stamp: null, rebuilt };
+    return { ok: true, bytes: batch.length, stamp: null, rebuilt, schemas };
   } catch (error) {
     if (error instanceof RecordFault)
       return refuse("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
@@ -196,6 +208,11 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): 
     // batch that is too large.
     return refuse(error.code === "too-large" ? "MESSAGE_TOO_LARGE" : "UNKNOWN_SERVER_ERROR", error.message);
   }
+}
+
+function partsWithSchema({ keyNeedsSchema, valueNeedsSchema }: ProduceRules): readonly RecordPart[] | null {
+  if (keyNeedsSchema === true) return valueNeedsSchema === true ? ["key", "value"] : ["key"];
+  return valueNeedsSchema === true ? ["value"] : null;
 }
 
 export function decompressedMaxBytes(rules: Pick<ProduceRules, "maxMessageBytes">): number {

@@ -21,6 +21,7 @@ export const ABOUT_RECORDS: readonly string[] = [
 ];
 /** They name brokers of the source, or its tiered storage. */
 const OF_THE_SOURCE = /\.throttled\.replicas$|^remote\.|^local\.retention\./;
+const SUBJECT_STRATEGY = /^(confluent\.(?:key|value)\.)subject\.name\.strategy$/;
 
 /** Kafka before 4.0, or another implementation, takes less than this; it means much the same as the least value. */
 export const LEAST: ReadonlyMap<string, number> = new Map([
@@ -37,7 +38,12 @@ type Values = ReadonlyMap<string, string | null>;
 /** @param defaults all settings of a new topic in the target */
 export function settingsFor(source: readonly SourceSetting[], defaults: Values) {
   const wanted = new Set([...source.filter((one) => one.isOwn), ...differences(source, defaults)]);
-  const isKept = ({ name, value }: SourceSetting) => value !== null && defaults.has(name) && !OF_THE_SOURCE.test(name);
+  // A demand for schemas under subjects that the target does not know would refuse every record there.
+  const otherSubjects = source
+    .filter(({ name, value }) => SUBJECT_STRATEGY.test(name) && value !== null && value !== defaults.get(name))
+    .flatMap(({ name }) => [name, name.replace(SUBJECT_STRATEGY, "$1schema.validation")]);
+  const isKept = ({ name, value }: SourceSetting) =>
+    value !== null && defaults.has(name) && !OF_THE_SOURCE.test(name) && !otherSubjects.includes(name);
   const raised = [...wanted].filter(isKept).flatMap((one) => {
     const least = LEAST.get(one.name) ?? -Infinity;
     return Number(one.value) < least ? { ...one, value: String(least), was: one.value } : [];

@@ -32,6 +32,8 @@ import { readRecords } from "../../../src/protocol/records/record.js";
 import { splitBatches } from "../../../src/protocol/records/batch.js";
 import type { ProduceOutcome } from "../../../src/broker/replication/replicas.js";
 import type { TransactionVerifier } from "../../../src/broker/replication/transaction-verifier.js";
+import { RegisteredSchemas } from "../../../src/broker/schemas/registered-schemas.js";
+import type { SchemaRegistry } from "../../../src/broker/schemas/registry.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import type { Machine } from "../../../src/testing/sim-host/machine.js";
@@ -146,6 +148,7 @@ export class HandCluster {
   featureLevel = 1;
   /** What coordinators say of transactions. */
   verify: TransactionVerifier["verify"] = () => Promise.resolve("NONE");
+  registry: SchemaRegistry = { call: () => Promise.reject(new Error("this test has no schema registry")) };
   /** Sees what a follower reports to this leader, and may change it; null loses it. */
   onReport: (leader: number, report: TailReport) => TailReport | null = (_, report) => report;
   #position = 0n;
@@ -195,6 +198,7 @@ export class HandCluster {
       defaults: { brokerId: null, given: () => null },
       listener: "PLAINTEXT",
       verifier: { verify: (...asked) => this.verify(...asked) },
+      schemas: new RegisteredSchemas(world, () => this.registry),
     });
     const fetches = new Fetches({
       world,

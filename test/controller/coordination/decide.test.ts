@@ -782,6 +782,26 @@ describe("settings", () => {
     expect(model.image.topic("a")).toBeNull();
   });
 
+  test.each(["key", "value"])("a topic demands schemas of each %s only where no broker could ignore that", (part) => {
+    const demand = { name: `confluent.${part}.schema.validation`, op: "set", value: "TRUE" } as const;
+    const older = new Model({}, 4);
+    older.up(1);
+    expect(make(older, topic("a", [[1]], [demand]), topic("t", [[1]]))).toMatchObject([
+      { error: "INVALID_CONFIG", message: expect.stringContaining("needs feature level 5") as unknown },
+      { error: "NONE" },
+    ]);
+    expect(alter(older, "topic", "t", demand)).toBe("INVALID_CONFIG");
+    expect(alter(older, "topic", "t", { ...demand, value: "false" })).toBe("NONE");
+
+    const model = threeUp();
+    const set = (name: string, value: string) => alter(model, "topic", "t", { name, op: "set", value });
+    const strategy = (name: string) =>
+      set(`confluent.${part}.subject.name.strategy`, `io.confluent.kafka.serializers.subject.${name}`);
+    expect(alter(model, "topic", "t", demand)).toBe("NONE");
+    expect([strategy("TopicNameStrategy"), strategy("RecordNameStrategy")]).toEqual(["NONE", "INVALID_CONFIG"]);
+    expect(set("errors.deadletterqueue.group.enable", "true")).toBe("INVALID_CONFIG");
+  });
+
   test("max.connections.per.ip is 0 only where somebody may connect all the same", () => {
     const [none, some] = ["max.connections.per.ip", "max.connections.per.ip.overrides"];
     const model = threeUp();

@@ -1,9 +1,11 @@
 /** The schema registry of a test cluster. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { startTestCluster } from "../../../src/testing.js";
+import { writeFramed } from "../../../src/protocol/schemas/framing.js";
 import { ask, refused, register, subjectsOf } from "../../node/registry-calls.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { cluster, leaderOf } from "./stage.js";
+import { copied } from "../../tools/copy/stage.js";
+import { client, cluster, leaderOf, producerOf } from "./stage.js";
 
 test("it outlives its leader, and snapshots include it, while timers are fake and the clock stands still", async () => {
   vi.useFakeTimers();
@@ -18,6 +20,41 @@ test("it outlives its leader, and snapshots include it, while timers are fake an
   expect(await subjectsOf(kafka.registry)).toEqual(["a-value"]);
   await kafka.reset();
   expect(await subjectsOf(kafka.registry)).toEqual([]);
+});
+
+test("a topic that demands schemas takes its own at every leader, and a copy of it needs no registry", async () => {
+  const config = { "confluent.value.schema.validation": "true" };
+  const kafka = await cluster({
+    schemas: true,
+    nodes: 3,
+    topics: { orders: { partitions: 3, config } },
+    settings: {
+      "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+      "super.users": "User:ANONYMOUS",
+    },
+  });
+  const { producer } = await producerOf(client(kafka));
+  const framed = (id: number | string) => Buffer.from(writeFramed(id, Buffer.alloc(0)));
+  const send = (message: { value: Buffer; headers?: { [key: string]: Buffer } }) =>
+    producer.send({ topic: "orders", messages: [0, 1, 2].map((partition) => ({ ...message, partition })) });
+  const byGuid = async (id: number) => {
+    const { guid } = (await ask(`${kafka.registry}/schemas/ids/${id}`)).json as { guid: string };
+    return send({ value: Buffer.alloc(0), headers: { __value_schema_id: framed(guid) } });
+  };
+  const invalid = { type: "INVALID_RECORD" };
+  await expect(send({ value: framed(1) })).rejects.toMatchObject(invalid);
+  await register(kafka.registry, "orders-value");
+  await register(kafka.registry, "orders-key");
+  await send({ value: framed(1) });
+  await byGuid(1);
+  await expect(send({ value: framed(2) })).rejects.toMatchObject(invalid);
+  await expect(byGuid(2)).rejects.toMatchObject(invalid);
+  expect(await kafka.records("orders")).toHaveLength(6);
+
+  const target = await cluster({ topics: {} });
+  await copied({ source: kafka, target });
+  expect(await target.records("orders")).toHaveLength(6);
+  await expect((await producerOf(client(target))).send(["plain"])).rejects.toMatchObject(invalid);
 });
 
 test("it has the cluster's users, says when no broker runs, and ends with the cluster", async () => {

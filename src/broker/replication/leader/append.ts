@@ -12,8 +12,9 @@ import type { World } from "../../../platform/world/world.js";
 import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
 import type { ReplicaManagerParts } from "../parts.js";
-import type { Replica, Role } from "../replica.js";
+import type { Replica, Role, TopicRules } from "../replica.js";
 import type { ProduceItem, ProduceOptions, ProduceOutcome } from "../replicas.js";
+import { schemasUnchecked } from "../schema-verifier.js";
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
@@ -68,7 +69,7 @@ export class Appender {
     readonly waiting: Purgatory,
     readonly gate: TransactionGate,
     readonly signal: ReplicaSignal,
-    readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination">,
+    readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination" | "schemas">,
   ) {
     this.#refused = new RefusedSequences(world.clock);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
@@ -116,12 +117,19 @@ export class Appender {
     });
   }
 
-  /** Validates large compressed batches in worker threads before anything of the request is appended. Small ones are validated as they are appended. */
+  /**
+   * Before anything of the request is appended, validates large compressed batches in worker threads, and asks for the
+   * schemas that topics demand. Other batches are validated as they are appended.
+   */
   #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
     return Promise.all(
-      batches.map(async ({ item, leader }) => {
-        if (item.records === null || !leader.ok || !isExpensive(item.records, leader.replica.rules)) return null;
-        return validateBatch(this.world, item.records, this.#rules(leader.replica, options));
+      batches.map(async (batch) => {
+        const { item, leader } = batch;
+        if (item.records === null || !leader.ok || !isHeavyBatch(batch)) return null;
+        const validated = await validateBatch(this.world, item.records, this.#rules(leader.replica, options));
+        if (!validated.ok || validated.schemas === undefined) return validated;
+        if (this.parts.schemas === undefined) return schemasUnchecked("this broker has no schema registry");
+        return (await this.parts.schemas.verify(leader.replica.topic, validated.schemas)) ?? validated;
       }),
     );
   }
@@ -142,6 +150,8 @@ export class Appender {
     return {
       maxMessageBytes: rules.log.maxMessageBytes,
       compacted: rules.compacted,
+      keyNeedsSchema: rules.keyNeedsSchema,
+      valueNeedsSchema: rules.valueNeedsSchema,
       logAppendTime: rules.logAppendTime,
       timestampBeforeMaxMs: rules.timestampBeforeMaxMs,
       timestampAfterMaxMs: rules.timestampAfterMaxMs,
@@ -192,7 +202,11 @@ export class Appender {
     if (!admission.ok) return refused(admission.error, admission.message);
     if (item.records === null) return refused("INVALID_RECORD", "the request has no records");
 
-    const validated = checked ?? validateProduce(item.records, this.#rules(replica, options));
+    // This broker has become the leader, or the setting has changed, while the request waited.
+    const isUnchecked = needsSchemas(replica.rules) && (checked === null || (checked.ok && !checked.schemas));
+    const validated = isUnchecked
+      ? schemasUnchecked("the batch's schemas have not been looked up yet")
+      : (checked ?? validateProduce(item.records, this.#rules(replica, options)));
     if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
     const { batch, header } = validated;
     const nowMs = this.world.clock.wallMs();
@@ -275,8 +289,12 @@ export class Appender {
 
 const isDoubted = ({ doubted }: Pending) => doubted !== undefined;
 
+const needsSchemas = (rules: TopicRules) => rules.keyNeedsSchema || rules.valueNeedsSchema;
+
+/** Whether its checks may have to wait. */
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
-  return records !== null && leader.ok && isExpensive(records, leader.replica.rules);
+  if (records === null || !leader.ok) return false;
+  return needsSchemas(leader.replica.rules) || isExpensive(records, leader.replica.rules);
 }
 
 /** Refusals that do not depend on the batch. */

@@ -12,7 +12,7 @@ import {
   wrongGroupSetting,
 } from "../../metadata/group-settings.js";
 import type { ConfigType } from "../../metadata/image.js";
-import type { MetadataRecord } from "../../metadata/records.js";
+import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
 import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata/setting-value.js";
@@ -25,6 +25,8 @@ import { finishedRecords } from "./reassign.js";
 
 export const MIN_ISR = "min.insync.replicas";
 const UNCLEAN = "unclean.leader.election.enable";
+const SCHEMA_DEMANDS = ["confluent.key.schema.validation", "confluent.value.schema.validation"] as const;
+const TAKES_LETTERS = "errors.deadletterqueue.group.enable";
 const PLAIN_STORED = "kontiki.plain.stored.users";
 
 type Change = { readonly name: string; readonly value: string | null };
@@ -151,8 +153,14 @@ function conflictIn(
 export function topicConflict(image: ClusterImage, topic: string, context: DecideContext): string | null {
   const inForce = (name: string) => topicSettingText(image, topic, name, context.defaults);
   const [least, most] = [inForce("min.compaction.lag.ms"), inForce("max.compaction.lag.ms")];
-  return Number(least) > Number(most)
-    ? `min.compaction.lag.ms (${least}) must be at most max.compaction.lag.ms (${most})`
+  if (Number(least) > Number(most))
+    return `min.compaction.lag.ms (${least}) must be at most max.compaction.lag.ms (${most})`;
+  const demand = SCHEMA_DEMANDS.find((name) => inForce(name) === "true");
+  if (demand === undefined) return null;
+  if (image.featureLevel < SCHEMA_VALIDATION_LEVEL)
+    return `${demand} needs feature level ${SCHEMA_VALIDATION_LEVEL}, since an older build would ignore it, and the cluster is at ${image.featureLevel}: upgrade all nodes, then give up the way back with "kontiki brokers alter --config kontiki.upgrade.undo.ms=0"`;
+  return inForce(TAKES_LETTERS) === "true"
+    ? `${demand} and ${TAKES_LETTERS} exclude each other: a letter that is refused would hold up its share group`
     : null;
 }
 

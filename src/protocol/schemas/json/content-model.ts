@@ -7,7 +7,7 @@ import { describeJson, isJsonArray, isJsonObject, type Json, type JsonObject } f
 import { descend, differs, type Finding, type Judge } from "./finding.js";
 import { ANYTHING, type Shape, type Typed } from "./shape.js";
 
-const NO_MEMBERS: JsonObject = new Map();
+const NO_MEMBERS: ReadonlyMap<string, Json> = new Map();
 /** With these, `unevaluatedProperties` and `unevaluatedItems` depend on other schemas. */
 const IN_PLACE = ["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "if", "dependentSchemas"] as const;
 
