@@ -22,6 +22,7 @@ import type { StaticSettings } from "../broker-settings-view.js";
 import { AuthenticationCounts } from "./authentication-counts.js";
 import { Gate } from "./gate.js";
 import { PasswordChecks } from "./password-checks.js";
+import { RecentLogins } from "./recent-logins.js";
 import { TokenKeys } from "./token-keys.js";
 
 const NONCE_BYTES = 24;
@@ -41,6 +42,7 @@ interface PasswordLogin {
 export class Authenticator {
   #users: Users | null = null;
   #passwords: PasswordChecks | null = null;
+  #recent: RecentLogins | null = null;
   readonly #log = new AttemptLog();
   readonly #keys = new Map<SaslServerOptions, TokenKeys>();
   /** The counts by listener. */
@@ -104,10 +106,12 @@ export class Authenticator {
   ): Promise<Verdict | null> {
     const { clock } = this.world;
     const dueMs = clock.nowMs() + serving.failureDelayMs;
-    const verdict =
+    this.#recent ??= new RecentLogins(clock);
+    const verdict = await this.#recent.judge(this.coordination.image, [client.listener, credentials], async () =>
       "token" in credentials
         ? ((await this.#keys.get(serving)?.judge(credentials.token)) ?? NO_TOKENS)
-        : await this.#checkPassword(serving, { ...credentials, address: client.remoteHost, isWanted });
+        : this.#checkPassword(serving, { ...credentials, address: client.remoteHost, isWanted }),
+    );
     if (verdict?.ok === true) return verdict;
     const tried = "token" in credentials ? BEARER : { mechanism: "Basic", user: credentials.user };
     if (verdict !== null) this.#logFailure(client, { ...tried, reason: verdict.reason }, REQUEST_REFUSED);
