@@ -157,7 +157,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
             log,
             logFields: { node: config.nodeId, role: "broker" },
             meterLabels: { role: "broker" },
-            jobs: { module: pathBeside(__dirname, "jobs.js") },
+            jobs: { module: pathBeside(__dirname, "thread-jobs.js") },
             onHalt: (halt) => {
               if (!stopping) fail(halt.reason, halt.cause);
             },
