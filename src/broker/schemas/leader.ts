@@ -9,12 +9,13 @@
  * The state holds committed records only, so a read never waits for a write and never shows what may yet be lost.
  */
 import { isPromise } from "../../platform/base/realm.js";
+import type { Clock } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
+import { asBuffer } from "../../protocol/records/batch.js";
 import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import type { ApiRequest, Decision } from "./api/request.js";
 import { route } from "./api/routes.js";
 import { REGISTRY_LIMITS } from "./limits.js";
-import { textOf } from "./parsing/job.js";
 import { SchemaParser } from "./parsing/parser.js";
 import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./queue.js";
@@ -23,6 +24,7 @@ import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
 import { batchOf } from "./state/batch.js";
 import { RegistryState } from "./state/state.js";
 
+const LARGE_BYTES = 64 * 1024;
 const DECISIONS_MAX = 5;
 const WARNINGS_MAX = 10;
 const NOT_LEADER = "This broker no longer leads the registry. Nothing was written: try again.";
@@ -36,7 +38,12 @@ class Call implements PendingCall {
   /** Its records are with the log, and may be committed whatever happens here. */
   isWriting = false;
 
-  constructor(readonly bytes: number) {}
+  constructor(
+    readonly bytes: number,
+    private readonly clock: Clock,
+  ) {}
+
+  readonly pause = (): Promise<void> => (this.bytes < LARGE_BYTES ? Promise.resolve() : this.clock.yield());
 
   readonly checkWanted = (): void => {
     if (this.isAnswered) refuse("timeOut", "The call has been answered");
@@ -62,8 +69,8 @@ class Leader implements RegistryLeader {
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
-    const keyText = textOf(key);
-    const reason = this.#state.replay(keyText, value === null ? null : textOf(value));
+    const keyText = asBuffer(key).toString();
+    const reason = this.#state.replay(keyText, value === null ? null : asBuffer(value).toString());
     if (reason === null || ++this.#warnings > WARNINGS_MAX) return;
     this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "record of _schemas skipped");
   }
@@ -71,7 +78,7 @@ class Leader implements RegistryLeader {
   answer({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
     try {
       if (this.#isClosed) refuse("noLeader", NOT_LEADER);
-      const call = new Call(Buffer.byteLength(body));
+      const call = new Call(Buffer.byteLength(body), this.world.clock);
       if (call.bytes > REGISTRY_LIMITS.bodyBytes)
         refuse("bodyTooLarge", `The request has more than ${REGISTRY_LIMITS.bodyBytes} bytes.`);
       const [path = ""] = target.split("?", 1);
@@ -83,6 +90,7 @@ class Leader implements RegistryLeader {
         body,
         bytes: call.bytes,
         checkWanted: call.checkWanted,
+        pause: call.pause,
         write: (decide) => this.#writes.run(call, () => this.#write(call, decide)),
       };
       const answer = route(request, method, path);
@@ -105,8 +113,10 @@ class Leader implements RegistryLeader {
       const { replayed } = this.log;
       const { records, response } = await decide();
       if (records.length === 0) return response;
-      call.checkWanted();
+      await call.pause();
       const batch = batchOf(this.#state, records);
+      await call.pause();
+      call.checkWanted();
       call.isWriting = true;
       const outcome = await this.log.write(batch, replayed);
       if (outcome !== "outdated") return outcome === "committed" ? response : outcome;

@@ -8,6 +8,8 @@ export interface PendingCall {
   readonly bytes: number;
   /** @throws RegistryRefusal once the call has been answered, so that no more is done for it */
   checkWanted(): void;
+  /** Lets the broker's other work run, if the call is large: each pass over its schema takes milliseconds. */
+  pause(): Promise<void>;
 }
 
 /** Runs the work of one call at a time, in order, and refuses when too much waits. */

@@ -4,7 +4,6 @@ import { HIGHEST_NUMBER } from "../limits.js";
 import { refuse } from "../refusal.js";
 import { canonical, guidOf, isSameContent } from "../state/content.js";
 import { refuseReference } from "../state/imports.js";
-import type { SchemaValue } from "../state/records.js";
 import { checkWritable, modeInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 import { incompatibilities } from "./compatibility.js";
@@ -85,10 +84,11 @@ function decideRegistration(state: RegistryState, posted: Posted, text: string):
   const latest = state.latest(subject)?.content;
   const { metadata = latest?.metadata, ruleSet = latest?.ruleSet } = posted.content;
   const content = { ...posted.content, text, metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
-  const twin = state.withGuid(guidOf(content)).find((other) => isSameContent(other.content, content));
+  const guid = guidOf(content);
+  const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
   const id = twin?.id ?? state.highestId + 1;
   if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
-  return added({ subject, version, id, content, unknown: undefined }, twin);
+  return added({ subject, version, id, content, guid, unknown: undefined }, twin);
 }
 
 /** Takes the caller's id and version, and never changes what either stands for. */
@@ -109,7 +109,8 @@ function decideImport(state: RegistryState, posted: Posted, id: number, printed:
       "idDiffers",
       `Version ${version} of subject '${subject}' has id ${taken.id} instead of input id ${id}. Delete it permanently first.`,
     );
-  return added({ subject, version, id, content: twin?.content ?? given, unknown: taken?.unknown }, twin);
+  const content = twin?.content ?? given;
+  return added({ subject, version, id, content, guid: guidOf(content), unknown: taken?.unknown }, twin);
 }
 
 function nextVersion(state: RegistryState, subject: string): number {
@@ -118,9 +119,8 @@ function nextVersion(state: RegistryState, subject: string): number {
 }
 
 /** @param twin a version that has this id already */
-function added(fields: Omit<SchemaValue, "deleted">, twin: Version | undefined): Decision {
-  const { subject, version, content } = fields;
-  const ownGuid = guidOf(content);
+function added(fields: Omit<Version, "deleted">, twin: Version | undefined): Decision {
+  const { subject, version, guid: ownGuid } = fields;
   const guid = twin?.guid ?? ownGuid;
   // A GUID that another registry gave is written down, since it must outlive the twin.
   const value = {

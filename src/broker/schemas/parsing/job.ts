@@ -1,4 +1,4 @@
-/** Parses, prints and compares schemas on a worker thread. Questions and answers are JSON. */
+/** Parses, prints and compares schemas on a worker thread. */
 import { createHash } from "node:crypto";
 import { errorMessage, isErrorNamed } from "../../../platform/base/realm.js";
 import type { Job } from "../../../platform/world/world.js";
@@ -9,6 +9,7 @@ import type {
   SchemaSource,
   SchemaType,
 } from "../../../protocol/schemas/format.js";
+import { pack, unpack } from "./message.js";
 
 export const SCHEMA_JOB = "schema";
 
@@ -56,7 +57,7 @@ const MESSAGE_CHARS = 2_000;
 export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
   return (input) => {
     // Only the parser of this folder asks.
-    const question = JSON.parse(textOf(input)) as PrintQuestion | CompareQuestion;
+    const question = unpack(input) as PrintQuestion | CompareQuestion;
     let answer: JobAnswer<Printed | Compared>;
     try {
       const format = formatOf(question.type);
@@ -64,12 +65,8 @@ export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
     } catch (error) {
       answer = { invalid: reasonOf(error) };
     }
-    return Buffer.from(JSON.stringify(answer));
+    return pack(answer);
   };
-}
-
-export function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 function print(format: SchemaFormat, { source, form, how }: PrintQuestion): Printed {
@@ -108,6 +105,6 @@ function cut(text: string): string {
   return text.length <= MESSAGE_CHARS ? text : `${text.slice(0, MESSAGE_CHARS)}…`;
 }
 
-function sha256(text: string): string {
+export function sha256(text: string): string {
   return createHash("sha256").update(text).digest("base64");
 }

@@ -1,12 +1,11 @@
 /** What decisions need to know of a schema's text. It remembers fingerprints, so that a known schema needs no thread. */
-import { createHash } from "node:crypto";
 import type { SchemaForm, SchemaType } from "../../../protocol/schemas/format.js";
 import type { PendingCall } from "../queue.js";
 import { refuse, RegistryRefusal } from "../refusal.js";
 import { type Content, isSchemaType } from "../state/content.js";
 import { type Import, importsOf, sourceOf } from "../state/imports.js";
 import type { RegistryState } from "../state/state.js";
-import type { Compared, Fingerprints, JobAnswer, Printed } from "./job.js";
+import { type Compared, type Fingerprints, type JobAnswer, type Printed, sha256 } from "./job.js";
 import type { ParserThread } from "./thread.js";
 
 /** A schema from a request, with what its references lead to. */
@@ -33,21 +32,25 @@ export class SchemaParser {
     const { content, imports } = candidate;
     let digest: string | undefined;
     let printing: Promise<Printed> | undefined;
+    const digested = async (): Promise<string> => {
+      if (digest === undefined) await call.pause();
+      return (digest ??= digestOf(content.type, imports, sha256(content.text)));
+    };
     const print = async (): Promise<Printed> => {
       const source = sourceOf(content, imports);
+      const key = await digested();
       const printed = valueOf(
         await this.thread.ask(call, { ask: "print", type: content.type, source, form, how: "strict" }),
       );
-      const { fingerprints, text } = printed;
-      this.#remember((digest ??= digestOf(content, imports)), fingerprints);
-      // The printed text is the one that a registration stores, and printing it again changes nothing.
-      if (form === "stored") this.#remember(digestOf({ ...content, text }, imports), fingerprints);
+      const { fingerprints } = printed;
+      this.#remember(key, fingerprints);
+      // A registration stores the printed text, and printing that again changes nothing.
+      this.#remember(digestOf(content.type, imports, fingerprints.stored), fingerprints);
       return printed;
     };
     return {
       print: () => (printing ??= print()),
-      fingerprints: async () =>
-        this.#recall((digest ??= digestOf(content, imports))) ?? (await (printing ??= print())).fingerprints,
+      fingerprints: async () => this.#recall(await digested()) ?? (await (printing ??= print())).fingerprints,
     };
   }
 
@@ -56,7 +59,8 @@ export class SchemaParser {
     const known = this.#stored.get(content);
     if (known !== undefined) return known;
     try {
-      let fingerprints = this.#recall(digestOf(content, importsOf(this.state, content.references))) ?? null;
+      const imports = importsOf(this.state, content.references);
+      let fingerprints = this.#recall(digestOf(content.type, imports, sha256(content.text))) ?? null;
       if (fingerprints === null) {
         const answer = await this.#printStored(call, content, null);
         if ("value" in answer) fingerprints = answer.value.fingerprints;
@@ -110,9 +114,8 @@ export interface PostedSchema {
   print(): Promise<Printed>;
 }
 
-function digestOf(content: Content, imports: readonly Import[]): string {
-  const head = JSON.stringify([content.type, imports.map(({ name, version }) => [name, version.id, version.guid])]);
-  return createHash("sha256").update(head).update(content.text).digest("base64");
+function digestOf(type: string, imports: readonly Import[], textHash: string): string {
+  return sha256(JSON.stringify([type, textHash, imports.map(({ name, version }) => [name, version.id, version.guid])]));
 }
 
 function valueOf<Value>(answer: JobAnswer<Value>): Value {

@@ -12,8 +12,8 @@ import {
   type Printed,
   type PrintQuestion,
   SCHEMA_JOB,
-  textOf,
 } from "./job.js";
+import { pack, unpack } from "./message.js";
 
 const IDLE_MS = 60_000;
 
@@ -30,7 +30,7 @@ export class ParserThread {
   ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
   async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
     const output = await this.#queue.run(call, () => this.#run(question));
-    return JSON.parse(textOf(output));
+    return unpack(output);
   }
 
   /** A job that is running never settles. */
@@ -61,7 +61,7 @@ export class ParserThread {
         resolve(output);
       };
       this.#timer = clock.after(parseMs, () => fail(`takes more than ${parseMs / 1000} s`));
-      worker.run(SCHEMA_JOB, Buffer.from(JSON.stringify(question)), {}).then(done, (error: unknown) => {
+      worker.run(SCHEMA_JOB, pack(question), {}).then(done, (error: unknown) => {
         const isMemory = errorCode(error) === "ERR_WORKER_OUT_OF_MEMORY";
         fail(isMemory ? `needs more than ${parseHeapMb} MB` : `failed: ${errorMessage(error)}`);
       });

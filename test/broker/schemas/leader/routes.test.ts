@@ -327,6 +327,41 @@ describe("the registry's routes", () => {
     expect(await stage.ask("GET /schemas?offset=4&limit=3")).toHaveLength(1);
   });
 
+  test("text beyond ASCII passes the parser's thread unchanged, also beside what it refers to", async () => {
+    const named = (name: string, type: string) =>
+      JSON.stringify({ type: "record", name, doc: "ü 🛶\n", fields: [{ name: "a", type }] });
+    const references = [{ name: "Inner", subject: "inner", version: 1 }];
+    const steps: readonly Step[] = [
+      ["POST /subjects/inner/versions", named("Inner", "int"), { schema: named("Inner", "int") }],
+      [
+        "POST /subjects/outer/versions",
+        { schema: named("Outer", "Inner"), references },
+        { schema: named("Outer", "Inner") },
+      ],
+    ];
+    await play(steps, new RegistryStage(formatOf));
+  });
+
+  test("Protobuf has one id as text and as descriptor", async () => {
+    const [stage, schemaType] = [new RegistryStage(formatOf), "PROTOBUF"];
+    await stage.ask("POST /subjects/s/versions", {
+      schemaType,
+      schema: 'syntax = "proto3"; message M { int32 a = 1; }',
+    });
+    const schema = await stage.ask("GET /schemas/ids/1/schema?format=serialized");
+    const steps: readonly Step[] = [
+      ["POST /subjects/s", { schemaType, schema }, { id: 1 }],
+      ["POST /subjects/t/versions", { schemaType, schema }, { id: 1 }],
+      ["PUT /mode/i", { mode: "IMPORT" }, {}],
+      [
+        "POST /subjects/i/versions",
+        { schemaType, schema, id: 5 },
+        { schema: expect.stringContaining("message M") as unknown },
+      ],
+    ];
+    await play(steps, stage);
+  });
+
   test("Avro is stored as it is printed, and a refusal names the field", async () => {
     const record = (...names: string[]) =>
       JSON.stringify({ type: "record", name: "R", fields: names.map((name) => ({ name, type: "int" })) }, null, 2);

@@ -130,6 +130,7 @@ export class RegistryStage {
     const note = (_fields: unknown, message: string) => this.warnings.push(message);
     const world = {
       clock: {
+        yield: () => new Promise(setImmediate),
         after: (delayMs: number, fn: () => void) => {
           const timer = { atMs: this.#nowMs + delayMs, fn };
           this.#timers.add(timer);
