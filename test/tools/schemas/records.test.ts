@@ -1,0 +1,163 @@
+/** Records are written and read through their schemas. */
+import { expect, test } from "vitest";
+import { decodedParts, type LineOptions, linesFor } from "../../../src/cli/runs/consume.js";
+import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
+import { writeFramed } from "../../../src/protocol/schemas/framing.js";
+import { decodeLetters } from "../../../src/tools/dead-letters/decoded.js";
+import { textOrBase64 } from "../../../src/tools/records/consume.js";
+import { lineFormat } from "../../../src/tools/records/line-format.js";
+import { LineRecords, type RecordOptions } from "../../../src/tools/records/line-records.js";
+import { addSchema, wantedSubjects } from "../../../src/tools/schemas/add.js";
+import { CACHE_LIMITS, CodecCache } from "../../../src/tools/schemas/codec-cache.js";
+import { decoding } from "../../../src/tools/schemas/decoding-output.js";
+import { FAILURE_MS, RecordDecoder, UNKNOWN_IDS_MAX } from "../../../src/tools/schemas/record-decoder.js";
+import { partEncoder, recordEncoder } from "../../../src/tools/schemas/record-encoder.js";
+import { avro, folderWith, memoryRegistry, SHOP } from "./stage.js";
+
+const LONG = "9007199254740993";
+const VALUE = `{"id":${LONG},"price":{"cents":5}}`;
+const TOPIC = {
+  topic: "t",
+  partitionCount: 1,
+  maxBytes: 1 << 20,
+  needsKeys: false,
+  isLogAppendTime: false,
+  retentionMs: Infinity,
+};
+const STILL = { nowMs: () => 0 };
+const at = { topic: "t", partition: 0, offset: 0, timestamp: 0, key: null, headers: [] };
+const framed = (id: number | string, ...body: number[]) => writeFramed(id, Uint8Array.from(body));
+
+async function shop(file = "avro/order.avsc") {
+  const { registry } = memoryRegistry();
+  const source = { file: folderWith(SHOP)(file) };
+  await addSchema(registry, wantedSubjects({ subject: "t-value", level: null, source, type: null, references: [] }));
+  await registry.register("t-key", avro('"string"'));
+  const encoder = recordEncoder({
+    key: await partEncoder(registry, { subject: "t-key", version: null }),
+    value: await partEncoder(registry, { subject: "t-value", version: 1 }),
+  });
+  const write = (line: string | Uint8Array, options: Partial<RecordOptions> = {}) =>
+    new LineRecords({ keySeparator: "\t", encoder, ...options }, TOPIC, () => undefined).read(Buffer.from(line), 1, 0)
+      .record;
+  const print = async (record: object | null, options: LineOptions) => {
+    const lines: Uint8Array[] = [];
+    const output = {
+      note: expect.fail,
+      show: (all: readonly never[]) => Promise.resolve(void lines.push(...all.map(linesFor(options, false)))),
+    };
+    await decoding(registry, STILL, decodedParts(options), output)([{ ...at, value: null, ...record }]);
+    return Buffer.concat(lines);
+  };
+  return { registry, write, print };
+}
+
+test.each(["avro/order.avsc", "proto/shop/order.proto", "json/order.json"])(
+  "a long keeps its digits through %s, and a field that does not fit is named",
+  async (file) => {
+    const { write, print } = await shop(file);
+    const record = write(`paris\t${VALUE}`);
+    expect(String(await print(record, { keySeparator: " " }))).toMatch(
+      new RegExp(`^"paris" \\{"id":"?${LONG}\\b.*\\}\n$`),
+    );
+    const line = await print(record, { json: true });
+    expect(write(line, { format: "json" })).toEqual(record);
+    expect(write(line, { format: "json", encoder: undefined })).toEqual(record);
+    expect(write(`{"key":"paris","value":${VALUE}}`, { format: "json" })).toEqual(record);
+    expect(() => write(VALUE.replace("5}", '"x"}'))).toThrow(
+      /^has a value that does not fit version 1 of t-value: .*cents/,
+    );
+  },
+);
+
+test("what scripts take byte for byte stays as it is", async () => {
+  const { write, print } = await shop();
+  const record = write(VALUE) ?? expect.fail();
+  const bytes = Buffer.from(record.value ?? []);
+  expect(await print(record, { raw: true })).toEqual(bytes);
+  expect(await print(record, { format: lineFormat("%s") })).toEqual(bytes);
+  expect(await print(record, { decode: false })).toEqual(Buffer.concat([bytes, Buffer.from("\n")]));
+  expect(String(await print(record, { format: lineFormat("%S %j") }))).toBe(`${bytes.length} ${VALUE}`);
+  const before = String(await print(record, { json: true, decode: false })).slice(0, -2);
+  const added = `,"schemas":{"value":{"id":2,"type":"AVRO"}},"decoded":{"value":${VALUE}}}\n`;
+  expect(String(await print(record, { json: true }))).toBe(before + added);
+  const number = { key: Buffer.alloc(8), value: Buffer.from("text") };
+  expect(await print(number, { json: true })).toEqual(await print(number, { json: true, decode: false }));
+});
+
+test("a tombstone stays one, a blank line is none, and an old id in a header goes", async () => {
+  const { write } = await shop();
+  expect(write("paris\t", { nulls: { emptyValue: true, marker: null } })).toMatchObject({ value: null });
+  expect(write(" ")).toBeNull();
+  const line = `{"value":{"base64":"AA=="},"headers":[{"key":"__value_schema_id","value":"x"}],"decoded":{"value":${VALUE}}}`;
+  expect(write(line, { format: "json" })).toEqual(write(VALUE));
+});
+
+test("dead letters get the fields of consume --json", async () => {
+  const { registry, write } = await shop();
+  const letter = (value: Uint8Array | null) => ({ offset: 1, key: null, value: textOrBase64(value) });
+  const list = { total: 2, letters: [letter(write(VALUE)?.value ?? null), letter(framed(99))] };
+  const read = await decodeLetters(registry, STILL, list);
+  expect(read?.values).toEqual([VALUE, "not decoded: the registry has no schema 99"]);
+  expect(JSON.parse(read?.json ?? "")).toMatchObject(list);
+  expect(read?.json).toContain(`"id": ${LONG}`);
+  expect(await decodeLetters(registry, STILL, { letters: [letter(Buffer.from("text"))] })).toBeNull();
+});
+
+test("the decoder asks once for an id, and again for an unknown one after a while", async () => {
+  const { registry, calls } = memoryRegistry();
+  let nowMs = 0;
+  const decoder = new RecordDecoder(registry, { nowMs: () => nowMs });
+  const decode = (bytes: Uint8Array) => decoder.decode("value", bytes, []);
+  expect(decode(Buffer.from("plain text"))).toEqual({ kind: "plain" });
+  expect(await Promise.all([decode(framed(1, 2)), decode(framed(1, 2))])).toMatchObject([{ cause: "unknown" }, {}]);
+  expect(calls).toHaveLength(1);
+  await registry.register("s", avro('"int"'));
+  expect(decode(framed(1, 2))).toMatchObject({ cause: "unknown" });
+  nowMs += FAILURE_MS;
+  expect(await decode(framed(1, 2))).toEqual({ kind: "decoded", id: 1, type: "AVRO", json: "1" });
+  expect(decode(framed(1, 2, 2))).toMatchObject({ cause: "invalid-record" });
+  expect(decoder.decode("key", Uint8Array.of(4), [{ key: "__key_schema_id", value: framed(1) }])).toMatchObject({
+    json: "2",
+  });
+
+  calls.length = 0;
+  for (let id = 10; id < 5_000; id++) await decoder.decode("key", framed(id), []);
+  expect(calls).toHaveLength(UNKNOWN_IDS_MAX);
+  expect(await decode(framed(await registry.register("r", avro('"long"')), 2))).toMatchObject({ json: "1" });
+});
+
+test.each([
+  [() => Promise.resolve(null), { kind: "plain" }],
+  [() => Promise.reject(new Error("it is down")), { cause: "unavailable" }],
+  [() => Promise.resolve({ status: 404, body: "<html>" }), { cause: "unavailable" }],
+  [() => Promise.resolve({ status: 200, body: "[]" }), { cause: "unavailable" }],
+])("a registry that is missing or broken is asked once, and no record throws: %#", async (answer, result) => {
+  let calls = 0;
+  const decoder = new RecordDecoder(new RegistryClient({ name: "it", call: () => (calls++, answer()) }), STILL);
+  for (const id of [1, 2, 3]) expect(await decoder.decode("value", framed(id), [])).toMatchObject(result);
+  expect(calls).toBe(1);
+});
+
+test("the cache drops its oldest entries", () => {
+  const cache = new CodecCache();
+  const schema = { type: "AVRO", codec: { decode: () => "", encode: () => Buffer.of() }, textBytes: 1 } as const;
+  for (let id = 0; id <= CACHE_LIMITS.schemas; id++) cache.add(id, schema);
+  for (let id = 0; id <= CACHE_LIMITS.failures; id++)
+    cache.addFailure(`${id}`, { cause: "unknown", reason: "", untilMs: 1 });
+  expect([0, 1, "0", "1"].map((id) => cache.get(id, 0) !== null)).toEqual([false, true, false, true]);
+  cache.add(-1, { ...schema, textBytes: CACHE_LIMITS.textBytes });
+  expect(cache.get(CACHE_LIMITS.schemas, 0)).toBeNull();
+});
+
+test("records that wait for their schema are not overtaken", async () => {
+  const { registry, write } = await shop();
+  const offsets: number[] = [];
+  const show = (all: readonly { offset: number }[]) => Promise.resolve(void offsets.push(all[0]?.offset ?? -1));
+  const shown = decoding(registry, STILL, { key: true, value: true }, { show, note: expect.fail });
+  await Promise.all([
+    shown([{ ...at, value: write(VALUE)?.value ?? null }]),
+    shown([{ ...at, offset: 1, value: null }]),
+  ]);
+  expect(offsets).toEqual([0, 1]);
+});
