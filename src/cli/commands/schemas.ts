@@ -27,7 +27,7 @@ export function schemasCommands(program: Command): void {
   subcommand(
     schemas.command("show").option("--id <number>", "The schema with this id, in place of a subject", numberFromZero),
   )
-    .argument("[subject]")
+    .argument("[subject]", "Such as orders-value")
     .argument("[version]", "A number (default: the latest)", (text) => (text === "latest" ? text : count(text)))
     .description("Print a schema, as a file has it")
     .examples("kontiki schemas show orders-value", "kontiki schemas show orders-value 2", "kontiki schemas show --id 7")
@@ -56,7 +56,8 @@ export function schemasCommands(program: Command): void {
     .action(async (subject: string, file: string, given: FileGiven) => (await runs()).runCheck(subject, file, given));
 
   const deletion = schemas
-    .command("delete <subject>")
+    .command("delete")
+    .argument("<subject>", "Such as orders-value")
     .argument("[version]", "A number (default: all versions)", count)
     .option("--permanent", "Delete for good: records that use these schemas cannot be read any more")
     .option("--dry-run", "Show what would be deleted, and delete nothing")

@@ -20,7 +20,11 @@ interface FileAtStart {
 }
 
 /** Reads the file before any node starts. @throws UsageError */
-export function fileAtStart(paths: string | readonly string[], count: number): FileAtStart {
+export function fileAtStart(
+  paths: string | readonly string[],
+  count: number,
+  { hasRegistry = true } = {},
+): FileAtStart {
   let leftOut = 0;
   const loaded = loadClusterFiles([paths].flat(), {
     isForThisBuild: true,
@@ -33,6 +37,8 @@ export function fileAtStart(paths: string | readonly string[], count: number): F
   for (const one of loaded.notes) note(one);
   if (leftOut > 0) note(`users and ACLs of ${path} are left out: clients of this cluster do not log in`);
   if (loaded.problems.length > 0) throw new UsageError(problemsText(path, loaded.problems));
+  if (!hasRegistry && loaded.subjects.length > 0)
+    throw new UsageError(`the schemas of ${path} need a registry: leave out --no-schemas`);
   const file = {
     hasFailed: false,
     apply: (...[bootstrap, nodes, then]: Parameters<FileAtStart["apply"]>) =>

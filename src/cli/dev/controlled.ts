@@ -52,7 +52,11 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
       "--console: its requests would set off the faults of a test cluster: leave out --console or --control",
     );
   let url = "";
-  if (options.file !== undefined) (await import("./apply-at-start.js")).fileAtStart(options.file, options.nodes); // refuses a wrong one
+  // This refuses a wrong file.
+  if (options.file !== undefined)
+    (await import("./apply-at-start.js")).fileAtStart(options.file, options.nodes, {
+      hasRegistry: options.schemas !== false,
+    });
   const usual = { ...clusterOptions(options), ...(await registryOptions(options)) };
   const session = new Session(usual, (cluster) => print(readyText(cluster, url)));
   onOutputClosed(() => undefined); // the cluster runs on when the output is closed

@@ -56,7 +56,11 @@ export async function runDev(options: DevOptions): Promise<void> {
   const { nodes, port, coordination } = options;
   checkOptions(options);
   const file =
-    options.file === undefined ? null : (await import("./apply-at-start.js")).fileAtStart(options.file, nodes);
+    options.file === undefined
+      ? null
+      : (await import("./apply-at-start.js")).fileAtStart(options.file, nodes, {
+          hasRegistry: options.schemas !== false,
+        });
   if (!options.ephemeral) await checkDataDirectory(options);
   const ports = Array.from({ length: nodes }, (_, i) => port + i);
   const above = ports.map((one) => one + COORDINATION_OFFSET);

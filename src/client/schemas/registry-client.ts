@@ -170,7 +170,8 @@ function refusalOf(name: string, { status, body }: RegistryResponse): RegistryRe
   try {
     const json: unknown = JSON.parse(body);
     const [code, detail] = [integer(field(json, "error_code")), text(field(json, "message"))];
-    return new RegistryRefusal(`${name}: ${detail}`, status, code, detail);
+    const advice = code === 404 ? "; check the path of its URL" : "";
+    return new RegistryRefusal(`${name}: ${detail}${advice}`, status, code, detail);
   } catch {
     const detail = `HTTP status ${status}`;
     return new RegistryRefusal(`${name} does not answer as a schema registry does: ${detail}`, status, status, detail);

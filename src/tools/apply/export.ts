@@ -40,6 +40,8 @@ export async function exportCluster(
   const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry);
   if (Object.keys(schemas).length > 0)
     note('earlier versions of schemas are left out, and so are the ids that records name: "kontiki backup" keeps both');
+  const level = (await registry?.defaultLevel()) ?? "BACKWARD";
+  if (level !== "BACKWARD") note(`left out: the registry's default compatibility, ${level}`);
   // A registry creates its topic, with as many replicas as its own cluster should have.
   const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
   const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas);
