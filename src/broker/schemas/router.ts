@@ -16,7 +16,7 @@ import { InternalTopicCreation } from "../shards/internal-topic.js";
 import { createRegistryLeader } from "./leader.js";
 import { RegistryMetrics } from "./metrics.js";
 import type { RegistryGroups } from "./other-writers.js";
-import { SCHEMAS_TOPIC, type Caller, type Rights, type SchemaRegistry } from "./registry.js";
+import { SCHEMAS_TOPIC, type Caller, type RegistryLeader, type Rights, type SchemaRegistry } from "./registry.js";
 import { RegistryShard } from "./shard.js";
 import { partitionsFault, schemasTopic } from "./topic.js";
 
@@ -30,6 +30,7 @@ const CATCH_UP_MS = 2_000;
 const WATCH_MS = 250;
 const TARGET_MAX_CHARACTERS = 8 * 1024;
 
+const NEEDS_TOPIC = registryError(50004, `The topic ${SCHEMAS_TOPIC} does not exist.`);
 const PROBE: RegistryCall = { method: "GET", target: "/schemas/types", body: "" };
 
 /** An attempt without a response. */
@@ -60,6 +61,8 @@ export interface RouterParts {
 
 export class RegistryRouter implements SchemaRegistry {
   #shard: RegistryShard | null = null;
+  /** Answers while there is no topic. Calls share it, since each leader has a thread for parsing. */
+  #empty: RegistryLeader | null = null;
   #isListening = false;
   #closed = false;
   #creation: InternalTopicCreation | null = null;
@@ -99,6 +102,7 @@ export class RegistryRouter implements SchemaRegistry {
 
   close(): void {
     this.#closed = true;
+    this.#dropEmpty();
     this.#dropShard();
   }
 
@@ -121,13 +125,14 @@ export class RegistryRouter implements SchemaRegistry {
   }
 
   async #attempt(call: RegistryCall, caller: Caller): Promise<Attempt> {
-    const { admission, coordination, nodeId } = this.parts;
-    if (this.#closed) return notRun(`Broker ${nodeId} is stopping.`);
+    const { admission, nodeId } = this.parts;
     if (!admission.isOpen) return notRun(`Broker ${nodeId} has not joined its cluster.`);
     // Another broker may have created the topic a moment ago.
-    if (this.#topic === null && !(await this.#lease.run())) return this.#unconfirmed;
-    const topic = coordination.image.topic(SCHEMAS_TOPIC);
+    if (this.#topic === null && !this.#closed && !(await this.#lease.run())) return this.#unconfirmed;
+    if (this.#closed) return notRun(`Broker ${nodeId} is stopping.`);
+    const topic = this.#topic;
     if (topic === null) return await this.#answerEmpty(call, caller);
+    this.#dropEmpty();
     const fault = partitionsFault(topic.partitionCount);
     if (fault !== null) return registryError(50001, fault);
     const leader = this.#leader;
@@ -153,19 +158,14 @@ export class RegistryRouter implements SchemaRegistry {
   /** Only a call that writes creates the topic, so that `copy` and `restore` can still bring one after a read. */
   async #answerEmpty(call: RegistryCall, caller: Caller): Promise<Attempt> {
     const { access, coordination, settings } = this.parts;
-    const creating: Miss[] = [];
-    const empty = createRegistryLeader(this.world, {
+    const creation = (this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings)));
+    const empty = (this.#empty ??= createRegistryLeader(this.world, {
       replayed: 0,
-      write: () => {
-        this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings));
-        const why = this.#creation.begin();
-        creating.push(notRun(why));
-        return Promise.resolve(registryError(50004, why));
-      },
-    });
+      write: () => Promise.resolve(NEEDS_TOPIC),
+    }));
     const response = await access.check(caller, (may) => empty.answer(call, may));
-    empty.close();
-    return creating[0] ?? response;
+    if (this.#empty !== empty) return notRun(`The topic ${SCHEMAS_TOPIC} has just been created.`);
+    return response === NEEDS_TOPIC ? notRun(creation.begin()) : response;
   }
 
   /** The first call in a leader epoch begins to load it. */
@@ -179,6 +179,11 @@ export class RegistryRouter implements SchemaRegistry {
     const log = epoch === undefined || this.#closed ? null : replicas.leaderLog(SCHEMAS_TOPIC, 0, epoch as Epoch);
     if (log !== null) this.#shard = new RegistryShard(this.world, log, () => peers.registryGroups());
     return this.#shard;
+  }
+
+  #dropEmpty(): void {
+    this.#empty?.close();
+    this.#empty = null;
   }
 
   #dropShard(): void {
