@@ -67,7 +67,7 @@ scenario(
 
 scenario(
   "calls wait for the next leader, and an id that compaction has removed does not return",
-  { ...CAST, settings: { ...ON, "log.cleaner.backoff.ms": "100" } },
+  { ...CAST, settings: { ...ON, "log.cleaner.backoff.ms": "100", "log.retention.check.interval.ms": "200" } },
   async (on) => {
     const registry = schemas(on.client);
     const eager = {
@@ -83,7 +83,8 @@ scenario(
     expect(await registry.call(2, "DELETE", "/subjects/b-value")).toEqual({ status: 200, list: [1] });
     expect(await registry.call(3, "DELETE", "/subjects/b-value?permanent=true")).toEqual({ status: 200, list: [1] });
     on.start(1);
-    await on.pass(8_000);
+    const isGone = (id: number) => registry.isStored(id, '"a-value"') && !registry.isStored(id, '"version":1,"id":2');
+    await on.until("every replica is compacted", () => IDS.every((id) => on.isServing(id) && isGone(id)));
     const frozen = registry.leader();
     on.freeze(frozen);
     expect(await registry.register(othersThan(frozen)[0] ?? 0, "c")).toMatchObject({ id: 3 });

@@ -1,6 +1,7 @@
 /** The schema registry: calls at the broker that the scenario names, and another program that writes its topic. */
 import { buildBatch, type BatchOptions } from "../../../../../src/protocol/records/builder.js";
 import { messagesOf } from "../../../../../src/protocol/wire/apis.js";
+import { DATA } from "../../../../../src/testing/simulator/cluster/node.js";
 import { type Client, errorOf } from "./client.js";
 import type { Epoch } from "./transactions.js";
 
@@ -47,6 +48,13 @@ export function schemas(client: Client) {
     beginCall,
     call,
     leader: () => leaderOf(SCHEMAS),
+    /** Whether a node's log of the topic has that text. */
+    isStored(id: number, text: string): boolean {
+      const folder = stage.cluster.node(id).machine.disk.tree.find(`${DATA}/${SCHEMAS}-0`);
+      return [...(folder?.kind === "directory" ? folder.entries : [])].some(
+        ([name, file]) => name.endsWith(".log") && file.kind === "file" && Buffer.from(file.peek()).includes(text),
+      );
+    },
     register: (at: number, name: string, doc?: string) =>
       call(at, "POST", `/subjects/${name}-value/versions`, JSON.stringify({ schema: avro(name, doc) })),
 
