@@ -20,6 +20,7 @@ const VERSIONS_PER_SUBJECT = 10;
 const CONNECTIONS = 16;
 const PRODUCE_EVERY_MS = 2;
 const ROUND_MS = 1_000;
+const WARM_UP_MS = 8_000;
 
 const { values } = parseArgs({
   options: {
@@ -160,7 +161,7 @@ async function lookUp(nodes, port) {
           await send(request("GET", `/schemas/ids/${1 + ((count++ * 7_919) % versions)}`));
       }),
     );
-  await run(performance.now() + 1_000);
+  await run(performance.now() + WARM_UP_MS);
   const [warm, cpuMs] = [count, nodes.cpuMs(1)];
   await run(performance.now() + seconds * 1_000);
   const [each, eachCore] = [(count - warm) / seconds, ((count - warm) * 1_000) / (nodes.cpuMs(1) - cpuMs)];
