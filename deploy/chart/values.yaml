@@ -58,6 +58,10 @@ console:
   enabled: false
   changes: true # false: it only shows
 
+# The schema registry, see docs/develop/schemas.md: port 8081 of the Service FULLNAME-schemas. If any listener has logins it has them too, over HTTPS. A change restarts the brokers.
+schemas:
+  enabled: false
+
 logLevel: info # debug, info, warn, error
 
 listeners:

@@ -10,6 +10,7 @@
 {{- fail "broker.replicas: with controller.combined=false there is no broker: set it to 1 or more, 3 for replication" -}}
 {{- end -}}
 {{- $taken := dict "9091" "replication" "9093" "the controllers" "8080" "health and metrics" -}}
+{{- if include "kontiki.hasSchemas" . }}{{ $_ := set $taken "8082" "the schema registry" }}{{ end -}}
 {{- if (.Values.console | default dict).enabled -}}
 {{- if not (hasKey .Values.config "kontiki.console.listener") }}{{ $_ := set $taken "8081" "the console" }}{{ end -}}
 {{- $protocols := include "kontiki.clientProtocols" . | splitList " " -}}

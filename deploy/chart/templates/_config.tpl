@@ -2,7 +2,7 @@
 
 {{/* Settings that the chart derives from other values, and that `config` must not override. */}}
 {{- define "kontiki.ownSettings" -}}
-node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener kontiki.console.changes log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
+node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener kontiki.console.changes kontiki.schemas.listener kontiki.schemas.login.listener log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
 {{- end -}}
 
 {{/* Takes (dict "root" $ "pool" "controller" or "broker"). */}}
@@ -52,6 +52,7 @@ kontiki.console.listener=localhost:8081
 {{- if and $serves (eq (toString $console.changes) "false") }}
 kontiki.console.changes=false
 {{- end }}
+{{- if $serves }}{{ include "kontiki.schemasSettings" .root }}{{ end }}
 log.dirs={{ include "kontiki.logDirs" . }}
 {{- if eq $values.rack.from "podLabel" }}
 broker.rack={zone}

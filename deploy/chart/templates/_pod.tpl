@@ -107,6 +107,9 @@ spec:
         {{- if $values.listeners.external.enabled }}
         - {name: external, containerPort: {{ int $values.listeners.external.port }}}
         {{- end }}
+        {{- if include "kontiki.hasSchemas" .root }}
+        - {name: schemas, containerPort: 8082}
+        {{- end }}
         {{- end }}
         - {name: http, containerPort: 8080}
       startupProbe: # a day: recovering a large log can take long, and would start over after a kill

@@ -29,6 +29,9 @@ spec:
         {{- if .Values.listeners.external.enabled }}
         - {port: {{ int .Values.listeners.external.port }}}
         {{- end }}
+        {{- if include "kontiki.hasSchemas" . }}
+        - {port: 8082}
+        {{- end }}
         {{- with .Values.networkPolicy.meshPort }}
         - {port: {{ int . }}}
         {{- end }}

@@ -15,6 +15,7 @@ import { SLIPS, WISHES } from "./refused.mjs";
 import { layOutElsewhere } from "./processors.mjs";
 import { commandsOf, podOf, templateOf, violations } from "./restricted.mjs";
 import { releasedValues } from "./released.mjs";
+import { checkSchemas } from "./schemas.mjs";
 import { commandsKnown, externalOf, layOut, readSettingsOf, startNode } from "./settings.mjs";
 import { checkTeams } from "./teams.mjs";
 import { fromCache, helm, install, MAJORS } from "./tools.mjs";
@@ -514,6 +515,7 @@ await checkApplied({
   objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/applied.yaml"], ...set(...pairs))),
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
+await checkSchemas({ check, chart, objectsOf, rendered });
 await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkBackup({
   check,

@@ -64,6 +64,8 @@ export function asEachPod(objects, look) {
   const { loadSettings } = require(join(repository, "dist/node/load-settings.js"));
   const { nodeConfig } = require(join(repository, "dist/node/config.js"));
   const { consoleConfig } = require(join(repository, "dist/node/console/config.js"));
+  const { registryConfig } = require(join(repository, "dist/node/schemas/config.js"));
+  const { hasRegistry } = require(join(repository, "dist/node/schemas/setting.js"));
   const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
   const placed = withSecrets(folder);
   try {
@@ -76,7 +78,8 @@ export function asEachPod(objects, look) {
             try {
               const { settings, warnings } = loadSettings(files, environmentOf(pod));
               const config = nodeConfig(settings, pod);
-              return [...warnings, ...look(config, { pod, ordinal, web: consoleConfig(config) })].map(
+              const registry = hasRegistry(config) ? registryConfig(config) : null;
+              return [...warnings, ...look(config, { pod, ordinal, web: consoleConfig(config), registry })].map(
                 (wrong) => `${pod}: ${wrong}`,
               );
             } catch (error) {
