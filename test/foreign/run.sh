@@ -3,7 +3,7 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3
+#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
 #                                       image-compose image-clients image-testcontainers: see image.sh
@@ -13,6 +13,7 @@
 #                                       s3-minio s3-seaweedfs: as s3, which tests backups on MinIO, with all checks of the store
 #                                       share-4.4.0 share-franz-go share-franz-suite share-compare: share groups, see share.sh
 #                                       streams-group streams-compared: Kafka Streams in a streams group; its requests to Apache Kafka and to ours
+#                                       schemas: four clients of the schema registry; schemas-CLIENT: kafkajs confluent-js python or franz-go alone
 #                                       telemetry: metrics that Java and librdkafka push
 #                                       avro: random schemas and records, judged by Apache Avro for Java
 #                                       pipeline: Flume in, HBase out
@@ -24,7 +25,7 @@ cd "$(dirname "$0")/../.."
 here=test/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3)
+  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
@@ -68,6 +69,8 @@ for client in "${clients[@]}"; do
     copy-*) words=(copy.sh "${client#copy-}"); minutes=15 ;;
     secure) words=(secure.sh); minutes=10 ;;
     secure-*) words=(secure.sh "${client#secure-}"); minutes=10 ;;
+    schemas) minutes=10 ;; # the first time its clients are fetched
+    schemas-*) words=(schemas.sh "${client#schemas-}"); minutes=10 ;;
     migrate-*) words=(migrate.sh "${client#migrate-}"); minutes=15 ;;
     streams | streams-* | connect) minutes=10 ;;
     image) ;;
