@@ -122,7 +122,7 @@ function Whole({ version }: { version: SubjectVersion }) {
 
 function Changes({ before, after }: { before: SubjectVersion; after: SubjectVersion }) {
   return useMemo(() => {
-    const { lines, isRough } = differenceOf(comparedLines(before), comparedLines(after));
+    const { lines, isRough } = differenceOf(comparedLines(before, after), comparedLines(after, before));
     const [added = 0, removed = 0] = ["added", "removed"].map(
       (kind) => lines.filter((one) => one.kind === kind).length,
     );
@@ -139,11 +139,12 @@ function Changes({ before, after }: { before: SubjectVersion; after: SubjectVers
   }, [keyOf(before), keyOf(after)]);
 }
 
-/** A version may differ from another only in what it refers to, or in its type. */
-function comparedLines({ schema, references, type }: SubjectVersion): readonly string[] {
-  return [
-    ...readableLines(schema),
-    ...references.map(({ name, subject, version }) => `// reference ${name}: ${subject}, version ${version}`),
+/** Versions may differ only in their type or in what they refer to: then that follows the schema, as comments. */
+function comparedLines(version: SubjectVersion, other: SubjectVersion): readonly string[] {
+  const commentsOf = ({ type, references }: SubjectVersion) => [
     `// type: ${TYPE_NAMES[type]}`,
+    ...references.map((one) => `// reference ${one.name}: ${one.subject}, version ${one.version}`),
   ];
+  const others = new Set(commentsOf(other));
+  return [...readableLines(version.schema), ...commentsOf(version).filter((line) => !others.has(line))];
 }
