@@ -137,7 +137,7 @@ const DECLARATIONS: { readonly [name: string]: string } = {
       bool repeated=6; } enum VerificationState { DECLARATION=0; UNVERIFIED=1; } }
     message FieldDescriptorProto { string name=1; int32 number=3; Label label=4; Type type=5; string type_name=6;
       string extendee=2; string default_value=7; int32 oneof_index=9; string json_name=10;
-      FieldOptions options=8; bool proto3_= 17; enum Type { TYPE_DOUBLE=1; TYPE_FLOAT=2; TYPE_INT64=3;
+      FieldOptions options=8; bool proto3_optional=17; enum Type { TYPE_DOUBLE=1; TYPE_FLOAT=2; TYPE_INT64=3;
       TYPE_UINT64=4; TYPE_INT32=5; TYPE_FIXED64=6; TYPE_FIXED32=7; TYPE_BOOL=8; TYPE_STRING=9; TYPE_GROUP=10;
       TYPE_MESSAGE=11; TYPE_BYTES=12; TYPE_UINT32=13; TYPE_ENUM=14; TYPE_SFIXED32=15; TYPE_SFIXED64=16;
       TYPE_SINT32=17; TYPE_SINT64=18; } enum Label { LABEL_OPTIONAL=1; LABEL_REPEATED=3; LABEL_REQUIRED=2; } }

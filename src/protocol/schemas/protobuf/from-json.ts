@@ -2,6 +2,7 @@
 
 import { SchemaError } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../json-text.js";
+import { messageOfUrl } from "./load.js";
 import { mapOf, type Field, type FieldType, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
 import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./values.js";
@@ -63,11 +64,11 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols): Messa
   /** The plain form of an Any, with the message inside as bytes. */
   function packAny(any: JsonObject, path: string, depth: number): JsonObject {
     const url = any.get("@type") ?? null;
-    const found = typeof url === "string" ? symbols.get(url.split("/").at(-1) ?? "") : undefined;
-    if (found?.kind !== "message") throw invalid(path, `the schema does not declare the type ${describeJson(url)}`);
-    const isSpecial = isAny(found.message) || specialFormOf(found.message) !== undefined;
+    const type = typeof url === "string" ? messageOfUrl(url, symbols) : null;
+    if (type === null) throw invalid(path, `the schema does not declare the type ${describeJson(url)}`);
+    const isSpecial = isAny(type) || specialFormOf(type) !== undefined;
     const inner = isSpecial ? (any.get("value") ?? null) : new Map([...any].filter(([key]) => key !== "@type"));
-    const value = writeMessage(read(found.message, inner, path, depth + 1), depth + 1).toString("base64");
+    const value = writeMessage(read(type, inner, path, depth + 1), depth + 1).toString("base64");
     return new Map(Object.entries({ type_url: url, value }));
   }
 

@@ -3,7 +3,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import { lazy } from "../../../platform/base/lazy.js";
 import { SCHEMA_LIMITS, SchemaError, type SchemaSource } from "../format.js";
-import { builtInImport } from "./built-ins.js";
+import { builtInImport, builtInPaths } from "./built-ins.js";
 import { linkFile } from "./link.js";
 import type { Import, Message, ProtoFile } from "./model.js";
 import { readDescriptor } from "./read-descriptor.js";
@@ -82,6 +82,18 @@ function read(text: string): ProtoFile {
     throw new SchemaError(`Invalid Protobuf descriptor: ${error.message}`);
   }
 }
+
+/** The type inside an Any: one of the schema and its imports, or else a built-in one. */
+export function messageOfUrl(url: string, symbols: Symbols): Message | null {
+  const name = url.slice(url.lastIndexOf("/") + 1);
+  const found = symbols.get(name) ?? allBuiltIns().symbols.get(name);
+  return found?.kind === "message" ? found.message : null;
+}
+
+const allBuiltIns = lazy(() => {
+  const lines = builtInPaths().map((path) => `import "${path}";`);
+  return loadSchema({ text: lines.join("\n"), imports: [] }, "strict");
+});
 
 /** Parsed when the first option is met. Nothing changes it afterwards, so all schemas share it. */
 const descriptorProto = lazy(() =>

@@ -141,7 +141,7 @@ export interface ProtoFile extends Container {
   readonly options: Options;
 }
 
-const NO_BYTES = new Uint8Array(0);
+export const NO_BYTES = Buffer.alloc(0);
 const NOT_LINKED: ReadonlyMap<never, never> = new Map<never, never>();
 
 export const UNLINKED_FIELD = { fullName: "", message: null, enum: null } as const;

@@ -48,11 +48,11 @@ export function interpretOptions(options: Options, type: Message, at: OptionScop
   options.bytes = writeMessage(message);
 }
 
-/** @throws SchemaError if it does not fit the field */
+/** An alias in an enum becomes the first name of its number, as with `buf`. @throws SchemaError if it does not fit */
 export function canonicalDefault(field: Field, literal: Literal): Literal {
   if (field.label === "repeated" || field.message !== null) throw new SchemaError("only a single scalar can have one");
-  if (literal.kind === "word" && field.enum?.numbers.has(literal.text) === true) return literal;
-  if (field.enum !== null) throw new SchemaError(`${brief(literal)} is not a value of ${field.enum.fullName}`);
+  if (field.enum !== null && !(literal.kind === "word" && field.enum.numbers.has(literal.text)))
+    throw new SchemaError(`${brief(literal)} is not a value of ${field.enum.fullName}`);
   return literalOf(field, scalarOf(field, literal));
 }
 

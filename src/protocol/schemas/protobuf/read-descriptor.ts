@@ -8,6 +8,7 @@ import {
   FIELD_TYPES,
   hasMapEntryShape,
   LABELS,
+  NO_BYTES,
   optionsOf,
   scalarType,
   UNLINKED_ENUM,
@@ -145,7 +146,9 @@ class Fields {
   }
 
   all(wanted: number): Uint8Array[] {
-    return this.#found.flatMap(({ number, value }) => (number === wanted && typeof value !== "number" ? [value] : []));
+    const all: Uint8Array[] = [];
+    for (const { number, value } of this.#found) if (number === wanted && typeof value !== "number") all.push(value);
+    return all;
   }
 
   messages(number: number): Fields[] {
@@ -154,7 +157,8 @@ class Fields {
 
   /** A message that occurs twice is the two in a row. */
   merged(number: number): Uint8Array {
-    return Buffer.concat(this.all(number));
+    const parts = this.all(number);
+    return parts.length === 0 ? NO_BYTES : Buffer.concat(parts);
   }
 
   text(number: number): string {

@@ -2,6 +2,7 @@
 
 import { SchemaError } from "../format.js";
 import { isJsonObject, JsonNumber, type Json } from "../json-text.js";
+import { messageOfUrl } from "./load.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
 import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./values.js";
@@ -53,10 +54,10 @@ export function toJson(root: MessageValue, symbols: Symbols): Json {
   function showAny(any: MessageValue, depth: number): Json | undefined {
     const [url, bytes] = any.type.fields.map((field) => any.get(field));
     if (!ArrayBuffer.isView(url) || !ArrayBuffer.isView(bytes)) return undefined;
-    const found = symbols.get(utf8(url).split("/").at(-1) ?? "");
-    if (found?.kind !== "message") return undefined;
-    const inner = show(readMessage(found.message, bytes, symbols.extensionOf, depth + 1), depth + 1);
-    const isSpecial = isAny(found.message) || specialFormOf(found.message) !== undefined;
+    const type = messageOfUrl(utf8(url), symbols);
+    if (type === null) return undefined;
+    const inner = show(readMessage(type, bytes, symbols.extensionOf, depth + 1), depth + 1);
+    const isSpecial = isAny(type) || specialFormOf(type) !== undefined;
     return new Map<string, Json>([
       ["@type", utf8(url)],
       ...(!isSpecial && isJsonObject(inner) ? inner : [["value", inner] as const]),

@@ -15,7 +15,7 @@ export interface Tag {
 }
 
 export function bufferOf(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 export function utf8(bytes: Uint8Array): string {
@@ -54,7 +54,7 @@ export class WireReader {
   /** @param group the number of the group that is open, or 0. @returns null where the message or the group ends */
   tag(group: number): Tag | null {
     if (group === 0 && this.isAtEnd) return null;
-    const tag = Number(this.varint());
+    const tag = this.#size();
     const number = Math.floor(tag / 8);
     if (number === 0 || number > MAX_FIELD_NUMBER) throw new SchemaError(`${number} is not a field number`);
     if (tag % 8 !== WIRE.groupEnd) return { number, wireType: tag % 8 };
@@ -68,7 +68,7 @@ export class WireReader {
   }
 
   delimited(): Buffer {
-    return this.take(Number(this.varint()));
+    return this.take(this.#size());
   }
 
   rest(): Buffer {
@@ -84,6 +84,14 @@ export class WireReader {
       checkDepth(depth + 1);
       for (let tag = this.tag(number); tag !== null; tag = this.tag(number)) this.skip(tag, depth + 1);
     } else throw new SchemaError(`field ${number} has the unknown wire type ${wireType}`);
+  }
+
+  /** A tag or a length. Most take one byte, and need no bigint. */
+  #size(): number {
+    const byte = this.#bytes[this.#position] ?? 0x80;
+    if (byte >= 0x80) return Number(this.varint());
+    this.#position++;
+    return byte;
   }
 }
 
