@@ -83,7 +83,8 @@ function readField(field: Fields, syntax: Syntax, oneofs: readonly Oneof[] | nul
   if (label === undefined || oneof === undefined || (oneof !== null && label !== "optional"))
     throw new SchemaError(`field ${JSON.stringify(name)} has an invalid label or oneof`);
   return {
-    ...declaration(field, 8),
+    name,
+    options: optionsOf([], field.merged(8)),
     number: field.integer(3) ?? 0,
     label,
     type: type === "message" || type === "enum" ? null : type,
