@@ -16,6 +16,7 @@
 #                                       schemas: four clients of the schema registry; schemas-CLIENT: kafkajs confluent-js python or franz-go alone
 #                                       telemetry: metrics that Java and librdkafka push
 #                                       avro: random schemas and records, judged by Apache Avro for Java
+#                                       buf: the same for Protobuf, judged by buf
 #                                       pipeline: Flume in, HBase out
 #                                       secure-CLIENT: kcat java librdkafka kafkajs platformatic franz-go or sarama alone
 #   KONTIKI_FOREIGN_NODES=kafka         asks Apache Kafka the same, to see whether a check is right
@@ -80,7 +81,7 @@ for client in "${clients[@]}"; do
     pipeline) minutes=20 ;; # the first time its jars are fetched
     control-go) words=(control.sh go); minutes=10 ;;
     apply | daily | log-dirs) minutes=10 ;;
-    avro | control | testcontainers | telemetry | perf) ;;
+    avro | buf | control | testcontainers | telemetry | perf) ;;
     *) [ -z "$nodes" ] && start_nodes ;;
   esac
   if [ "$client" = dump ]; then
