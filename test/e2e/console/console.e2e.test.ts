@@ -7,6 +7,7 @@ import { faultTests } from "./faults.js";
 import { groupTests } from "./groups.js";
 import { quorumTests } from "./quorum.js";
 import { recordsTests } from "./records.js";
+import { schemaTests } from "./schemas.js";
 import { shellTests } from "./shell.js";
 import { Stage } from "./stage.js";
 import { topicTests } from "./topics.js";
@@ -23,6 +24,7 @@ describe.skipIf(CHROMIUM === null)("the console in a browser", () => {
   topicTests(stage);
   groupTests(stage);
   recordsTests(stage);
+  schemaTests(stage);
   changeTests(stage);
   accessTests(stage);
   // Last, since they kill nodes.

@@ -22,6 +22,8 @@ export class Stage {
   kafka!: Kafka;
   admin!: Admin;
   producer!: Producer;
+  /** The URL of the schema registry at node 1. */
+  registry!: string;
   #browser!: Browser;
   #consolePorts: readonly number[] = [];
   /** By process: its sessions end with it. */
@@ -32,7 +34,8 @@ export class Stage {
   #closers: (() => Promise<unknown>)[] = [];
 
   async start(): Promise<void> {
-    const ports = await freePorts(6);
+    const ports = await freePorts(9);
+    this.registry = `http://127.0.0.1:${ports[6]}`;
     this.#consolePorts = ports.slice(0, 3);
     const [cluster, browser] = await Promise.allSettled([startNodes(ports), launchBrowser()]);
     for (const one of [cluster, browser]) if (one.status === "fulfilled") this.#started.push(one.value);
@@ -143,7 +146,7 @@ export async function logIn(page: Page, user: string, password = `${user}-secret
   await page.keyboard.press("Enter");
 }
 
-/** Admin and clients without a login may do everything, alice what rules allow her. @param ports three for consoles, three for logins */
+/** Admin and clients without a login may do everything, alice what rules allow her. @param ports three for consoles, three for logins, three for the registry */
 function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
   const common = {
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -166,6 +169,7 @@ function startNodes(ports: readonly number[]): Promise<ProcessCluster> {
       listeners: `${clients},CONTROLLER://127.0.0.1:${controllerPorts[id - 1]}`,
       "advertised.listeners": clients,
       "kontiki.console.listener": `127.0.0.1:${ports[id - 1]}`,
+      "kontiki.schemas.listener": `127.0.0.1:${ports[id + 5]}`,
     };
   });
 }
