@@ -7,10 +7,11 @@ import { LAYOUTS, SCENARIOS as PLAIN } from "./scenarios.mjs";
 import { TEAMS } from "./scenarios-teams.mjs";
 import { NAMES } from "./scenarios-names.mjs";
 import { RUNBOOKS } from "./scenarios-runbooks.mjs";
+import { SCHEMAS } from "./scenarios-schemas.mjs";
 import { UPGRADES } from "./scenarios-upgrades.mjs";
 import { SECURE } from "./secure.mjs";
 
-const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS };
+const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS, ...SCHEMAS };
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
