@@ -31,7 +31,7 @@ vi.mock("../../src/platform/host/process/child.js", () => ({
       pid,
       onLine: () => undefined,
       onErrorLine: () => undefined,
-      onMessage: (then: () => void) => void (ready = then),
+      onMessage: (then: (message: object) => void) => void (ready = () => then({ ready: true })),
       onExit: (then: typeof end) => void (end = then),
       signal: (name: string) => signals.push(name),
     };
