@@ -1,5 +1,6 @@
 /** Creates a topic in the target, after the target has checked its settings, or adds partitions to one. */
 import { counted } from "../../platform/base/counted.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { commandOn } from "../common/advice.js";
 import { isRefusedWith, Retriable } from "../../client/cluster/errors.js";
 import type { Settings } from "../cluster/settings.js";
@@ -38,11 +39,17 @@ export async function shapeTopic(
   for (const one of raised)
     warn(`${name} gets ${one.name}=${one.value}, the least that the target takes; the source has ${one.was}`);
   for (const one of refused) warn(`${name} is created without ${one.name}=${one.value}, which the target refuses`);
+  for (const one of settings.filter(demandsSchemas))
+    warn(
+      `${name} gets ${one.name}=true: the target refuses producers' records unless their schemas are in its topic ${SCHEMAS_TOPIC}`,
+    );
   if (given === null && replicas < topic.replicas)
     warn(`${name} gets ${counted(replicas, "replica")}, not ${topic.replicas}: the target has no more brokers`);
   const inForce = new Map([...defaults, ...settings.map((one) => [one.name, one.value] as const)]);
   return { ...topic, replicas, settings, inForce };
 }
+
+const demandsSchemas = ({ name, value }: SourceSetting) => name.endsWith(".schema.validation") && value === "true";
 
 /** @returns false if it exists */
 export async function createTopic(target: ClusterClient, topic: NewTopic): Promise<boolean> {

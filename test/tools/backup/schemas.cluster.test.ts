@@ -1,5 +1,6 @@
 /** The schema registry comes along with a backup and with a copy. */
 import { expect, test } from "vitest";
+import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { formatOf } from "../../../src/protocol/schemas/formats.js";
 import { messagesOf } from "../../../src/protocol/wire/apis.js";
@@ -44,6 +45,20 @@ test("after a restore, and after a copy, old records are read through their sche
     expect(codec.decode(bytes.subarray(5))).toBe('{"item":"tea"}');
     expect(await register(target, "counts-value", '"long"')).toMatchObject({ id: 3 });
   }
+});
+
+test("a topic that demands schemas is brought with its older records, and a copy says what it demands", async () => {
+  const { source, store, producer } = await stage({ schemas: true });
+  await producer.send({ topic: "orders", messages: [{ value: "from before the demand" }] });
+  const demand = { type: "topic", name: "orders", configs: [["confluent.value.schema.validation", "true"]] } as const;
+  await withClient(source, (one) => incrementalAlterConfigs(one, [demand]));
+  await backedUp(source, store);
+
+  const [first, second] = [await emptyCluster(), await emptyCluster()];
+  await restored(first, store);
+  const { warnings } = await copied({ source, target: second });
+  for (const target of [first, second]) expect(await target.records("orders")).toHaveLength(1);
+  expect(warnings).toContainEqual(expect.stringContaining("confluent.value.schema.validation"));
 });
 
 test("a backup has the schemas that were registered until the other topics' ends were read", async () => {
