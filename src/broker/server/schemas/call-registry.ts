@@ -4,14 +4,17 @@
  * Another broker of this cluster also says who asks. It is answered even if the registry is off here, and never forwarded again.
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
-import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { registryError, type RegistryResponse } from "../../../protocol/schemas/call.js";
 import { NODE } from "../../../protocol/security/principal.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
+import { REGISTRY_LIMITS } from "../../schemas/limits.js";
 import { isRegistryOn } from "../broker-state.js";
 import { handler } from "../handler.js";
 
 export const callRegistry = handler("CallRegistry", async ({ peers, schemas, settings }, request, context) => {
   const { connection } = context;
+  const refusal = oversized(request.body.length);
+  if (refusal !== null) return responded(refusal);
   const call = { method: request.method, target: request.target, body: asBuffer(request.body).toString() };
   const [forwarded] = request.forwarded;
   if (forwarded === undefined) {
@@ -31,6 +34,12 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
   const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
   return { body: errorFields({ error, message: attempt.why }) };
 });
+
+/** Asked before a body is decoded or forwarded: one beyond `socket.request.max.bytes` would close a link that others share. */
+export function oversized(bytes: number): RegistryResponse | null {
+  const { bodyBytes } = REGISTRY_LIMITS;
+  return bytes > bodyBytes ? registryError(413, `The request has more than ${bodyBytes} bytes.`) : null;
+}
 
 function responded({ status, body }: RegistryResponse) {
   return { body: { status, body: Buffer.from(body) } };

@@ -29,6 +29,12 @@ export interface PeerRegistryParts {
 
 type Listed = readonly { readonly groupId: string; readonly protocolType: string }[];
 
+/** Responses come in order, so lookups have a link on which nothing waits for a parser or a disk. */
+export function purposeOf({ method, target }: Pick<RegistryCall, "method" | "target">): "schemas" | "registrations" {
+  const query = new URLSearchParams(target.replace(/^[^?]*/, ""));
+  return method === "GET" && query.get("format")?.toLowerCase() !== "serialized" ? "schemas" : "registrations";
+}
+
 export class PeerRegistry {
   constructor(
     readonly clock: Clock,
@@ -37,8 +43,7 @@ export class PeerRegistry {
 
   async forward(to: NodeId, { method, target, body }: RegistryCall, { principal, host }: Caller): Promise<Attempt> {
     const { links } = this.parts;
-    // Responses come in order, so lookups have a link on which nothing waits for a parser or a disk.
-    const purpose = method === "GET" ? "schemas" : "registrations";
+    const purpose = purposeOf({ method, target });
     const { type: principalType, name: principalName, formerName = null } = principal;
     const forwarded = [{ principalType, principalName, formerName, host }];
     const value = { method, target, body: Buffer.from(body), forwarded };

@@ -1,0 +1,20 @@
+/** Many callers share the links to the registry's leader, so none of them may hold one up or have it closed. */
+import { expect, test } from "vitest";
+import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
+import { oversized } from "../../../../src/broker/server/schemas/call-registry.js";
+import { purposeOf } from "../../../../src/broker/server/schemas/peer-registry.js";
+
+test.each([
+  ["GET", "/schemas/ids/1", "schemas"],
+  ["GET", "/schemas/ids/1/subjects?deleted=true", "schemas"],
+  ["GET", "/schemas/ids/1?format=serialized", "registrations"],
+  ["GET", "/subjects/s/versions/1?deleted=true&form%61t=SERIALIZED", "registrations"],
+  ["POST", "/subjects/s", "registrations"],
+])("%s %s takes the link for %s", (method, target, purpose) => {
+  expect(purposeOf({ method, target })).toBe(purpose);
+});
+
+test("a body that the leader would refuse is not sent there", () => {
+  expect(oversized(REGISTRY_LIMITS.bodyBytes)).toBeNull();
+  expect(oversized(REGISTRY_LIMITS.bodyBytes + 1)).toMatchObject({ status: 413 });
+});
