@@ -21,7 +21,7 @@ import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./queue.js";
 import { refuse, RegistryRefusal } from "./refusal.js";
 import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
-import { batchOf } from "./state/batch.js";
+import { batchOf, checkRoom } from "./state/batch.js";
 import { RegistryState } from "./state/state.js";
 
 const LARGE_BYTES = 64 * 1024;
@@ -113,6 +113,7 @@ class Leader implements RegistryLeader {
       const { replayed } = this.log;
       const { records, response } = await decide();
       if (records.length === 0) return response;
+      checkRoom(this.#state, records, this.log.bytesMax);
       await call.pause();
       const batch = batchOf(this.#state, records);
       await call.pause();

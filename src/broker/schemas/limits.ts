@@ -5,6 +5,8 @@ export const REGISTRY_LIMITS = {
   subjectChars: 1_000,
   /** Of a request's body, and of a record's value. JSON's escapes make both larger than the schema in them. */
   bodyBytes: 8 * MIB,
+  /** Of JSON values in a body, which is parsed on the broker's thread: a million take it 200 ms and 100 MB. */
+  bodyValues: 30_000,
   /** Of a schema's metadata, and of its rule set. */
   metadataBytes: 64 * 1024,
   /** Of all the texts that one schema refers to. */
@@ -19,6 +21,9 @@ export const REGISTRY_LIMITS = {
   /** Of a whole call, with its waiting. */
   answerMs: 20_000,
 } as const;
+
+/** The setting that bounds the state, which is in the heap of whichever broker leads. */
+export const BYTES_MAX_SETTING = "kontiki.schemas.max.bytes";
 
 /** Ids and versions are int32 in records and in clients. */
 export const HIGHEST_NUMBER = 2 ** 31 - 1;

@@ -26,6 +26,8 @@ export type Rights = (action: RegistryAction, subject: string | null) => boolean
 export interface RegistryLog {
   /** How many records the state has been given. */
   readonly replayed: number;
+  /** From this size of the state on, no version is added. */
+  readonly bytesMax: number;
   /**
    * Appends the records as one batch, unless others have come since the decision at `replayed`: that is "outdated".
    * It stays pending for as long as the batch may still be committed in this epoch, and is "committed" once the state

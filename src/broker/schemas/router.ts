@@ -161,6 +161,7 @@ export class RegistryRouter implements SchemaRegistry {
     const creation = (this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings)));
     const empty = (this.#empty ??= createRegistryLeader(this.world, {
       replayed: 0,
+      bytesMax: Infinity,
       write: () => Promise.resolve(NEEDS_TOPIC),
     }));
     const response = await access.check(caller, (may) => empty.answer(call, may));
@@ -170,14 +171,14 @@ export class RegistryRouter implements SchemaRegistry {
 
   /** The first call in a leader epoch begins to load it. */
   #ownShard(): RegistryShard | null {
-    const { peers, replicas } = this.parts;
+    const { peers, replicas, settings } = this.parts;
     if (this.#shard?.leading === true) return this.#shard;
     this.#dropShard();
     if (!this.#isListening) replicas.onLeadership(SCHEMAS_TOPIC, () => this.#dropShard());
     this.#isListening = true;
     const epoch = this.#topic?.partition(0)?.leaderEpoch;
     const log = epoch === undefined || this.#closed ? null : replicas.leaderLog(SCHEMAS_TOPIC, 0, epoch as Epoch);
-    if (log !== null) this.#shard = new RegistryShard(this.world, log, () => peers.registryGroups());
+    if (log !== null) this.#shard = new RegistryShard(this.world, log, settings, () => peers.registryGroups());
     return this.#shard;
   }
 

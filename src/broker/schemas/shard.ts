@@ -16,6 +16,7 @@ import type { LeaderLog } from "../replication/leader/leader-log.js";
 import { replayBatch, type Replayer } from "../shards/replay.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 import { createRegistryLeader } from "./leader.js";
+import { BYTES_MAX_SETTING } from "./limits.js";
 import { OtherWriters, OWN_HEADER, type RegistryGroups } from "./other-writers.js";
 import { SCHEMAS_TOPIC, type RegistryLeader, type RegistryLog } from "./registry.js";
 import { writeFault } from "./topic.js";
@@ -53,6 +54,7 @@ export class RegistryShard implements RegistryLog {
   constructor(
     readonly world: World,
     readonly log: LeaderLog,
+    readonly settings: { number(name: string): number },
     registryGroups: () => Promise<RegistryGroups>,
   ) {
     this.#inherited = log.end;
@@ -67,6 +69,10 @@ export class RegistryShard implements RegistryLog {
 
   get leading(): boolean {
     return !this.#closed && this.log.leading;
+  }
+
+  get bytesMax(): number {
+    return this.settings.number(BYTES_MAX_SETTING);
   }
 
   /** Resolves true once the state has all that is committed by now; false if that takes longer, or will not happen. */

@@ -52,7 +52,27 @@ export function flag({ query }: ApiRequest, name: string): boolean {
 }
 
 export function bodyOf({ body }: ApiRequest): JsonObject {
+  const { bodyValues } = REGISTRY_LIMITS;
+  if (body.length > bodyValues && hasMoreValues(body, bodyValues))
+    refuse("bodyTooLarge", `The request has more than ${bodyValues} JSON values.`);
   return parseObject(body) ?? refuse("badRequest", "The request's body is not a JSON object");
+}
+
+/** Each value but the outermost follows a comma, a bracket or a brace. Patterns pass over a schema faster than a loop. */
+function hasMoreValues(json: string, most: number): boolean {
+  const [mark, stringEnd] = [/[",[{]/g, /(?<!\\)(?:\\\\)*"/g];
+  let [values, strings] = [0, 0];
+  for (let found = mark.exec(json); found !== null; found = mark.exec(json)) {
+    if (found[0] !== '"') values++;
+    else {
+      strings++;
+      stringEnd.lastIndex = mark.lastIndex;
+      if (!stringEnd.test(json)) return false;
+      mark.lastIndex = stringEnd.lastIndex;
+    }
+    if (values > most || strings > 2 * most) return true;
+  }
+  return false;
 }
 
 /** The part that `offset` and `limit` ask for. A negative limit is none. */

@@ -65,6 +65,8 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
   const mode =
     oneOf(MODES, bodyOf(request)["mode"]) ??
     refuse("invalidMode", `Invalid mode. Valid values are ${MODES.join(", ")}`);
+  // Ids belong to all subjects: an import may take that of a deleted schema, or the last one that there is.
+  if (mode === "IMPORT") demand(request, "configure", null);
   return request.write(() => {
     if (mode === "IMPORT" && modeInForce(state, subject) !== mode && !flag(request, "force")) {
       const subjects = subject === null ? state.subjects() : [subject];

@@ -1,8 +1,20 @@
 import type { CoordinatorRecord } from "../../shards/shard.js";
-import { REGISTRY_LIMITS } from "../limits.js";
+import { BYTES_MAX_SETTING, REGISTRY_LIMITS } from "../limits.js";
 import { refuse } from "../refusal.js";
 import { keyOf, type RegistryRecord, valueOf } from "./records.js";
 import type { RegistryState } from "./state.js";
+
+/** A state that outgrows the heap would end each broker in turn, as it becomes the leader and loads it. */
+export function checkRoom(state: RegistryState, records: readonly RegistryRecord[], bytesMax: number): void {
+  const addsVersion = records.some((record) => record.type === "SCHEMA" && record.value?.deleted === false);
+  if (!addsVersion || state.bytes < bytesMax) return;
+  refuse(
+    "tooLarge",
+    `The registry is full: its versions take ${state.bytes} bytes, and ${BYTES_MAX_SETTING} is ${bytesMax}. ` +
+      `Delete versions permanently, or, if every broker has the memory, run ` +
+      `"kontiki brokers alter --config ${BYTES_MAX_SETTING}=${2 * state.bytes}".`,
+  );
+}
 
 /** The bytes of a decision's records, and of those without which compaction would undo a part of it. */
 export function batchOf(state: RegistryState, records: readonly RegistryRecord[]): CoordinatorRecord[] {

@@ -11,7 +11,11 @@ interface Entry extends Version {
   deleted: boolean;
   /** By our own count, which finds the content again. It differs from `guid` only if another registry stated that. */
   readonly ownGuid: string;
+  readonly bytes: number;
 }
+
+/** About what a version takes in the indexes. */
+const ENTRY_BYTES = 512;
 
 const NONE: readonly never[] = [];
 
@@ -30,6 +34,12 @@ export class RegistryState {
   #sortedSubjects: readonly string[] | null = null;
   #highestId = 0;
   #storedHighestId = 0;
+  #bytes = 0;
+
+  /** About what the versions take in memory, the soft-deleted ones included. */
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   /** Of all that were ever given, deleted or not. */
   get highestId(): number {
@@ -97,14 +107,14 @@ export class RegistryState {
       drop(this.#spellings, ownKey, key);
       if (value !== null) add(this.#spellings, ownKey, key);
     }
-    return this.#apply(record) ? null : "its id has another schema";
+    return this.#apply(record, value?.length ?? 0) ? null : "its id has another schema";
   }
 
-  #apply(record: RegistryRecord): boolean {
+  #apply(record: RegistryRecord, valueChars: number): boolean {
     switch (record.type) {
       case "SCHEMA":
         drop(this.#cleared, record.subject, record.version);
-        if (record.value !== null) return this.#put(record.value);
+        if (record.value !== null) return this.#put(record.value, ENTRY_BYTES + valueChars);
         this.#remove(record.subject, record.version);
         return true;
       case "CONFIG":
@@ -129,7 +139,7 @@ export class RegistryState {
   }
 
   /** An id keeps its first schema, as in Confluent's registry: records have been written with that one. */
-  #put(value: SchemaValue): boolean {
+  #put(value: SchemaValue, bytes: number): boolean {
     const { subject, version, id, deleted, unknown } = value;
     const twin = this.#byId.get(id)?.find((other) => other.subject !== subject || other.version !== version);
     if (twin !== undefined && twin.content.text !== value.content.text) return false;
@@ -138,7 +148,7 @@ export class RegistryState {
     const isShared = twin !== undefined && isSameContent(twin.content, value.content);
     const [content, ownGuid] = isShared ? [twin.content, twin.ownGuid] : [value.content, guidOf(value.content)];
     const guid = statedGuid(value) ?? (isShared ? twin.guid : ownGuid);
-    const entry: Entry = { subject, version, id, content, deleted, unknown, guid, ownGuid };
+    const entry: Entry = { subject, version, id, content, deleted, unknown, guid, ownGuid, bytes };
 
     const versions = this.#subjects.get(subject);
     if (versions === undefined) {
@@ -146,6 +156,7 @@ export class RegistryState {
       this.#sortedSubjects = null;
     } else versions.splice(indexOf(versions, version), 0, entry);
     this.#index(entry, add);
+    this.#bytes += bytes;
     this.#highestId = Math.max(this.#highestId, id);
     return true;
   }
@@ -157,6 +168,7 @@ export class RegistryState {
     drop(this.#subjects, subject, entry);
     if (!this.#subjects.has(subject)) this.#sortedSubjects = null;
     this.#index(entry, drop);
+    this.#bytes -= entry.bytes;
   }
 
   #clear(subject: string): void {

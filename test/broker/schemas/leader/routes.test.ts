@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
+import { REGISTRY_LIMITS } from "../../../../src/broker/schemas/limits.js";
 import type { RegistryAction, Rights } from "../../../../src/broker/schemas/registry.js";
 import { formatOf } from "../../../../src/protocol/schemas/formats.js";
 import { RegistryStage } from "./stage.js";
@@ -380,6 +381,35 @@ describe("the registry's routes", () => {
   });
 });
 
+describe("the broker's memory", () => {
+  test("a full registry takes no new version until one is deleted for good, also after loading", async () => {
+    const stage = new RegistryStage();
+    stage.bytesMax = 10_000;
+    await play([["POST /subjects/s/versions", "a".repeat(10_000), { id: 1 }]], stage);
+    stage.reload();
+    const steps: readonly Step[] = [
+      ["POST /subjects/t/versions", "b", 42209],
+      ["POST /subjects/s/versions", "a".repeat(10_000), { id: 1 }],
+      ["PUT /config", { compatibility: "NONE" }, { compatibility: "NONE" }],
+      ["DELETE /subjects/s/versions/1", 1],
+      ["POST /subjects/t/versions", "b", 42209],
+      ["DELETE /subjects/s?permanent=true", [1]],
+      ["POST /subjects/t/versions", "b", { id: 2 }],
+    ];
+    await play(steps, stage);
+  });
+
+  test("a body of very many JSON values is refused unparsed; what stands in its strings does not count", async () => {
+    const many = (count: number) => Array.from({ length: count }, () => 0);
+    await play([
+      ["POST /subjects/s/versions", { schema: "a", other: many(REGISTRY_LIMITS.bodyValues) }, 413],
+      ["POST /subjects/s/versions", { schema: "a", text: "\\", other: many(REGISTRY_LIMITS.bodyValues) }, 413],
+      ["POST /subjects/s/versions", { schema: "a", other: many(REGISTRY_LIMITS.bodyValues - 3) }, { id: 1 }],
+      ["POST /subjects/s/versions", { schema: "a", other: '",[{'.repeat(REGISTRY_LIMITS.bodyValues) }, { id: 1 }],
+    ]);
+  });
+});
+
 describe("rights", () => {
   const allBut =
     (action: RegistryAction, subject: string | null): Rights =>
@@ -406,6 +436,7 @@ describe("rights", () => {
     ["POST /subjects/x/versions", refer("@r", "r"), "read", "s"],
     ["POST /subjects/x/versions", refer("@absent", "absent"), "read", "absent"],
     ["POST /compatibility/subjects/x/versions", refer("@s", "s"), "read", "s"],
+    ["PUT /mode/x", { mode: "IMPORT" }, "configure", null],
     ["DELETE /subjects/r", undefined, "delete", "r"],
     ["DELETE /subjects/r/versions/1", undefined, "delete", "r"],
     ...(["s", null] as const).flatMap((subject) =>

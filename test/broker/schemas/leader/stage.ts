@@ -53,6 +53,7 @@ export class RegistryStage {
   /** Each is awaited before the log takes a batch, or the thread a job. */
   beforeWrite: () => unknown = () => undefined;
   beforeJob: () => unknown = () => undefined;
+  bytesMax = Infinity;
   leader: RegistryLeader;
   readonly #timers = new Set<{ readonly atMs: number; readonly fn: () => void }>();
   #nowMs = 0;
@@ -114,10 +115,13 @@ export class RegistryStage {
   }
 
   #newLeader(): RegistryLeader {
-    const count = () => this.records.length;
+    const [count, bytesMax] = [() => this.records.length, () => this.bytesMax];
     const log: RegistryLog = {
       get replayed() {
         return count();
+      },
+      get bytesMax() {
+        return bytesMax();
       },
       write: async (records, replayed) => {
         await this.beforeWrite();
