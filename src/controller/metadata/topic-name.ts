@@ -14,6 +14,8 @@ const KEPT_WHOLE: ReadonlyMap<string, string> = new Map([
 ]);
 
 export const SHARE_STATE_TOPIC = "__share_group_state";
+/** The schema registry's, as in protocol/schemas, which the controller does not import. It is not internal. */
+export const SCHEMAS_TOPIC = "_schemas";
 
 const INTERNAL: ReadonlyMap<string, Settings> = new Map([
   ["__consumer_offsets", COMPACTED],

@@ -554,22 +554,25 @@ describe("topics", () => {
     expect(refused(-1)).toEqual([["NONE", null]]);
   });
 
-  test("that of committed offsets does not grow, or groups would look for theirs in another partition", () => {
+  test.each([
+    ["__consumer_offsets", "would lose them"],
+    ["_schemas", "a schema registry cannot read it"],
+  ])("%s does not grow, since its readers depend on its number of partitions", (name, reason) => {
     const model = threeUp();
-    make(model, topic("__consumer_offsets", [[1]]));
+    make(model, topic(name, [[1]]));
     const { results } = model.do(
       decideCreatePartitions(
         model.image,
         {
           kind: "create-partitions",
-          topics: [{ name: "__consumer_offsets", count: 2, assignments: null }],
+          topics: [{ name: name, count: 2, assignments: null }],
           validateOnly: false,
         },
         model.context,
       ),
     );
-    expect(results[0]).toMatchObject({ error: "INVALID_REQUEST", message: expect.stringContaining("would lose them") });
-    expect(model.image.topic("__consumer_offsets")?.partitionCount).toBe(1);
+    expect(results[0]).toMatchObject({ error: "INVALID_REQUEST", message: expect.stringContaining(reason) });
+    expect(model.image.topic(name)?.partitionCount).toBe(1);
   });
 
   test("names like __proto__ and constructor are plain names", () => {

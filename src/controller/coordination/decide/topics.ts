@@ -12,6 +12,7 @@ import {
   foldedTopicName,
   internalTopicSettings,
   isInternalTopic,
+  SCHEMAS_TOPIC,
   topicNameFault,
 } from "../../metadata/topic-name.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
@@ -314,6 +315,11 @@ function moreOf(
     throw new Refused(
       "INVALID_REQUEST",
       `${one.name} keeps its number of partitions: groups find their committed offsets by it, and would lose them`,
+    );
+  if (one.name === SCHEMAS_TOPIC && topic.partitionCount === 1)
+    throw new Refused(
+      "INVALID_REQUEST",
+      `${one.name} keeps its one partition: a schema registry cannot read it with more, and they cannot be taken away`,
     );
   if (topic.reassigning().length > 0)
     throw new Refused(

@@ -128,11 +128,12 @@ scenario("a topic that would lose schemas is refused, with advice", CAST, async 
     status: 422,
   });
 
-  const { request, response } = messagesOf("CreatePartitions");
-  const topics = [{ name: SCHEMAS, count: 2, assignments: null }];
+  await on.end("the topic is deleted", on.deleteTopic(SCHEMAS, 1));
+  const { request, response } = messagesOf("CreateTopics");
+  const topics = [{ name: SCHEMAS, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }];
   await on.end(
-    "it grows",
-    on.begin("growing", () => on.client.ask(1, request, response, 3, { topics, timeoutMs: 5_000 })),
+    "it is made with two partitions",
+    on.begin("creating", () => on.client.ask(1, request, response, 3, { topics, timeoutMs: 5_000 })),
   );
   await on.pass(100);
   expect(await registry.call(3, "GET", "/subjects")).toMatchObject(refusal("has 2 partitions"));
