@@ -9,6 +9,7 @@
 import { toHex } from "../../platform/base/bytes.js";
 import { counted } from "../../platform/base/counted.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { someNames } from "../../platform/format/lists.js";
@@ -21,6 +22,7 @@ import { positionOf, positions } from "./leaders.js";
 import { LONG, retryFor } from "../../client/cluster/retry.js";
 import { refusalIn, TopicGone, UserError } from "../../client/cluster/errors.js";
 import { clusterState } from "../reassign/cluster-state.js";
+import { SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { type Job, LogBackup } from "./log-backup.js";
 import {
   bytesOf,
@@ -77,6 +79,7 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
     await initCodecs();
     return await whileRunning(store, client.reach, "backup", async (running) => {
       while (await running.sees("prune")) await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune");
+      if (await leavesOutSchemas(side, options)) line.warn(SCHEMAS_LEFT_OUT);
       const files = await reusableFiles(store, options, line);
       const job = {
         side,
@@ -97,6 +100,11 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
   } finally {
     side.close();
   }
+}
+
+async function leavesOutSchemas(side: ClusterClient, { topics }: BackupOptions): Promise<boolean> {
+  if (topics === null || topics.includes(SCHEMAS_TOPIC)) return false;
+  return (await side.lookUp(null)).some(({ name }) => name === SCHEMAS_TOPIC);
 }
 
 /** @returns the size of each, by key */

@@ -1,6 +1,8 @@
 /** The copy of one partition: how far it is, and how that is found out at the start and after any error. */
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { encodeAgain, OTHER_IDS } from "../schemas/other-ids.js";
 import type { Extent, Place } from "./requests.js";
 import { resumeAt } from "./resume.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
@@ -82,7 +84,7 @@ export class PartitionCopy {
       meetsCopied: target.end > source.end && (await isCopiedAt(source.end - 1)),
       hasRecords: target.end > source.start || (await log.hasRecords(target)),
     });
-    if (step.do === "refuse") throw new UserError(`${this.key}: ${step.why}; copy into a new topic of this name`);
+    if (step.do === "refuse") throw new UserError(`${this.key}: ${step.why}${wayOut(this.topic)}`);
     if (step.do === "skip" && !sides.skipMissing)
       throw new UserError(`${this.key}: ${step.why}; --skip-missing goes on without them`);
     await log.skip({ from: target.end, to: step.from });
@@ -141,4 +143,15 @@ export class PartitionCopy {
       return { start, stable, end };
     });
   }
+}
+
+function wayOut(topic: string): string {
+  if (topic !== SCHEMAS_TOPIC) return "; copy into a new topic of this name";
+  return [
+    "",
+    `${SCHEMAS_TOPIC} is the schema registry: ${OTHER_IDS}`,
+    "copy into a cluster that has no schemas yet",
+    encodeAgain("the source"),
+    `--exclude ${SCHEMAS_TOPIC} copies the other topics, which is safe if their records name no schema`,
+  ].join("\n  ");
 }

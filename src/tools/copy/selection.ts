@@ -53,6 +53,11 @@ export class TopicSelection {
     return this.#isAll || this.#patterns.some(({ matches }) => matches(name));
   }
 
+  /** Whether it is left out without being named by --exclude. */
+  omits(name: string): boolean {
+    return !this.includes(name) && !this.#isExcluded(name);
+  }
+
   /** A sentence for each pattern of --topic that matches none of these. */
   unmatched(existing: readonly string[]): readonly string[] {
     const usual = existing.filter((name) => !isInternal(name));

@@ -1,12 +1,14 @@
 /** Before any record: checks that the target can take a copy, chooses the topics, and creates those that the target lacks. */
 import { counted } from "../../platform/base/counted.js";
 import { errorName } from "../../protocol/wire/errors.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { commandOn } from "../common/advice.js";
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import type { Settings } from "../cluster/settings.js";
 import { isDeletedEarly } from "../disks/room.js";
+import { OTHER_IDS, SCHEMAS_LEFT_OUT } from "../schemas/other-ids.js";
 import { originOf } from "./batches.js";
 import { createTopic, shapeTopic } from "./create.js";
 import { isOfCoordinator } from "./disk-survey.js";
@@ -67,11 +69,16 @@ export async function planTopics(
   options: PlanOptions,
 ): Promise<readonly TopicPlan[]> {
   const { source, target } = both;
-  const chosen = await chooseTopics(both, selection, options);
+  const inSource = (await source.lookUp(null)).map(({ name }) => name ?? "");
+  const chosen = await chooseTopics(both, selection, inSource, options);
   const existing = new Set((await target.lookUp(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
     throw new UserError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
   await checkTarget(target);
+  if (inSource.includes(SCHEMAS_TOPIC) && selection.omits(SCHEMAS_TOPIC))
+    both.warn(
+      existing.has(SCHEMAS_TOPIC) ? `the source's ${SCHEMAS_TOPIC} is left out: ${OTHER_IDS}` : SCHEMAS_LEFT_OUT,
+    );
   const plans: TopicPlan[] = [];
   for (const topic of chosen)
     plans.push(await planTopic(both, topic, { ...options, exists: existing.has(topic.name) }));
@@ -136,12 +143,12 @@ function chosenOf({ name, partitions }: Awaited<ReturnType<ClusterClient["lookUp
 async function chooseTopics(
   { source, warn }: Both,
   selection: TopicSelection,
+  existing: readonly string[],
   { mayGrow }: PlanOptions,
 ): Promise<readonly Chosen[]> {
   const internal = selection.names.find(isOfCoordinator);
   if (internal !== undefined)
     throw new UserError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
-  const existing = (await source.lookUp(null)).map(({ name }) => name ?? "");
   const unmatched = selection.unmatched(existing);
   if (unmatched.length > 0 && !mayGrow) throw new UserError(unmatched.join("\n  ")).inCluster("source");
   for (const text of [...unmatched, ...selection.doubts(existing)]) warn(`source: ${text}`);

@@ -6,10 +6,12 @@ import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
 import { someNames } from "../../../platform/format/lists.js";
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import type { Header } from "../manifest.js";
 import type { Store } from "../store/store.js";
 import { errorOf, grantAdvice, rightOn } from "../../../client/cluster/refusals.js";
 import { beside, restoreAgain } from "./advice.js";
+import { isOtherRegistry, WAYS_PAST_REGISTRY } from "./schemas.js";
 import type { Placed, TopicPlan } from "./types.js";
 import { deletedBefore, type DeletedTopic } from "./deleted-topics.js";
 
@@ -35,13 +37,14 @@ export async function refuseInTheWay(
 ) {
   const { options, header, there } = context;
   const inTheWay = replacedIn(topics);
-  const [first] = inTheWay;
-  if (first === undefined || options.replace === true) return;
+  if (inTheWay.length === 0 || options.replace === true) return;
+  const first = inTheWay.find(({ name }) => name !== SCHEMAS_TOPIC); // no registry reads a topic of another name
   // If the cluster's topic is not the chosen backup's, that backup already has the deleted one.
-  const deleted = (await deletedBefore(store, header, options)).filter(({ name }) =>
-    topics.every(({ stored }) => stored.name !== name || side.topicId(name) === stored.id),
+  const deleted = (await deletedBefore(store, header, options)).filter(
+    ({ name }) =>
+      name !== SCHEMAS_TOPIC && topics.every(({ stored }) => stored.name !== name || side.topicId(name) === stored.id),
   );
-  const remade = deleted.find(({ name }) => name === first.stored.name);
+  const remade = deleted.find(({ name }) => name === first?.stored.name);
   const former = remade?.isRecent === true && topics.length === 1 ? { backup: remade.last.id } : null;
   const names = inTheWay.map(({ name, stored }) => {
     const count = side.partitionCount(name);
@@ -50,12 +53,19 @@ export async function refuseInTheWay(
   const isLacking = ({ action, cuts }: TopicPlan) =>
     action === "create" || (action !== "replace" && cuts.some(({ log, end }) => end > log.start));
   const lacking = topics.filter(isLacking).map(({ name }) => name);
-  const ways = [
+  const around = [
     ...(lacking.length === 0
       ? []
       : [`${restoreAgain(options, { topics: lacking })} restores only ${someNames(lacking)}, and deletes nothing`]),
     ...waysToDeleted(deleted, context),
-    `${restoreAgain(options, beside(first.stored.name, there))} restores ${remade === undefined ? first.stored.name : `only the new ${remade.name}, as of ${timeText(header.pointMs)},`} beside the living topic`,
+    ...(first === undefined
+      ? []
+      : [
+          `${restoreAgain(options, beside(first.stored.name, there))} restores ${remade === undefined ? first.stored.name : `only the new ${remade.name}, as of ${timeText(header.pointMs)},`} beside the living topic`,
+        ]),
+  ];
+  const ways = [
+    ...(inTheWay.some(isOtherRegistry) ? WAYS_PAST_REGISTRY : around),
     "an interrupted restore goes on with the --backup and --until that it began with",
     `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, also the records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts them${former === null ? "" : ", for a restore of the deleted topic"}`,
   ];

@@ -6,6 +6,7 @@ import { TargetLog } from "../../copy/target-log.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { someNames } from "../../../platform/format/lists.js";
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { eachAtOnce } from "../at-once.js";
 import {
@@ -26,6 +27,7 @@ import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
 import { refuseInTheWay } from "./in-the-way.js";
 import { type Continuation, Continuations } from "./continuation.js";
 import { markOfBackup } from "./marks.js";
+import { schemaNotes } from "./schemas.js";
 import { planStandby } from "./standby.js";
 import { topUpNotes } from "./top-up-notes.js";
 import { isEmptiedBy, leftOutBy, refuseShortfall, shortfallNotes } from "./shortfall.js";
@@ -80,6 +82,7 @@ export async function planRestore(
   }
   await refuseInTheWay(side, store, topics, { ...context, header });
   notes.push(...topUpNotes(topics, context));
+  notes.push(...schemaNotes(manifest, topics, names.has(SCHEMAS_TOPIC) ? side.topicId(SCHEMAS_TOPIC) : null));
 
   const history =
     !isWanted("groups", options) || topics.length === 0

@@ -1,0 +1,31 @@
+/** What a restore says about the schema registry's topic. Pure. */
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
+import { encodeAgain, OTHER_IDS, SCHEMAS_LEFT_OUT } from "../../schemas/other-ids.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import type { Manifest } from "../manifest.js";
+import type { TopicPlan } from "./types.js";
+
+/** The topic that was backed up has only grown since, so its ids still hold. Those of any other may not. */
+export const isOtherRegistry = ({ name, action, existing, stored }: TopicPlan): boolean =>
+  name === SCHEMAS_TOPIC && action === "replace" && existing !== stored.id;
+
+export const WAYS_PAST_REGISTRY: readonly string[] = [
+  `${SCHEMAS_TOPIC} is the schema registry: ${OTHER_IDS}`,
+  "restore into a cluster that has no schemas yet",
+  encodeAgain("that cluster"),
+  "--topic restores single topics, which is safe if their records name no schema",
+];
+
+/** @param existing the id of the cluster's own topic of schemas */
+export function schemaNotes(
+  manifest: Manifest,
+  topics: readonly TopicPlan[],
+  existing: Uuid | null,
+): readonly string[] {
+  if (topics.some(isOtherRegistry))
+    return [`${SCHEMAS_TOPIC} is replaced: records that were written with this cluster's schemas cannot be read then`];
+  const stored = manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
+  if (stored === undefined || stored.id === existing || topics.length === 0) return [];
+  if (topics.some((one) => one.stored.name === SCHEMAS_TOPIC)) return [];
+  return [existing === null ? SCHEMAS_LEFT_OUT : `the backup's ${SCHEMAS_TOPIC} is left out: ${OTHER_IDS}`];
+}

@@ -1,0 +1,42 @@
+/** Records do not get into a cluster unnoticed whose registry has other schemas under their ids. */
+import { expect, test } from "vitest";
+import type { TestCluster } from "../../../src/testing.js";
+import { client, producerOf } from "../../testing/kit/stage.js";
+import { messageOf, typed } from "../backup/shell.js";
+import { backedUp, emptyCluster, restored, stage } from "../backup/stage.js";
+import { copied } from "../copy/stage.js";
+
+async function register({ registry }: TestCluster, subject: string, schema: string): Promise<void> {
+  const post = { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ schema }) };
+  expect((await fetch(`${registry}/subjects/${subject}/versions`, post)).status).toBe(200);
+}
+
+test("a restore and a copy say that ids clash, their advice works, and --topic notes the schemas", async () => {
+  const { source, store } = await stage({ schemas: true });
+  const target = await emptyCluster({ schemas: true });
+  await register(source, "orders-value", '"string"');
+  const { producer } = await producerOf(client(source));
+  await producer.send({ topic: "orders", messages: [{ value: Buffer.from("\0\0\0\0\x01\x06tea") }] });
+  const leftOut = [expect.stringMatching(/^_schemas is left out.*--topic _schemas/)];
+  expect((await backedUp(source, store, { topics: ["orders"] })).warnings).toEqual(leftOut);
+  expect((await backedUp(source, store)).warnings).toEqual([]);
+  expect((await copied({ source, target }, { dryRun: true })).warnings).toEqual(leftOut);
+
+  await register(target, "counts-value", '"long"');
+  const otherIds = "may stand for another schema";
+  expect((await copied({ source, target }, { dryRun: true })).warnings).toEqual([expect.stringContaining(otherIds)]);
+  const partly = await restored(target, store, { topics: ["orders"], dryRun: true });
+  expect([partly.text, ...partly.warnings].join()).toContain(otherIds);
+  const refusal = await messageOf(restored(target, store));
+  for (const text of [refusal, await messageOf(copied({ source, target }, { topics: null }))]) {
+    expect(text).toContain(otherIds);
+    expect(text).not.toMatch(/_schemas-restored|restores only|a new topic/);
+  }
+  // The ids of the cluster that was backed up still hold.
+  expect(await messageOf(restored(source, store))).not.toMatch(/another schema|_schemas-restored/);
+
+  await register(target, "orders-value", '"string"');
+  const [read, write] = (refusal.match(/kontiki \w+ TOPIC[^"]*/g) ?? []).map((one) => one.replace("TOPIC", "orders"));
+  expect(await typed(`${read} --bootstrap ${source.bootstrap.join()} | ${write}`, target)).toMatchObject({ code: 0 });
+  expect((await target.records("orders")).map(({ value }) => String(value))).toEqual(["\0\0\0\0\x02\x06tea"]);
+});
