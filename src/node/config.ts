@@ -273,7 +273,7 @@ function checkAmong(settings: Settings, name: string, other: string, known: read
   if (strange !== undefined) throw new SettingsError(`${name}: ${strange} is not in ${other}`);
 }
 
-function readHttp(settings: Settings): Address | null {
+export function readHttp(settings: Settings): Address | null {
   const text = settings.text("kontiki.http.listener") ?? "";
   return text === "" ? null : readAddress(text.replace(/^http:\/\//, ""), "kontiki.http.listener");
 }

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Coordinator } from "../../src/node/coordinator-settings.js";
 import { readyText, runDev } from "../../src/cli/dev/dev.js";
+import { httpPorts } from "../../src/cli/dev/ports.js";
 import { bootstrapOption } from "../../src/cli/command-line.js";
 import { lockFile } from "../../src/platform/host/disk/lock.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
@@ -17,6 +18,14 @@ function belongs(node: number, cluster: string): void {
   mkdirSync(join(data, `node-${node}`), { recursive: true });
   writeFileSync(join(data, `node-${node}`, "meta.properties"), `version=1\ncluster.id=${cluster}\nnode.id=${node}\n`);
 }
+
+test("the console and the registry know the ports at which the nodes will serve metrics", () => {
+  const nodes = ["1", "2"].map((id) => new Map([["node.id", id]]));
+  expect(httpPorts(nodes, { KONTIKI_HTTP_LISTENER: "127.0.0.1:{id+8080}" })).toEqual([8081, 8082]);
+  expect(httpPorts(nodes.slice(1), { KAFKA_KONTIKI_HTTP_LISTENER: "http://:8081" })).toEqual([8081]);
+  expect(httpPorts(nodes, { KONTIKI_HTTP_LISTENER: ":{wrong}" })).toEqual([]);
+  expect(httpPorts(nodes, {})).toEqual([]);
+});
 
 test("each line to paste names all nodes, so that it works while one of them is dead", () => {
   const nodes = [{ pid: 1 }, { pid: 2 }, { pid: 3 }];

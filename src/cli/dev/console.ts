@@ -10,11 +10,13 @@ const DEFAULT_PORT = 9089;
 
 /**
  * @param wanted a port; another one is taken if it is in use
+ * @param taken the ports of others, which may not listen yet
  * @returns its address; null if it cannot listen
  */
 export async function startDevConsole(
   wanted: number | undefined,
   bootstrap: readonly Remote[],
+  taken: readonly number[],
 ): Promise<string | null> {
   const log = ({ level, message, fields }: LogLine) => {
     if (level === "error") print(`${message}: ${Object.values(fields).join(" ")}\n`);
@@ -23,7 +25,7 @@ export async function startDevConsole(
     ([name, value]) => /^(KAFKA_(CFG_)?)?KONTIKI_CONSOLE_CHANGES$/.test(name) && /^\s*false\s*$/i.test(value ?? ""),
   ); // the nodes refuse a value that is no boolean
   const first = wanted ?? DEFAULT_PORT;
-  for (const port of bootstrap.some((node) => node.port === first) ? [0] : [first, 0]) {
+  for (const port of taken.includes(first) ? [0] : [first, 0]) {
     try {
       const { url } = await serveLocalConsole({ port, bootstrap, allowsChanges, log });
       if (wanted !== undefined && port !== wanted) note(`--console: port ${wanted} is not free, so it is at ${url}`);

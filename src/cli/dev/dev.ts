@@ -9,6 +9,7 @@ import { isPortFree } from "../../platform/host/network/free-ports.js";
 import {
   absolutePath,
   deadline,
+  environment,
   exit,
   exportLine,
   onNpmGone,
@@ -85,17 +86,21 @@ export async function runDev(options: DevOptions): Promise<void> {
     { afterMs: typeof options.restartAfter === "number" ? options.restartAfter : null, revive: reviveCommand(port) },
   );
   if (startsZooKeeper) processes.startZooKeeper(own, data);
-  processes.startNodes(
-    ports.map(
-      (_, index) =>
-        nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
-          .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
-          .set(SCHEMAS_LISTENER, options.schemas === false ? "" : `${HOST}:0`)
-          .set("kontiki.console.listener", ""), // or all would take the one of the environment
-    ),
+  const settings = ports.map(
+    (_, index) =>
+      nodeSettings({ index, count: nodes, ports, controllerPorts: above, data, zookeeper })
+        .set("kontiki.controller.accepts", "PLAINTEXT") // on loopback only
+        .set(SCHEMAS_LISTENER, options.schemas === false ? "" : `${HOST}:0`)
+        .set("kontiki.console.listener", ""), // or all would take the one of the environment
   );
-  const consoleUrl = startConsole(options, ports);
-  const registryUrl = consoleUrl.then(() => startRegistry(options, [...ports, ...above], processes));
+  processes.startNodes(settings);
+  const taken = import("./ports.js").then(({ httpPorts }) => [
+    ...ports,
+    ...above,
+    ...httpPorts(settings, environment()),
+  ]);
+  const consoleUrl = taken.then((all) => startConsole(options, ports, all));
+  const registryUrl = consoleUrl.then(async () => startRegistry(options, await taken, processes));
   const stop = () => {
     stopRequestedMs = uptimeMs();
     processes.stop();
@@ -115,12 +120,17 @@ export async function runDev(options: DevOptions): Promise<void> {
 }
 
 /** Loaded while the nodes start. @returns its address */
-async function startConsole(options: DevOptions, ports: readonly number[]): Promise<string | null> {
+async function startConsole(
+  options: DevOptions,
+  ports: readonly number[],
+  taken: readonly number[],
+): Promise<string | null> {
   if (options.console === false) return null;
   const { startDevConsole } = await import("./console.js");
   return startDevConsole(
     options.console,
     ports.map((port) => ({ host: HOST, port })),
+    options.console === undefined && typeof options.schemas === "number" ? [...taken, options.schemas] : taken,
   );
 }
 
