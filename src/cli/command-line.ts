@@ -169,6 +169,14 @@ export class Command extends CommanderCommand {
       const names = group.subcommands().map((one) => one.name());
       return `error: unknown command '${word}': "${group.path()}" has ${names.join(", ")}`;
     }
+    const greedy = this.options.find(
+      (one) =>
+        one.optional &&
+        this.getOptionValueSource(one.attributeName()) === "cli" &&
+        this.getOptionValue(one.attributeName()) !== true,
+    );
+    if (code === "commander.missingArgument" && greedy !== undefined)
+      return `${message}: ${greedy.long} has taken the word after it as its value; if that is the argument, put it first`;
     if (code === "commander.excessArguments" || code === "commander.missingArgument") {
       const examples = this.#examples.slice(0, 2).map((line) => `\n  ${line}`);
       return `${message.replace(/\.$/, "")}. "${this.path()} --help" has examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;

@@ -16,14 +16,14 @@ const CA_MAX_BYTES = 4 << 20;
 
 const isRegistryNamed = ({ registry = "" }: RegistryOptions): boolean => registry !== "";
 
-/** For a command that needs the registry alone: with --registry it does not connect to the cluster. */
+/** For a command that needs the registry alone: with --registry it does not connect to the cluster, and has no client. */
 export function withRegistry<T>(
   options: ClusterOptions & RegistryOptions,
-  run: (registry: RegistryClient) => Promise<T>,
+  run: (registry: RegistryClient, client?: KafkaClient) => Promise<T>,
   needs: QuorumNeed = "leaders",
 ): Promise<T> {
   if (isRegistryNamed(options)) return withWorld(() => withNamedRegistry(options, run));
-  return withCluster(options, needs, (client) => withRegistryOf(client, options, run));
+  return withCluster(options, needs, (client) => withRegistryOf(client, options, (registry) => run(registry, client)));
 }
 
 /** Nothing connects before the first call. The connection is its own, so a slow registry delays no other request. */

@@ -104,8 +104,9 @@ async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords
   const { partEncoder, recordEncoder } = await import("../../tools/schemas/record-encoder.js");
   return withRegistryOf(client, words, async (registry) => {
     const encoderFor = (part: string, given: SchemaChoice | true | undefined, name: string | undefined) => {
-      const choice = given === true ? { subject: `${topic}-${part}`, version: null } : given;
-      return choice === undefined ? null : partEncoder(registry, { ...choice, message: name });
+      const usual = `${topic}-${part}`;
+      const choice = given === true ? { subject: usual, version: null } : given;
+      return choice === undefined ? null : partEncoder(registry, { ...choice, message: name, usual });
     };
     return recordEncoder({
       key: await encoderFor("key", keySchema, keyMessage),

@@ -1,5 +1,6 @@
 /** Runs `kontiki schemas`. A wrong command line or file is refused before anything connects. */
 import { UsageError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient, Version } from "../../client/schemas/registry-client.js";
 import { SCHEMA_TYPES } from "../../protocol/schemas/format.js";
 import type { SchemaEntry, WantedSubject } from "../../tools/cluster-file/schemas/wanted.js";
@@ -10,7 +11,7 @@ import type { RegistryOptions } from "../commands/registry-options.js";
 import { withRegistry } from "../connect/registry.js";
 import { readInput } from "../input.js";
 import { confirmation } from "../output/confirm.js";
-import { printLine } from "../output/note.js";
+import { note, printLine } from "../output/note.js";
 import { type ClusterOptions, show } from "../run-command.js";
 
 export type Given = ClusterOptions & RegistryOptions;
@@ -31,7 +32,10 @@ export interface DeleteGiven extends Given {
   readonly yes?: boolean;
 }
 
-async function run(given: Given, work: (registry: RegistryClient) => Promise<CommandResult>): Promise<void> {
+async function run(
+  given: Given,
+  work: (registry: RegistryClient, client?: KafkaClient) => Promise<CommandResult>,
+): Promise<void> {
   await show(given, await withRegistry(given, work));
 }
 
@@ -39,17 +43,26 @@ export const runList = (given: Given): Promise<void> => run(given, listSubjects)
 
 export function runShow(subject: string | undefined, version: Version, given: ShowGiven): Promise<void> {
   const { id, json } = given;
-  const note = json === true ? () => undefined : printLine;
-  if (id !== undefined && subject === undefined) return run(given, (registry) => showId(registry, id, note));
+  const tell = json === true ? () => undefined : printLine;
+  if (id !== undefined && subject === undefined) return run(given, (registry) => showId(registry, id, tell));
   if (id !== undefined || subject === undefined)
     throw new UsageError("give either a subject, such as orders-value, or --id");
   requireName(subject);
-  return run(given, (registry) => showVersion(registry, subject, version, note));
+  return run(given, (registry) => showVersion(registry, subject, version, tell));
 }
 
 export async function runAdd(subject: string, file: string, given: FileGiven): Promise<void> {
   const wanted = await wantedIn(subject, file, given);
-  await run(given, async (registry) => (await import("../../tools/schemas/add.js")).addSchema(registry, wanted));
+  const { addSchema } = await import("../../tools/schemas/add.js");
+  await run(given, async (registry, client) => {
+    const isTopic = client !== undefined && (await isNameOfTopic(client, subject));
+    const result = await addSchema(registry, wanted);
+    if (isTopic)
+      note(
+        `serializers and "kontiki produce --schema" look for the schema of topic ${subject} under the subject ${subject}-value: add it there, unless they name this one`,
+      );
+    return result;
+  });
 }
 
 export async function runCheck(subject: string, file: string, given: FileGiven): Promise<void> {
@@ -63,6 +76,11 @@ export function runDelete(subject: string, version: number | null, given: Delete
   return run(given, (registry) =>
     deleteSchemas(registry, subject, { version, permanent, dryRun, ask: confirmation(yes) }),
   );
+}
+
+async function isNameOfTopic(client: KafkaClient, subject: string): Promise<boolean> {
+  if (!/^[\w.-]{1,249}$/.test(subject) || /-(key|value)$/.test(subject)) return false;
+  return (await client.metadata([subject])).topics[0]?.errorCode === 0;
 }
 
 async function wantedIn(subject: string, file: string, given: FileGiven): Promise<readonly WantedSubject[]> {

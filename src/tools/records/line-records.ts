@@ -65,7 +65,7 @@ export class LineRecords {
     const { options } = this;
     const read = options.format === "json" ? this.#json(bytes) : this.#plain(bytes, number);
     if (read === null) return { number, record: null };
-    const given = options.encoder?.encode(read) ?? read;
+    const given = this.#encoded(read);
     const timestamp = options.timestamp === "now" ? undefined : (options.timestamp ?? given.timestamp);
     const record = {
       key: given.key,
@@ -77,6 +77,19 @@ export class LineRecords {
     if (violation !== null) throw new BadLine(violation + this.#keyAdvice(record));
     if (timestamp !== undefined) this.#checkTimestamp(timestamp, nowMs);
     return { number, record, partition: this.#partitionOf(record, options.partition ?? given.partition) };
+  }
+
+  #encoded(record: RecordToWrite): RecordToWrite {
+    const { encoder, whole, format, keySeparator } = this.options;
+    try {
+      return encoder?.encode(record) ?? record;
+    } catch (error) {
+      const isLine = encoder?.hasValueSchema === true && whole !== true && format !== "json" && keySeparator === null;
+      if (!(error instanceof BadLine) || !isLine || !isContinued(record.value)) throw error;
+      throw error.append(
+        "; each line is a record: for JSON on several lines use --file PATH, or --file - for standard input",
+      );
+    }
   }
 
   #json(line: Uint8Array): RecordToWrite | null {
@@ -135,6 +148,11 @@ export class LineRecords {
     if (!this.#noted.has(subject)) this.note(text);
     this.#noted.add(subject);
   }
+}
+
+/** Whether it ends as the first line of indented JSON does. */
+function isContinued(value: Uint8Array | null): boolean {
+  return "{[,".includes(String.fromCharCode(value?.findLast((byte) => byte > SPACE) ?? SPACE));
 }
 
 type Pair = Pick<NewRecord, "key" | "value">;

@@ -4,6 +4,7 @@ import type { RecordToWrite } from "../../client/producer/write-record.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { decodeText } from "../../platform/base/text-file.js";
+import { quoted } from "../../platform/format/shell.js";
 import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
 import { formatOf } from "../../protocol/schemas/formats.js";
 import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/framing.js";
@@ -25,6 +26,8 @@ export interface SchemaChoice {
   readonly version: number | null;
   /** Of Protobuf. Left out: the first. */
   readonly message?: string | undefined;
+  /** The subject that is meant where none is named. */
+  readonly usual?: string;
 }
 
 export interface PartEncoder {
@@ -36,8 +39,12 @@ export interface PartEncoder {
 
 /** @throws UserError */
 export async function partEncoder(registry: RegistryClient, choice: SchemaChoice): Promise<PartEncoder> {
-  const { subject, version, message } = choice;
+  const { subject, version, message, usual = "SUBJECT" } = choice;
   if ((await unlessMissing(registry.versions(subject))) === null) {
+    if (subject !== usual && /\.(avsc|proto|json)$/i.test(subject))
+      throw new UserError(
+        `subject ${subject} does not exist; if that is a file, add it with "${commandOn("schemas add", usual, quoted(subject))}", and name ${usual} in its place`,
+      );
     const advice =
       (await similarSubject(registry, subject)) || `; "${commandOn("schemas add", subject, "FILE")}" adds it`;
     throw new UserError(`subject ${subject} does not exist${advice}`);

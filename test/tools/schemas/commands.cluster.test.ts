@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startTestCluster } from "../../../src/testing.js";
 import { registryAddress } from "../../../src/tools/schemas/http-transport.js";
 import { Authority } from "../../protocol/security/certificates.js";
-import { typed } from "../backup/shell.js";
+import { commandIn, typed } from "../backup/shell.js";
 import { folderWith, record, SHOP } from "./stage.js";
 
 const VALUE = '{"id":9007199254740993,"price":{"cents":5}}';
@@ -41,6 +41,27 @@ test("a file's schemas are in a test cluster with ACLs, and records go through t
   await expect(kafka.partitions("more")).rejects.toThrow();
   expect(exported).toMatchObject({ code: 0, said: expect.stringContaining("  shop.Money:\n") as string });
   expect(exported.said).not.toMatch(/_schemas|Test:from/);
+});
+
+test("a file or a topic in place of a subject, and JSON on several lines, get advice that works", async () => {
+  const path = folderWith({ "order.avsc": record("Order", { id: "long" }), "pretty.json": '{\n  "id": 7\n}\n' });
+  const kafka = await startTestCluster({ schemas: true, topics: { orders: {} } });
+  onTestFinished(kafka.close);
+  const run = async (line: string) => (await typed(`cd ${path("")}; ${line}`, kafka)).said;
+  const [file, topic, order] = await Promise.all([
+    run("kontiki produce orders --schema order.avsc"),
+    run("kontiki schemas add orders order.avsc"),
+    run("kontiki produce --schema orders"),
+  ]);
+  expect(topic).toContain("under the subject orders-value");
+  expect(order).toContain("--schema has taken the word after it");
+  expect(await run(commandIn(file))).toBe("added version 1 of orders-value, with id 1\n");
+  const [lines] = await Promise.all([
+    run("kontiki produce orders --schema < pretty.json"),
+    run("kontiki produce orders --schema --file - < pretty.json"),
+  ]);
+  expect(lines).toContain("--file - for standard input");
+  expect(await kafka.records("orders")).toHaveLength(1);
 });
 
 test("without a registry a file with schemas changes nothing, and the error says what to do", async () => {
