@@ -4,6 +4,7 @@ import { Admission } from "../broker/server/admission.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
 import { BrokerListener } from "../broker/server/broker-listener.js";
 import { BrokerSettings } from "../broker/server/broker-settings-view.js";
+import { isRegistryOn } from "../broker/server/broker-state.js";
 import { AutoTopicCreation } from "../broker/server/auto-create.js";
 import { ClusterEvents } from "../broker/server/events/cluster-events.js";
 import { findTransactions, TransactionQuestions } from "../broker/server/peers/transaction-questions.js";
@@ -139,7 +140,11 @@ export async function startBroker(
     listener: config.interBrokerListener,
     tls: config.peerTls,
     verifier,
-    schemas: new RegisteredSchemas(world, () => schemas),
+    schemas: new RegisteredSchemas(
+      world,
+      () => schemas,
+      () => isRegistryOn(settings),
+    ),
   });
   const shareState = new ShareCoordinator(world, { replicas, coordination, settings });
   const persister = new PeerPersister(world, { nodeId, coordination, coordinator: shareState, links: peers });

@@ -45,6 +45,8 @@ export class RegisteredSchemas implements SchemaVerifier {
   constructor(
     readonly world: Pick<World, "clock" | "own">,
     readonly registry: () => SchemaRegistry,
+    /** Whether clients can register schemas at this broker. */
+    readonly isOn: () => boolean,
   ) {}
 
   /** One schema after the other, so that a batch of arbitrary ids costs one call. */
@@ -65,7 +67,8 @@ export class RegisteredSchemas implements SchemaVerifier {
       const answer = await within(clock, waitMs, this.#lookUp(key, subject, id), NO_ANSWER);
       if (answer === "registered") continue;
       if (answer !== "not-registered") return schemasUnchecked(`the schema registry cannot be asked: ${answer.why}`);
-      const message = `the ${part} names schema ${id}, which is not registered under the subject ${subject}, as ${validationSetting(part)} demands`;
+      const off = this.isOn() ? "" : "; this broker's registry is off (kontiki.schemas.listener), and it asks no other";
+      const message = `the ${part} names schema ${id}, which is not registered under the subject ${subject}, as ${validationSetting(part)} demands${off}`;
       return { ok: false, error: "INVALID_RECORD", message, recordErrors: [{ index, message }] };
     }
     return null;

@@ -82,7 +82,7 @@ export class Rounds {
       }
     }
     const reasons = [...groupBy(refused, ({ reason }) => reason)].map(
-      ([reason, ones]) => `${tally.names(spansOf(ones.map(({ number }) => number)))}: ${reason}`,
+      ([reason, ones]) => `${tally.names(spansOf(ones.map(({ number }) => number)))}: ${withAdvice(reason)}`,
     );
     throw failure ?? new UserError(reasons.join("\n  "));
   }
@@ -96,4 +96,11 @@ export class Rounds {
     this.#notedFault = message;
     this.context.note(`${message}: trying again for ${Math.ceil((GIVE_UP_MS - lastedMs) / 1000)} s`);
   }
+}
+
+/** The broker's reason is for any client, so it does not name this command's options. */
+export function withAdvice(reason: string): string {
+  const part = /\bthe (key|value) does not start with a schema id/.exec(reason)?.[1];
+  if (part === undefined) return reason;
+  return `${reason}; ${part === "key" ? "--key-schema" : "--schema"} writes JSON by the topic's schema`;
 }

@@ -198,7 +198,11 @@ export class HandCluster {
       defaults: { brokerId: null, given: () => null },
       listener: "PLAINTEXT",
       verifier: { verify: (...asked) => this.verify(...asked) },
-      schemas: new RegisteredSchemas(world, () => this.registry),
+      schemas: new RegisteredSchemas(
+        world,
+        () => this.registry,
+        () => false,
+      ),
     });
     const fetches = new Fetches({
       world,

@@ -7,6 +7,7 @@ import { SCHEMA_USES_MAX } from "../../../src/protocol/records/schema-uses.js";
 import { isExpensive } from "../../../src/protocol/records/validate.js";
 import { registryError } from "../../../src/protocol/schemas/call.js";
 import { writeFramed } from "../../../src/protocol/schemas/framing.js";
+import { withAdvice } from "../../../src/tools/records/produce-rounds.js";
 import { drawsFrom } from "../../draws.js";
 import { HandCluster } from "./brokers.js";
 
@@ -86,6 +87,14 @@ test.each(["gzip", "snappy", "lz4", "zstd"] as const)("%s hides nothing, here or
     expect(await send(ending(3))).toMatchObject(invalid(1, "schema 3"));
     expect(await send(ending(1))).toMatchObject({ error: "NONE" });
   }
+});
+
+test("a refusal says that the registry is off, and `kontiki produce` adds its option", async () => {
+  const { send } = await stage(["key", "value"]);
+  const advised = async (record: Partial<NewRecord>) => withAdvice((await send(batch([record])))?.message ?? "");
+  expect(await advised({ value: PLAIN })).toContain("; --schema writes JSON");
+  expect(await advised({ key: PLAIN })).toContain("; --key-schema writes JSON");
+  expect(await advised({ value: framed(3) })).toMatch(/registry is off .* no other$/);
 });
 
 test("another topic is appended to at once, and the registry is not asked", async () => {

@@ -94,8 +94,10 @@ function added(judge: Judge, { at, noun, name, shape }: Member, allowed: readonl
   const writer = allowed.find((other) => !judge.reads(shape, other));
   if (writer === undefined) return [];
   const adds = `the reader's schema adds ${name}, where the writer's schema allows`;
-  if (writer.kind === "true")
-    return [differs(at, `${noun}_ADDED_TO_OPEN_CONTENT_MODEL`, `${adds} any value: its content model is open`)];
+  if (writer.kind === "true") {
+    const open = noun === "PROPERTY" ? 'it would have needed "additionalProperties": false' : "its tuple is open";
+    return [differs(at, `${noun}_ADDED_TO_OPEN_CONTENT_MODEL`, `${adds} any value: ${open}`)];
+  }
   const kind = `${noun}_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`;
   return [differs(at, kind, `${adds} other values`, { reader: shape, writer })];
 }
