@@ -11,7 +11,7 @@ import { brokerCoordination } from "./coordination.js";
 import { COORDINATION, coordinatorIn } from "./coordinator-settings.js";
 import { checkFolders, coordinatorBelow } from "./folders.js";
 import { startController, type ControllerRole } from "./controller-role.js";
-import { jobs } from "./jobs.js";
+import { jobs } from "./thread-jobs.js";
 import { nodeSettings } from "./dev-settings.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { OwnZooKeeper } from "./own-zookeeper.js";

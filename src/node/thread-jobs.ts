@@ -1,4 +1,4 @@
-/** Worker threads load this module. Only the one that parses schemas loads their formats. */
+/** The jobs of real nodes. Worker threads load this module, and only the one that parses schemas loads their formats. */
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
 import type { JobTable } from "../platform/world/world.js";
 import { commonJobs } from "./common-jobs.js";
