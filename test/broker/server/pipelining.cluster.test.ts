@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/cluster.js";
-import { jobs } from "../../../src/node/jobs.js";
+import { jobs } from "../../../src/node/thread-jobs.js";
 import { NO_UUID, type Uuid } from "../../../src/platform/base/ids.js";
 import { errorName } from "../../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../../src/protocol/wire/messages/00-produce.js";
