@@ -69,7 +69,7 @@ export function recordsTests(stage: Stage): void {
 
     expect(await downloaded(page, button(details.nth(4), "Save the value"))).toHaveLength(300_000);
     const lines = (await downloaded(page, button(page, "Download 5 records"))).toString();
-    expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-follow"));
+    expect(lines).toBe(await stage.command("consume", "contents", "--json", "--no-decode", "--no-follow"));
   });
 
   test("Latin-1 and FIX are text, bytes can be a number, and large JSON is laid out", async () => {
