@@ -95,6 +95,8 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
 
   // The file of `kontiki apply`.
   "tools/cluster-file": [...PLAIN, HOST, SECURITY, "client/cluster", ...REGISTRY_CLIENT, "controller/metadata", "node"],
+  // It reads Kafka's files and writes those of a node, while neither runs. Only commands import it.
+  "tools/takeover": [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...COORDINATORS, ...BROKER, "node", "tools"],
   tools: [...WIRE, HOST, RECORDS, SECURITY, REPORTS, ...CLIENT, ...REGISTRY_CLIENT, "node", "tools/cluster-file"],
 
   "console/drawings": [...PLAIN, REPORTS],
@@ -145,6 +147,7 @@ export const INWARD: { readonly [part: string]: readonly string[] } = {
       "node",
       "tools",
       "tools/cluster-file",
+      "tools/takeover",
       "console/drawings",
     ],
     ...["testing/simulator", "testing/kit", "testing/lab"],
