@@ -51,6 +51,8 @@ export interface Disk {
   syncDirectory(path: string): Promise<void>;
   /** An exclusive lock, held until release or the end of the process; null if it is taken. */
   lock(path: string): Promise<DiskLock | null>;
+  /** Whether another process, such as Apache Kafka, has locked this file. Takes no lock. Null, or left out: unknown. */
+  isLocked?(path: string): Promise<boolean | null>;
   freeBytes(path: string): Promise<number>;
   /** The space of the file system that holds `path`. Read it with `spaceOf`. */
   space?(path: string): Promise<DiskSpace>;

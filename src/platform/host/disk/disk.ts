@@ -13,6 +13,7 @@ import {
 } from "../../world/disk.js";
 import { diskFault } from "./fault.js";
 import { HostFile } from "./file.js";
+import { isLockedByOther } from "./foreign-lock.js";
 import { lockFile } from "./lock.js";
 import { FileDescriptors } from "./file-descriptors.js";
 import { space } from "./space.js";
@@ -170,6 +171,10 @@ export class HostDisk implements Disk {
           }),
       };
     });
+  }
+
+  isLocked(name: string): Promise<boolean | null> {
+    return this.#run(name, isLockedByOther);
   }
 
   async freeBytes(name: string): Promise<number> {

@@ -123,6 +123,17 @@ function link(from: string, to: string): boolean {
   }
 }
 
+/** Whether a process listens at the socket with this path, however long that is. */
+export async function answersAt(file: string): Promise<boolean> {
+  if (process.platform !== "linux") return answers(file);
+  const folder = fs.openSync(path.dirname(file), "r");
+  try {
+    return await answers(`/proc/self/fd/${folder}/${path.basename(file)}`);
+  } finally {
+    fs.closeSync(folder);
+  }
+}
+
 /** Only a refused connection means that the lock is free; a full backlog is a frozen holder. */
 function answers(address: string): Promise<boolean> {
   return new Promise((resolve) => {

@@ -1,0 +1,96 @@
+/**
+ * Finds out whether Kafka has stopped. Neither program sees the other's lock by itself, and whatever Kafka acknowledged
+ * after its files were read would be lost. No sign is sure everywhere, so there are three:
+ *
+ *   its lock       on Linux. A controller of Kafka 3.3 takes none, and some shared file systems do not pass it on
+ *   its listeners  unless it runs in another container
+ *   its files      KRaft writes twice a second; a broker on ZooKeeper only when it is sent something
+ */
+import { createHash } from "node:crypto";
+import { isWildcard, readListeners, type Address } from "../../node/addresses.js";
+import { dialOnce } from "../../platform/world/dial-once.js";
+import type { Disk } from "../../platform/world/disk.js";
+import type { World } from "../../platform/world/world.js";
+import type { Findings, Refusal, TakeoverSetup } from "./types.js";
+
+type Where = Pick<TakeoverSetup, "folders" | "metadata">;
+
+const DIAL_MS = 1_000;
+/** Two of KRaft's idle records, and a little more. */
+const WATCH_MS = 1_200;
+const LOCK = ".lock";
+
+/**
+ * Writes nothing and takes no lock. It has to be called before this process listens at one of Kafka's addresses.
+ * It takes a second only if Kafka has left its lock file behind, as after a crash.
+ */
+export async function stillRunning(
+  world: Pick<World, "clock" | "disk" | "network">,
+  setup: Where & Pick<TakeoverSetup, "origin" | "kafkaSettings">,
+): Promise<Findings> {
+  const { disk, clock, network } = world;
+  const name = setup.origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
+  const refuse = (sign: string): Findings => ({ refusals: [running(name, sign)], notes: [] });
+
+  const leftLocks: { readonly path: string; readonly isHeld: boolean | null }[] = [];
+  for (const path of kafkaFolders(setup).map((folder) => `${folder}/${LOCK}`)) {
+    if (await disk.exists(path)) leftLocks.push({ path, isHeld: (await disk.isLocked?.(path)) ?? null });
+  }
+  const held = leftLocks.find(({ isHeld }) => isHeld === true);
+  if (held !== undefined) return refuse(`a process holds the lock ${held.path}`);
+
+  const addresses = ownAddresses(setup.kafkaSettings);
+  const ends = await Promise.all(addresses.map((address) => dialOnce(network, address, DIAL_MS)));
+  const open = addresses[ends.indexOf(null)];
+  if (open !== undefined) return refuse(`something listens at ${open.host}:${open.port}, one of its listeners`);
+
+  if (leftLocks.length === 0) return { refusals: [], notes: [] };
+  const before = await filesStamp(disk, setup);
+  await clock.sleep(WATCH_MS);
+  if ((await filesStamp(disk, setup)) !== before)
+    return refuse(`files in ${kafkaFolders(setup).join(", ")} are still changing`);
+
+  const unknown = leftLocks.find(({ isHeld }) => isHeld === null);
+  if (unknown === undefined) return { refusals: [], notes: [] };
+  const note = `this system cannot tell whether a process holds ${unknown.path}. ${name}'s listeners do not answer here and its files do not change: make sure that it does not run in another container`;
+  return { refusals: [], notes: [note] };
+}
+
+function running(name: string, sign: string): Refusal {
+  return {
+    code: "kafka-running",
+    message: `${name} still runs: ${sign}. Stop it on every node, and keep it from being started again`,
+  };
+}
+
+/**
+ * A digest of the names, sizes and times of Kafka's files. It differs from an earlier one if Kafka has run since.
+ * What a takeover adds does not count.
+ */
+export async function filesStamp(disk: Disk, setup: Where): Promise<string> {
+  const hash = createHash("sha256");
+  const add = async (folder: string, isWanted?: (name: string) => boolean) => {
+    const entries = await disk.list(folder, isWanted);
+    for (const { name, bytes, modifiedMs } of entries) hash.update(`${name}/${bytes}/${modifiedMs}/`);
+    return entries.filter(({ kind }) => kind === "directory");
+  };
+  for (const folder of kafkaFolders(setup)) {
+    // Each of Kafka's folders ends in a partition's number, or in that and a suffix.
+    const isKafkas = (name: string) => /-\d+($|\.)|checkpoint$|^meta\.properties$|^\.kafka_cleanshutdown$/.test(name);
+    for (const { name } of await add(folder, isKafkas)) await add(`${folder}/${name}`);
+  }
+  return hash.digest("hex");
+}
+
+function kafkaFolders({ folders, metadata }: Where): readonly string[] {
+  return [...new Set([...folders, metadata].map(({ from }) => from))];
+}
+
+/** Where Kafka listens on this machine. Advertised addresses may lead to other nodes. */
+function ownAddresses(settings: TakeoverSetup["kafkaSettings"]): readonly Address[] {
+  const given = settings["listeners"] ?? `PLAINTEXT://:${settings["port"] ?? 9092}`;
+  const texts = given.split(",").map((text) => text.trim());
+  return readListeners(texts.filter(Boolean), "listeners")
+    .filter(({ port }) => port !== 0)
+    .map(({ host, port }) => ({ host: host === "" || isWildcard(host) ? "localhost" : host, port }));
+}
