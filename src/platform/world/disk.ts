@@ -43,6 +43,14 @@ export interface Disk {
    * that file nor any file in a renamed folder may be open.
    */
   rename(from: string, to: string): Promise<void>;
+  /**
+   * Gives a file a second name, which is durable after syncDirectory of its parent. Nothing may have that name yet.
+   * @returns false where that is impossible: on another file system, on one without hard links, or for a file that
+   *   this process may not write
+   */
+  link?(from: string, to: string): Promise<boolean>;
+  /** Sets a file's `modifiedMs`. */
+  setModified?(path: string, modifiedMs: number): Promise<void>;
   /** A missing file is no error. */
   unlink(path: string): Promise<void>;
   /** Removes a folder with all below it. A missing folder is no error. */
@@ -79,6 +87,8 @@ export interface DiskEntry {
   readonly bytes: number;
   /** When a file's content last changed, by the wall clock; 0 for a folder. */
   readonly modifiedMs: number;
+  /** The file has another name too, under which each change of it would show. */
+  readonly isLinked?: true;
 }
 
 export interface DiskLock {

@@ -1,4 +1,5 @@
 /** A copy of all files of a disk as processes see them, from which any number of disks can be made. */
+import type { FileContent } from "./file-content.js";
 import type { FileTree, Folder } from "./file-tree.js";
 
 export interface DiskImage {
@@ -6,17 +7,28 @@ export interface DiskImage {
   readonly boots: number;
   readonly folders: readonly string[];
   readonly files: readonly { readonly path: string; readonly bytes: Uint8Array; readonly modifiedMs: number }[];
+  /** Each further name of a file, with its first one. */
+  readonly links?: ReadonlyMap<string, string>;
 }
 
 export function imageOf(tree: FileTree, boots: number): DiskImage {
   const files = tree.files().map(({ path, file }) => ({ path, bytes: file.bytes(), modifiedMs: file.modifiedMs }));
-  return { boots, folders: [...foldersBelow(tree.root, "")], files };
+  const first = new Map<FileContent, string>();
+  const links = new Map<string, string>();
+  for (const { path, file } of tree.files()) {
+    const other = first.get(file);
+    if (other === undefined) first.set(file, path);
+    else links.set(path, other);
+  }
+  return { boots, folders: [...foldersBelow(tree.root, "")], files, links };
 }
 
 /** Writes the copy into an empty tree, durably. */
-export function restore(tree: FileTree, { folders, files }: DiskImage): void {
+export function restore(tree: FileTree, { folders, files, links }: DiskImage): void {
   for (const path of folders) tree.makeDirectory(path);
   for (const { path, bytes, modifiedMs } of files) {
+    const first = links?.get(path);
+    if (first !== undefined && tree.link(first, path)) continue;
     const file = tree.createFile(path);
     file.write(0, [bytes]);
     file.completeSync(file.beginSync());

@@ -80,11 +80,11 @@ export class SimDisk implements Disk {
       if (folder?.kind !== "directory") return [];
       return [...folder.entries]
         .filter(([entry]) => isWanted(entry))
-        .map(([entry, node]): DiskEntry =>
-          node.kind === "file"
-            ? { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs }
-            : { name: entry, kind: node.kind, bytes: 0, modifiedMs: 0 },
-        )
+        .map(([entry, node]): DiskEntry => {
+          if (node.kind === "directory") return { name: entry, kind: node.kind, bytes: 0, modifiedMs: 0 };
+          const file = { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs };
+          return node.links > 1 ? { ...file, isLinked: true } : file;
+        })
         .sort((a, b) => (a.name < b.name ? -1 : 1));
     });
   }
@@ -101,6 +101,20 @@ export class SimDisk implements Disk {
     return this.#change(from, (path) => {
       this.machine.tree.rename(path, this.#at(to));
       this.machine.named(this.#at(to));
+    });
+  }
+
+  async link(from: string, to: string): Promise<boolean> {
+    let isLinked = false;
+    await this.#change(to, (path) => (isLinked = this.machine.tree.link(this.#at(from), path)));
+    return isLinked;
+  }
+
+  setModified(name: string, modifiedMs: number): Promise<void> {
+    return this.#change(name, (path) => {
+      const file = this.machine.tree.findFile(path);
+      if (file === null) throw new DiskFault("missing", path, "no such file");
+      file.modifiedMs = modifiedMs;
     });
   }
 

@@ -121,6 +121,17 @@ export class FileTree {
     ]);
   }
 
+  /** The name is pending like any other, and makes none of the content durable. @returns false across volumes */
+  link(from: string, to: string): boolean {
+    const node = this.findFile(from);
+    if (node === null) throw new DiskFault("missing", from, "no such file");
+    const target = this.#place(to);
+    if (target.folder.entries.has(target.name)) throw new DiskFault("failed", to, "the name is taken");
+    if (node.volume !== target.folder.volume) return false;
+    this.#change([{ ...target, node }]);
+    return true;
+  }
+
   unlink(path: string): void {
     const node = this.find(path);
     if (node === null) return;

@@ -154,6 +154,8 @@ export interface LogSurvey {
   readonly segments: readonly { readonly base: number; readonly bytes: number; readonly newestMs: number }[];
   /** The producers whose transactions are open in it. */
   readonly openProducers: readonly bigint[];
+  /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
+  readonly groups?: number;
 }
 
 // ---- The decision

@@ -93,6 +93,22 @@ export function describeDisk(name: string, make: MakeMaking): void {
         expect(reader.readAt(2, into)).toBe(0);
       }));
 
+    test("a link is a second name of the same file, and a listing says so while there are two", () =>
+      within(make, async (making) => {
+        const { disk } = await making.world();
+        await disk.makeDirectory("links");
+        await writeFileAtomically(disk, "links/a", bytes("one"));
+        await disk.setModified?.("links/a", 1_700_000_000_123);
+        expect(await disk.link?.("links/a", "links/b")).toBe(true);
+        const file = { kind: "file", bytes: 3, modifiedMs: 1_700_000_000_123 };
+        expect(await disk.list("links")).toEqual(["a", "b"].map((name) => ({ name, ...file, isLinked: true })));
+        await expect(disk.link?.("links/a", "links/b")).rejects.toMatchObject({ code: "failed" });
+        await expect(disk.link?.("links/none", "links/c")).rejects.toMatchObject({ code: "missing" });
+        await disk.unlink("links/a");
+        expect(await disk.list("links")).toEqual([{ name: "b", ...file }]);
+        expect(text(await disk.readFile("links/b"))).toBe("one");
+      }));
+
     test("a read beyond the end is short or nothing", () =>
       within(make, async (making) => {
         const { disk } = await making.world();

@@ -117,6 +117,8 @@ export class DiskGuard {
       list: (path, isWanted) => this.#await(() => disk.list(path, isWanted)),
       makeDirectory: (path) => this.#await(() => disk.makeDirectory(path)),
       rename: (from, to) => this.#await(() => disk.rename(from, to)),
+      link: (from, to) => this.#await(async () => (await disk.link?.(from, to)) ?? false),
+      setModified: (path, modifiedMs) => this.#await(async () => disk.setModified?.(path, modifiedMs)),
       unlink: (path) => this.#await(() => disk.unlink(path)),
       removeTree: (path) => this.#await(() => disk.removeTree(path)),
       syncDirectory: (path) => this.#await(() => disk.syncDirectory(path)),

@@ -26,6 +26,8 @@ const STATS_AT_ONCE = 16;
 const QUIRKS = fileQuirks(process.platform);
 const FILE_MODE = 0o640;
 const FOLDER_MODE = 0o750;
+/** Windows says EISDIR on a file system without hard links. */
+const NO_LINK = new Set(["EXDEV", "EPERM", "EACCES", "EROFS", "EMLINK", "ENOTSUP", "ENOSYS", "EISDIR"]);
 
 export class HostDisk implements Disk {
   /** Thousands of metadata records, or 256 small files. */
@@ -118,6 +120,25 @@ export class HostDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.#run(from, (full) => retryWhileOpen(QUIRKS, () => fs.promises.rename(full, this.#at(to))));
+  }
+
+  link(from: string, to: string): Promise<boolean> {
+    return this.#run(from, async (full) => {
+      try {
+        const file = await fs.promises.realpath(full); // or a symbolic link would get the name
+        await fs.promises.access(file, fs.constants.W_OK);
+        await fs.promises.link(file, this.#at(to));
+        return true;
+      } catch (error) {
+        if (NO_LINK.has(errorCode(error))) return false;
+        throw error;
+      }
+    });
+  }
+
+  setModified(name: string, modifiedMs: number): Promise<void> {
+    const seconds = (modifiedMs + 0.5) / 1000; // the middle of the millisecond, since the fraction is rounded
+    return this.#run(name, (full) => fs.promises.utimes(full, seconds, seconds));
   }
 
   unlink(name: string): Promise<void> {
@@ -220,9 +241,9 @@ function bootIdFromUptime(): string {
 async function describe(folder: string, name: string): Promise<DiskEntry | null> {
   const stats = await unlessMissing(fs.promises.stat(path.join(folder, name)), null); // null: removed meanwhile
   if (stats?.isDirectory() === true) return { name, kind: "directory", bytes: 0, modifiedMs: 0 };
-  return stats?.isFile() === true
-    ? { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) }
-    : null;
+  if (stats?.isFile() !== true) return null;
+  const entry = { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) } as const;
+  return stats.nlink > 1 ? { ...entry, isLinked: true } : entry;
 }
 
 async function unlessMissing<T, U>(promise: Promise<T>, otherwise: U): Promise<T | U> {
