@@ -9,11 +9,15 @@ import { parseFolderName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
 import type { ProcessConfig } from "./process-config.js";
+import { findTakenOver, takeoverProblem } from "./taken-over.js";
 
 /** Writes nothing. @throws LogDirectoryRefused if they belong to another node */
 export function checkFolders(config: ProcessConfig): void {
   const { nodeId, dataDirectory } = config;
   const metadataDirectory = config.coordinator === "raft" ? config.metadataDirectory : dataDirectory;
+  const taken = findTakenOver([...config.dataDirectories, metadataDirectory]);
+  const unfinished = taken === null ? null : takeoverProblem(taken);
+  if (unfinished !== null) throw new LogDirectoryRefused(unfinished);
   const quorum = look(`${metadataDirectory}/quorum`);
   if (config.coordinator === "zookeeper" && quorum.meta !== null)
     throw new LogDirectoryRefused(
@@ -28,7 +32,7 @@ export function checkFolders(config: ProcessConfig): void {
     node: nodeId,
     data: lookAtFirst(dataDirectory),
     metadata: (config.roles.controller ? look : lookAtFirst)(metadataDirectory),
-    above: [dataDirectory, metadataDirectory].map((path) => look(pathBeside(path, ".."))),
+    above: (taken === null ? [dataDirectory, metadataDirectory] : []).map((path) => look(pathBeside(path, ".."))),
     ...voter,
   });
   if (refusal !== null) throw new LogDirectoryRefused(refusal);

@@ -10,6 +10,26 @@ import { processConfig } from "./process-config.js";
 import { withEnvironment } from "./environment-settings.js";
 import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
+import { applyTakeover } from "./taken-over.js";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+type Files = string | readonly string[] | null;
+
+/** Settings as they are written, before they are validated. */
+export interface GivenSettings {
+  readonly values: Map<string, string>;
+  /** Where each is set, for messages. */
+  readonly places: ReadonlyMap<string, string>;
+}
+
+/** The two steps of loading. Between them a takeover changes Kafka's settings to the node's. */
+export interface SettingsSource<Report extends SettingsReport = SettingsReport> {
+  readonly environment: Environment;
+  /** @throws SettingsError */
+  read(): GivenSettings;
+  /** Completes and validates them, and may change `given`. @throws SettingsError */
+  settle(given: GivenSettings): Report;
+}
 
 /**
  * @param files paths; later files override earlier ones; null: only the environment
@@ -17,10 +37,30 @@ import { isSettingName, nearestSetting, readSettings, SettingsError, type Settin
  * @throws SettingsError
  */
 export function loadSettings(
-  files: string | readonly string[] | null,
-  environment: Readonly<Record<string, string | undefined>>,
+  files: Files,
+  environment: Environment,
   complete?: (values: Map<string, string>) => void,
 ): SettingsReport {
+  const source = settingsSource(files, environment);
+  const given = source.read();
+  complete?.(given.values);
+  applyTakeover(given.values, environment);
+  return source.settle(given);
+}
+
+export function settingsSource(files: Files, environment: Environment): SettingsSource {
+  return {
+    environment,
+    read: () => readGiven(files, environment),
+    settle({ values, places }) {
+      const { settings, warnings } = settingsOf(values, places, environment);
+      const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
+      return { settings: whole.settings, warnings: [...warnings, ...whole.warnings] };
+    },
+  };
+}
+
+function readGiven(files: Files, environment: Environment): GivenSettings {
   const values = new Map<string, string>();
   const places = new Map<string, string>();
   for (const file of files === null ? [] : typeof files === "string" ? [files] : files) {
@@ -34,10 +74,7 @@ export function loadSettings(
     values.set(name, value);
     places.set(name, variable);
   }
-  complete?.(values);
-  const { settings, warnings } = settingsOf(values, places, environment);
-  const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
-  return { settings: whole.settings, warnings: [...warnings, ...whole.warnings] };
+  return { values, places };
 }
 
 const NAMES: Names = {

@@ -7,6 +7,7 @@ import type { Address } from "./addresses.js";
 import { nodeConfig } from "./config.js";
 import { loadSettings } from "./load-settings.js";
 import { SettingsError } from "./settings.js";
+import { findTakenOver } from "./taken-over.js";
 
 export interface Where {
   /** The node's settings, as `kontiki node` takes them. */
@@ -58,7 +59,8 @@ function placeOf({ config, data }: Where): Place {
   if ((config === null) === (data === null))
     throw new SettingsError("use either --config, the node's settings, or --data, its folder");
   if (data !== null) {
-    const folder = absolutePath(data);
+    const given = absolutePath(data);
+    const folder = findTakenOver([given])?.folders[0]?.into ?? given;
     return { quorum: `${folder}/quorum`, folders: [folder], at: null, segmentBytes: SEGMENT_BYTES };
   }
   const { settings } = loadSettings(config, environment());

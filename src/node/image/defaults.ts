@@ -23,15 +23,19 @@ const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
   ["/tmp/kafka-logs", "/tmp/kafka-logs"],
 ];
 
-/** @param mounts mount points of the container. @throws SettingsError */
-export function addDefaults(values: Values, environment: Environment, mounts: readonly string[]): void {
-  const fill = (name: string, value: string) => void (values.has(name) || values.set(name, value));
+/** The folder and the listeners that Kafka has in those images. @param mounts mount points of the container. @throws SettingsError */
+export function addPlaces(values: Values, environment: Environment, mounts: readonly string[]): void {
   refuseCommands(environment);
+  if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
+  addClientListeners(values, environment);
+}
+
+/** All the rest, after `addPlaces`. */
+export function addDefaults(values: Values, environment: Environment): void {
+  const fill = (name: string, value: string) => void (values.has(name) || values.set(name, value));
   const hasId = values.has("broker.id") || values.has("node.id"); // one of several brokers needs its own
   if (!hasId) values.set("node.id", "1");
-  if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
   fill("kontiki.advertise.dialled", "true");
-  addClientListeners(values, environment);
   if (values.has("zookeeper.connect") && !values.has("process.roles")) fill("kontiki.coordination", "zookeeper");
   const hasZooKeeper = values.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper";
   const isAlone = hasZooKeeper ? !hasId || !expectsThree(environment) : addQuorum(values);

@@ -1,11 +1,11 @@
 /** The settings of the image's default command, which stands in for the start scripts of Apache's, Confluent's, Bitnami's and wurstmeister's images. */
-import { loadSettings } from "../load-settings.js";
+import { settingsSource, type SettingsSource } from "../load-settings.js";
 import { processConfig } from "../process-config.js";
 import { isSettingName, SettingsError, type SettingsReport } from "../settings.js";
+import { applyTakeover } from "../taken-over.js";
 import { addBitnamiStores, addBitnamiUsers, BITNAMI_VARIABLES, bitnamiWarnings } from "./bitnami.js";
-import { addDefaults, type Environment } from "./defaults.js";
+import { addDefaults, addPlaces, type Environment } from "./defaults.js";
 import { type InitialState, topicsToCreate } from "./initial-state.js";
-import type { InitialUser } from "./initial-users.js";
 
 export interface Container {
   readonly environment: Environment;
@@ -35,33 +35,64 @@ const UNUSED: readonly (readonly [RegExp, string])[] = [
 /** Start scripts read these, and some are one letter away from a setting. */
 const OF_SCRIPTS = /^KAFKA_(ADVERTISED_(HOST_NAME|PORT)|CREATE_TOPICS.*)$/;
 
-/** @param given of `kafka-server-start`: its file, and its overrides. @throws SettingsError */
-export function imageSettings(
+/** Of `kafka-server-start`: its file, and its overrides. */
+export interface StartArguments {
+  readonly file?: string;
+  readonly overrides?: ReadonlyMap<string, string>;
+}
+
+/** @throws SettingsError */
+export function imageSettings(container: Container, given: StartArguments = {}): SettingsReport & InitialState {
+  const source = imageSource(container, given);
+  const read = source.read();
+  const taken = applyTakeover(read.values, source.environment);
+  const report = source.settle(read);
+  const isKept = (variable: string) => /CLUSTER_ID$/.test(variable) && taken !== null; // Kafka's, by its folders
+  const unused = Object.keys(container.environment)
+    .filter((variable) => !isKept(variable))
+    .flatMap((variable) =>
+      UNUSED.filter(([names]) => names.test(variable)).map(([, why]) => `${variable}: not used, ${why}`),
+    );
+  return { ...report, warnings: [...report.warnings, ...unused] };
+}
+
+export function imageSource(
   { environment, mounts, exists }: Container,
-  given: { readonly file?: string; readonly overrides?: ReadonlyMap<string, string> } = {},
-): SettingsReport & InitialState {
+  given: StartArguments = {},
+): SettingsSource<SettingsReport & InitialState> {
   const named = given.file === undefined || MOUNTED_FILES.includes(given.file) ? [] : [given.file];
   const isForNode = ([name, value]: [string, string | undefined]) =>
     !BITNAMI_VARIABLES.test(name) && !OF_SCRIPTS.test(name) && (value !== "" || !name.startsWith("KAFKA_CFG_"));
-  let users: readonly InitialUser[] = [];
-  const unmet: string[] = [];
-  try {
-    const own = Object.fromEntries(Object.entries(environment).filter(isForNode));
-    const { settings, warnings } = loadSettings([...MOUNTED_FILES.filter(exists), ...named], own, (values) => {
-      for (const [name, value] of given.overrides ?? []) values.set(name, value);
-      addDefaults(values, environment, mounts);
-      addBitnamiStores(values, environment, exists);
-      users = addBitnamiUsers(values, environment);
-      unmet.push(...bitnamiWarnings(values, environment));
-    });
-    processConfig(settings);
-    const unused = Object.keys(environment).flatMap((variable) =>
-      UNUSED.filter(([names]) => names.test(variable)).map(([, why]) => `${variable}: not used, ${why}`),
-    );
-    return { settings, warnings: [...warnings, ...unmet, ...unused], topics: topicsToCreate(environment), users };
-  } catch (error) {
-    throw error instanceof SettingsError ? new SettingsError(withVariables(error.message, environment)) : error;
-  }
+  const own = Object.fromEntries(Object.entries(environment).filter(isForNode));
+  const plain = settingsSource([...MOUNTED_FILES.filter(exists), ...named], own);
+  const namingVariables = <T>(step: () => T): T => {
+    try {
+      return step();
+    } catch (error) {
+      throw error instanceof SettingsError ? new SettingsError(withVariables(error.message, environment)) : error;
+    }
+  };
+  return {
+    environment: own,
+    read: () =>
+      namingVariables(() => {
+        const read = plain.read();
+        for (const [name, value] of given.overrides ?? []) read.values.set(name, value);
+        addPlaces(read.values, environment, mounts);
+        return read;
+      }),
+    settle: (read) =>
+      namingVariables(() => {
+        const { values } = read;
+        addDefaults(values, environment);
+        addBitnamiStores(values, environment, exists);
+        const users = addBitnamiUsers(values, environment);
+        const unmet = bitnamiWarnings(values, environment);
+        const { settings, warnings } = plain.settle(read);
+        processConfig(settings);
+        return { settings, warnings: [...warnings, ...unmet], topics: topicsToCreate(environment), users };
+      }),
+  };
 }
 
 /** Messages name settings, but the line to change has a variable. */

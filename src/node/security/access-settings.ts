@@ -3,10 +3,11 @@ import type { AccessConfig } from "../../broker/server/acl-authorizer.js";
 import { readSuperUsers } from "../../protocol/security/principal.js";
 import { SettingsError, type Settings } from "../settings.js";
 
-/** Kafka's authorizers use the same ACLs; the older one stored them in ZooKeeper. */
+/** Kafka's authorizers use the same ACLs; the older ones stored them in ZooKeeper. */
 const AUTHORIZERS: readonly string[] = [
   "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
   "kafka.security.authorizer.AclAuthorizer",
+  "kafka.security.auth.SimpleAclAuthorizer",
 ];
 const UNRULED = "allow.everyone.if.no.acl.found";
 

@@ -35,7 +35,7 @@ export function ownershipProblem({ node, data, metadata, above, quorum, alone }:
   for (const folder of [data, metadata, ...above]) {
     if (isKafkas(folder)) {
       const { nodeId, clusterId } = ownerOf(folder);
-      return `${folder.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), and this is node ${node} of Kontiki: give it an empty folder elsewhere with log.dirs. Nothing was written, so Kafka can start there as before`;
+      return `${folder.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), and this is node ${node} of Kontiki: give it an empty folder elsewhere with log.dirs, or go on with Kafka's records: see "kontiki takeover --help" (in a container: KONTIKI_TAKEOVER=true). Nothing was written, so Kafka can start there as before`;
     }
   }
   for (const folder of [data, metadata, ...(quorum === null ? [] : [quorum])]) {

@@ -1,0 +1,193 @@
+/**
+ * What a node knows of the takeover that made its folders: `takeover.json`. With it the node starts from Kafka's own
+ * settings, unchanged. tools/takeover writes the file into each of our folders; the first that can be read counts.
+ *
+ *   begun ─▶ built ─▶ done ─▶ finishing ─▶ finished       a node runs from `done` on
+ *     └────────┴───────┴─▶ undoing ─▶ (our folders are gone)
+ */
+import { HIGH_WATERMARKS } from "../broker/log/directory/checkpoint-file.js";
+import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
+import { listOf } from "../controller/metadata/setting-value.js";
+import { crc32c } from "../platform/base/crc32c.js";
+import { listFolder } from "../platform/host/disk/temporary.js";
+import { absolutePath, readTextFile } from "../platform/host/process/process.js";
+import { resolveValues } from "./config-providers.js";
+import { Settings, SettingsError } from "./settings.js";
+
+export const TAKEOVER_FILE = "takeover.json";
+/** Our folder in each of Kafka's. Kafka does not start while it is there. */
+export const OUR_FOLDER = "kontiki";
+
+const STATES = ["begun", "built", "done", "finishing", "finished", "undoing"] as const;
+export type TakeoverState = (typeof STATES)[number];
+
+export interface TakenFolder {
+  /** Kafka's folder. */
+  readonly from: string;
+  /** Ours: `<from>/kontiki`, or a folder of `log.dirs` where `kontiki.takeover.from` is set. */
+  readonly into: string;
+  /** `kafkaMark` of Kafka's folder when it was taken over. */
+  readonly mark: number;
+}
+
+/** Settings beside the given ones. Null removes a setting, and any other value is a default. */
+export type Overlay = Readonly<Record<string, string | null>>;
+
+export interface TakenOver {
+  readonly version: 1;
+  readonly state: TakeoverState;
+  readonly origin: "kraft" | "zookeeper" | "kontiki-zookeeper";
+  readonly clusterId: string;
+  readonly nodeId: number;
+  /** When it began, by the wall clock. */
+  readonly atMs: number;
+  /** Those of `log.dirs`, and then that of the metadata if it is another one. */
+  readonly folders: readonly TakenFolder[];
+  readonly overlay: Overlay;
+}
+
+type Values = Map<string, string>;
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** @throws SettingsError */
+export function parseTakenOver(text: string, path: string): TakenOver {
+  const wrong = (why: string) => new SettingsError(`${path} ${why}`);
+  let record: Partial<TakenOver> | null;
+  try {
+    record = JSON.parse(text) as Partial<TakenOver> | null;
+  } catch {
+    record = null;
+  }
+  if (Number(record?.version) > 1) throw wrong("was written by a later version of Kontiki: use that version");
+  const isWhole =
+    STATES.some((state) => state === record?.state) && Array.isArray(record?.folders) && record.overlay != null;
+  if (!isWhole) throw wrong("is damaged: put it back from a backup, or from another folder of this node");
+  return record as TakenOver;
+}
+
+/** Changes when Kafka has taken or replicated records. A start of Kafka that fails on our folder leaves it as it is. */
+export function kafkaMark(highWatermarks: string | null): number {
+  return crc32c(Buffer.from((highWatermarks ?? "").split(/\r?\n/).sort().join("\n")));
+}
+
+export const ourFolderIn = (from: string): string => `${from}/${OUR_FOLDER}`;
+
+/** @param folders of a node's settings: Kafka's or ours. @throws SettingsError */
+export function findTakenOver(folders: readonly string[]): TakenOver | null {
+  for (const folder of folders.flatMap((path) => [path, ourFolderIn(path)])) {
+    const path = `${folder}/${TAKEOVER_FILE}`;
+    const text = readIfPossible(path);
+    if (text !== null) return relocated(parseTakenOver(text, path), folders, (into) => listFolder(into) !== null);
+  }
+  return null;
+}
+
+/**
+ * The record with the paths that its folders have now: a volume may be mounted elsewhere, or be a copy. Folders that
+ * the settings do not lead to are left out, since they may be another node's by now.
+ */
+export function relocated(record: TakenOver, folders: readonly string[], exists: (path: string) => boolean): TakenOver {
+  const isAt = (path: string, { from, into }: TakenFolder) =>
+    absolutePath(into) === absolutePath(path) || (into === ourFolderIn(from) && from === path);
+  const moved = record.folders.filter((one) => !folders.some((path) => isAt(path, one)));
+  const found = [...new Set(folders)].flatMap((path): TakenFolder[] => {
+    const same = record.folders.find((one) => isAt(path, one));
+    if (same !== undefined) return [same];
+    const from = /^(.+)[/\\]kontiki$/.exec(path)?.[1];
+    const now = [path, from].find((one) => one !== undefined && exists(ourFolderIn(one)));
+    const before = now === undefined ? undefined : moved.shift();
+    return now === undefined || before === undefined ? [] : [{ ...before, from: now, into: ourFolderIn(now) }];
+  });
+  return { ...record, folders: found };
+}
+
+const FOLDER_SETTINGS = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"] as const;
+
+/** The absolute paths of `log.dirs`, and of the metadata's folder. */
+export function foldersIn(given: ReadonlyMap<string, string>, environment: Environment) {
+  const values = new Map(given);
+  resolveValues(values, environment, (name) => FOLDER_SETTINGS.some((one) => one === name));
+  const settings = new Settings(values);
+  const paths = (name: string) => settings.list(name).map((path) => absolutePath(path));
+  const data = [...new Set(paths(settings.has("log.dirs") ? "log.dirs" : "log.dir"))];
+  return { data, metadata: paths("metadata.log.dir")[0] ?? null, cordoned: settings.list("cordoned.log.dirs") };
+}
+
+/** Changes Kafka's settings to the node's, if its folders were taken over. @throws SettingsError */
+export function applyTakeover(values: Values, environment: Environment): TakenOver | null {
+  const { data, metadata } = foldersIn(values, environment);
+  const record = findTakenOver(metadata === null ? data : [...data, metadata]);
+  if (record === null) return null;
+  redirect(values, environment, record.folders);
+  applyOverlay(values, record.overlay);
+  return record;
+}
+
+/** Puts our folders in the place of Kafka's. Folders that were added since stay as they are. */
+export function redirect(
+  values: Values,
+  environment: Environment,
+  folders: readonly Pick<TakenFolder, "from" | "into">[],
+): void {
+  const { data, metadata, cordoned } = foldersIn(values, environment);
+  const ours = (path: string) =>
+    folders.find(({ from, into }) => into === ourFolderIn(from) && from === absolutePath(path))?.into ?? path;
+  values.set("log.dirs", data.map(ours).join(","));
+  if (metadata !== null) values.set("metadata.log.dir", ours(metadata));
+  if (cordoned.length > 0) values.set("cordoned.log.dirs", cordoned.map(ours).join(","));
+}
+
+const CONTROLLERS = "controller.listener.names";
+/** A list of the user's gets the entry of the controllers' listener from the overlay, and no other. */
+const BY_LISTENER: readonly string[] = ["listeners", "listener.security.protocol.map"];
+/** A setting of the user's that makes one of the overlay needless. */
+const INSTEAD: Readonly<Record<string, string>> = {
+  "node.id": "broker.id",
+  "controller.quorum.voters": "kontiki.quorum.size",
+};
+
+/** What the user has set, then or since, comes first. */
+export function applyOverlay(values: Values, overlay: Overlay): void {
+  const isGiven = (name: string) => (values.get(name) ?? "").trim() !== "";
+  if (values.get("broker.id")?.trim() === "-1") values.delete("broker.id"); // Kafka's word for a generated id
+  for (const [name, value] of Object.entries(overlay)) {
+    if (value === null) values.delete(name);
+    else if (!isGiven(name) && !isGiven(INSTEAD[name] ?? name)) values.set(name, value);
+  }
+  const nameOf = (entry: string) => entry.split(":")[0]?.trim().toUpperCase();
+  const controllers = listOf(values.get(CONTROLLERS) ?? "").map(nameOf);
+  for (const name of BY_LISTENER) {
+    const own = listOf(values.get(name) ?? "");
+    const missing = listOf(overlay[name] ?? "").filter(
+      (entry) => controllers.includes(nameOf(entry)) && !own.some((other) => nameOf(other) === nameOf(entry)),
+    );
+    if (missing.length > 0) values.set(name, [...missing, ...own].join(","));
+  }
+}
+
+/** Why the node must not start on these folders, and what to do; null if it may. */
+export function takeoverProblem({ state, folders }: TakenOver): string | null {
+  const place = folders[0]?.from ?? "this node's folder";
+  if (state === "begun" || state === "built")
+    return `the takeover of ${place} is not complete: run "kontiki takeover" again on every node, or give the folders back with "kontiki takeover undo"`;
+  if (state === "undoing")
+    return `${place} was being given back to Kafka, and that is not complete: run "kontiki takeover undo" again`;
+  if (state !== "done") return null;
+  for (const { from, mark } of folders) {
+    if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // its disk has failed, or is not mounted
+    if (kafkaMark(readIfPossible(`${from}/${HIGH_WATERMARKS}`)) !== mark)
+      return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Go on with Kafka's records by "kontiki takeover undo", or with this node's by "kontiki takeover finish": either deletes the others`;
+    if (listFolder(ourFolderIn(from)) === null)
+      return `${ourFolderIn(from)} is gone, which kept Kafka from starting there: put that folder back, or end the takeover with "kontiki takeover undo"`;
+  }
+  return null;
+}
+
+/** One disk of several may have failed. */
+function readIfPossible(path: string): string | null {
+  try {
+    return readTextFile(path);
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,52 @@
+/** Reads and writes `takeover.json` through the World. node/taken-over.ts says what it means. */
+import { HIGH_WATERMARKS } from "../../broker/log/directory/checkpoint-file.js";
+import { kafkaMark, parseTakenOver, TAKEOVER_FILE, type TakenFolder, type TakenOver } from "../../node/taken-over.js";
+import { writeFileAtomically } from "../../platform/world/atomic-file.js";
+import type { Disk } from "../../platform/world/disk.js";
+import type { World } from "../../platform/world/world.js";
+import type { TakeoverSetup } from "./types.js";
+
+type Where = Pick<TakeoverSetup, "folders" | "metadata">;
+
+/** Those of `log.dirs`, and then that of the metadata if it is another one. */
+export function allFolders({ folders, metadata }: Where): TakeoverSetup["folders"] {
+  return folders.some(({ into }) => into === metadata.into) ? folders : [...folders, metadata];
+}
+
+/** In the state `begun`. Call it once Kafka is known to have stopped. */
+export async function newRecord(
+  { disk, clock }: Pick<World, "disk" | "clock">,
+  setup: TakeoverSetup,
+  clusterId: string,
+): Promise<TakenOver> {
+  const folders: TakenFolder[] = [];
+  for (const { from, into } of allFolders(setup)) folders.push({ from, into, mark: await markOf(disk, from) });
+  const { origin, nodeId, overlay } = setup;
+  return { version: 1, state: "begun", origin, clusterId, nodeId, atMs: clock.wallMs(), folders, overlay };
+}
+
+export async function markOf(disk: Disk, from: string): Promise<number> {
+  return kafkaMark(await readText(disk, `${from}/${HIGH_WATERMARKS}`));
+}
+
+/** The first that one of our folders has; null if none has one. */
+export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | null> {
+  for (const { into } of allFolders(where)) {
+    const path = `${into}/${TAKEOVER_FILE}`;
+    const text = await readText(disk, path);
+    if (text !== null) return parseTakenOver(text, path);
+  }
+  return null;
+}
+
+/** Into each of our folders, which must exist. The first is written last, and the new state counts from then on. */
+export async function writeRecord(disk: Disk, record: TakenOver): Promise<void> {
+  const bytes = Buffer.from(`${JSON.stringify(record, null, 2)}\n`);
+  for (const { into } of record.folders.toReversed())
+    await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
+}
+
+export async function readText(disk: Disk, path: string): Promise<string | null> {
+  const bytes = await disk.readFile(path);
+  return bytes === null ? null : Buffer.from(bytes).toString("utf8");
+}
