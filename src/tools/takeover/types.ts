@@ -42,6 +42,8 @@ export interface KafkaCluster extends Findings {
   readonly clusterId: string;
   /** Such as "3.6", as far as the metadata tells it. */
   readonly version: string | null;
+  /** Only a Kontiki on ZooKeeper has one. */
+  readonly featureLevel?: number;
   /** The highest of several copies counts. KRaft: the log's last epoch and its end. ZooKeeper: 0 and the last zxid. */
   readonly rank: readonly [epoch: number, end: bigint];
   /** Of a KRaft quorum whose log names them. */
@@ -101,6 +103,8 @@ export interface TakeoverSetup {
   readonly folders: readonly { readonly from: string; readonly into: string }[];
   /** Kafka's folder that has `__cluster_metadata-0`, and the one that gets `quorum`. */
   readonly metadata: { readonly from: string; readonly into: string };
+  /** ZooKeeper's `dataDir` and `dataLogDir`, where its files are read in place of a running server. */
+  readonly zookeeperData?: readonly string[];
   /** Of the new quorum. */
   readonly voters: readonly Voter[];
   /** What the node runs with beside the given settings, from now on. Null removes a setting. */

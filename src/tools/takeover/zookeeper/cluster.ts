@@ -1,0 +1,136 @@
+/** The cluster that a tree of znodes describes: that of Apache Kafka 2.8 to 3.9, or of a Kontiki on ZooKeeper. */
+import * as paths from "../../../controller/zookeeper/coordination/paths.js";
+import { counted } from "../../../platform/base/counted.js";
+import { nodeId } from "../../../platform/base/ids.js";
+import type { KafkaCluster, Origin, Refusal } from "../types.js";
+import { JsonNode, unreadable } from "./json.js";
+import { ACL_TREES, CONFIG_FOLDERS, readKafkaKept } from "./kafka-kept.js";
+import { readFeatureLevel, readKontikiKept } from "./kontiki-kept.js";
+import { readTopics } from "./topics.js";
+import { childrenOf, find, refuse, type Znode, type ZnodeTree } from "./tree.js";
+
+const MIGRATION = "/migration";
+const REASSIGNMENTS = "/admin/reassign_partitions";
+const TOKENS = "/delegation_token/tokens";
+const OLD_CONSUMERS = "/consumers";
+
+/** All that is read here, with how many levels below each node. Brokers come last, to show one that has started since. */
+export const WANTED: readonly (readonly [path: string, levels: number])[] = [
+  ...[paths.CLUSTER_ID, paths.CONTROLLER, paths.PRODUCER_IDS, paths.OWN, MIGRATION, REASSIGNMENTS].map(
+    (path) => [path, 0] as const,
+  ),
+  ...[paths.DELETIONS, paths.REGISTRATIONS, TOKENS, OLD_CONSUMERS].map((path) => [path, 1] as const),
+  ...[...new Set([...CONFIG_FOLDERS, ...paths.CONFIG_TYPES.map(paths.configFolder)]), ...Object.values(ACL_TREES)].map(
+    (path) => [path, 3] as const,
+  ),
+  [paths.TOPICS, 4],
+  [paths.BROKERS, 1],
+];
+
+export interface Expected {
+  readonly origin: Origin;
+  /** Kafka's `delete.topic.enable`. Without it, its controller drops the requests to delete. */
+  readonly deletesTopics: boolean;
+  /** For messages, such as "ZooKeeper at zk1:2181/kafka". */
+  readonly where: string;
+}
+
+/** @throws TakeoverRefused where the tree has no such cluster, or one that cannot be read */
+export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Expected): KafkaCluster {
+  const { root } = tree;
+  const id = root === null ? null : find(root, paths.CLUSTER_ID);
+  if (root === null || id === null)
+    refuse("no-cluster", `there is no cluster in ${where}: check zookeeper.connect and its chroot`);
+  const isKontiki = find(root, paths.REGISTRATIONS) !== null;
+  if (isKontiki !== (origin === "kontiki-zookeeper"))
+    refuse(
+      "other-origin",
+      isKontiki
+        ? `the cluster in ${where} is one of Kontiki: give the settings that it ran with, which have kontiki.coordination=zookeeper`
+        : `the cluster in ${where} is one of Apache Kafka: give the settings that it ran with, which have no kontiki.coordination`,
+    );
+
+  const asked = childrenOf(root, paths.DELETIONS)
+    .map(([name]) => name)
+    .filter((name) => find(root, paths.topicPath(name)) !== null);
+  const deletes = isKontiki || deletesTopics;
+  const topics = readTopics(root, new Set(deletes ? asked : []));
+  const names = new Set(topics.map(({ name }) => name));
+  const { kept, notes } = isKontiki ? { kept: readKontikiKept(root, names), notes: [] } : readKafkaKept(root, names);
+  return {
+    origin,
+    clusterId: JsonNode.of(paths.CLUSTER_ID, id).text("id"),
+    version: null,
+    ...(isKontiki ? { featureLevel: readFeatureLevel(root) } : {}),
+    rank: [0, tree.zxid],
+    voters: [],
+    brokers: readBrokers(root, isKontiki ? paths.REGISTRATIONS : paths.BROKERS),
+    topics,
+    kept,
+    nextProducerId: readNextProducerId(root),
+    refusals: [...(tree.isLive ? running(root, isKontiki) : []), ...migration(root), ...reassignment(root)],
+    notes: [
+      ...asked.map((name) =>
+        deletes
+          ? `not carried over: topic ${name} (its deletion was asked for)`
+          : `topic ${name} stays although its deletion was asked for: Kafka has delete.topic.enable=false`,
+      ),
+      ...notes,
+      ...leftBehind(root),
+    ],
+  };
+}
+
+function readBrokers(root: Znode, folder: string): KafkaCluster["brokers"] {
+  const brokers = childrenOf(root, folder).flatMap(([name, node]) => {
+    const broker = JsonNode.of(`${folder}/${name}`, node);
+    if (!/^\d+$/.test(name) || Number(name) >= 2 ** 31) unreadable(broker.path, "name");
+    if (broker.has("unregistered")) return [];
+    return [{ id: nodeId(Number(name)), rack: broker.has("rack") ? broker.text("rack") : null }];
+  });
+  return brokers.sort((a, b) => a.id - b.id);
+}
+
+function readNextProducerId(root: Znode): bigint {
+  const node = find(root, paths.PRODUCER_IDS);
+  if (node === null || node.data.length === 0) return 0n;
+  return BigInt(JsonNode.of(paths.PRODUCER_IDS, node).matching("block_end", /^\d+$/)) + 1n;
+}
+
+function running(root: Znode, isKontiki: boolean): Refusal[] {
+  const ids = readBrokers(root, paths.BROKERS).map(({ id }) => id);
+  if (ids.length === 0) return [];
+  const who = ids.length === 1 ? `broker ${ids.join()} is` : `brokers ${ids.join(", ")} are`;
+  const message = `${isKontiki ? "Kontiki" : "Kafka"} still runs, since ${who} registered in ZooKeeper: stop all brokers, and leave ZooKeeper running`;
+  return [{ code: "kafka-running", message }];
+}
+
+/** A migration leaves the same nodes whether it is under way or finished: only KRaft's own log tells which. */
+function migration(root: Znode): Refusal[] {
+  const node = find(root, paths.CONTROLLER);
+  const controller = node === null ? null : JsonNode.of(paths.CONTROLLER, node);
+  const isClaimed = controller?.has("kraftControllerEpoch") === true && controller.int("kraftControllerEpoch") >= 0;
+  if (!isClaimed && find(root, MIGRATION) === null) return [];
+  const message = `a migration to KRaft has begun, so ZooKeeper may not have the newest metadata. If it is finished, give the settings that Kafka runs with now, which have process.roles. If not, finish it with Kafka, or revert it, which includes deleting ${paths.CONTROLLER} and ${MIGRATION} in ZooKeeper`;
+  return [{ code: "migration", message }];
+}
+
+/** The older way to ask for a move. Until the controller has begun it, no topic's node shows it. */
+function reassignment(root: Znode): Refusal[] {
+  const node = find(root, REASSIGNMENTS);
+  const moves = node === null ? [] : JsonNode.of(REASSIGNMENTS, node).objects("partitions");
+  if (moves.length === 0) return [];
+  const topics = [...new Set(moves.map((move) => move.text("topic")))].join(", ");
+  const message = `${REASSIGNMENTS} asks to move ${counted(moves.length, "partition")} of ${topics}: start Kafka, and let that finish or cancel it`;
+  return [{ code: "reassignment", message }];
+}
+
+function leftBehind(root: Znode): string[] {
+  const [tokens, groups] = [childrenOf(root, TOKENS).length, childrenOf(root, OLD_CONSUMERS).length];
+  return [
+    ...(tokens > 0 ? [`not carried over: ${counted(tokens, "delegation token")} (their clients need a password)`] : []),
+    ...(groups > 0
+      ? [`not carried over: ${counted(groups, "group")} in ${OLD_CONSUMERS} (offsets that clients keep in ZooKeeper)`]
+      : []),
+  ];
+}

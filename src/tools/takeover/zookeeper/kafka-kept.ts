@@ -1,0 +1,117 @@
+/** Kafka's dynamic settings, users, quotas and ACLs in ZooKeeper. */
+import type { Acl } from "../../../protocol/security/acl/acl.js";
+import { OPERATION_CODES, RESOURCE_CODES } from "../../../protocol/security/acl/operation.js";
+import type { NamedEntity } from "../../../protocol/security/quotas/alteration.js";
+import { isScram, readCredential } from "../../../protocol/security/scram.js";
+import { KeptBuilder } from "../kept.js";
+import type { Kept } from "../types.js";
+import { JsonNode, unreadable } from "./json.js";
+import { childrenOf, type Znode } from "./tree.js";
+
+export const ACL_TREES = { literal: "/kafka-acl", prefixed: "/kafka-acl-extended/prefixed" } as const;
+export const CONFIG_FOLDERS = ["topics", "brokers", "users", "clients", "ips"].map((name) => `/config/${name}`);
+
+const DEFAULT = "<default>";
+/** The form that `password.encoder.secret` gives to a dynamic password. */
+const ENCRYPTED = /(^|,)encryptedPassword:/;
+
+interface Reading {
+  readonly root: Znode;
+  readonly builder: KeptBuilder;
+  readonly notes: string[];
+}
+
+/** @param topics those that are taken over: settings of others were left behind @throws TakeoverRefused */
+export function readKafkaKept(
+  root: Znode,
+  topics: ReadonlySet<string>,
+): { readonly kept: readonly Kept[]; readonly notes: readonly string[] } {
+  const reading: Reading = { root, builder: new KeptBuilder(), notes: [] };
+  for (const { name, values } of configsIn(root, "/config/topics"))
+    if (topics.has(name)) for (const [key, value] of values) reading.builder.setting("topic", name, key, value);
+  readBrokers(reading);
+  readEntities(reading, "/config/users", "user", []);
+  readEntities(reading, "/config/clients", "client-id", []);
+  readEntities(reading, "/config/ips", "ip", []);
+  readAcls(reading, "literal");
+  readAcls(reading, "prefixed");
+  const { kept, notes } = reading.builder.build();
+  return { kept, notes: [...reading.notes, ...notes] };
+}
+
+function configsIn(root: Znode, folder: string) {
+  return childrenOf(root, folder).map(([name, node]) => {
+    const path = `${folder}/${name}`;
+    return { name, path, values: Object.entries(JsonNode.of(path, node).object("config").texts()) };
+  });
+}
+
+function readBrokers({ root, builder, notes }: Reading): void {
+  for (const { name, values } of configsIn(root, "/config/brokers")) {
+    for (const [key, value] of values) {
+      if (!ENCRYPTED.test(value)) builder.setting("broker", name === DEFAULT ? "" : name, key, value);
+      else
+        notes.push(
+          `not carried over: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: put it into the broker's own settings)`,
+        );
+    }
+  }
+}
+
+/** Users have their credentials beside their quotas, and quotas for single clients below them. */
+function readEntities(reading: Reading, folder: string, entityType: string, above: NamedEntity): void {
+  const { root, builder, notes } = reading;
+  for (const { name, path, values } of configsIn(root, folder)) {
+    const entityName = name === DEFAULT ? null : decodeName(path, name);
+    const entity = [...above, { entityType, entityName }];
+    for (const [key, value] of values) {
+      if (!isScram(key)) {
+        builder.quota(entity, key, value.trim() === "" ? NaN : Number(value));
+        continue;
+      }
+      const credential = readCredential(value);
+      if (credential !== null && entityType === "user") builder.credential(entityName ?? "", key, credential);
+      else notes.push(`not carried over: ${key} in ${path} (no valid credential)`);
+    }
+    if (entityType === "user") readEntities(reading, `${path}/clients`, "client-id", entity);
+  }
+}
+
+/** As Java's URLDecoder does it. */
+function decodeName(path: string, name: string): string {
+  try {
+    return decodeURIComponent(name.replaceAll("+", " "));
+  } catch {
+    return unreadable(path, "name");
+  }
+}
+
+/** An ACL that cannot be read is refused: without it, a denied client might be allowed. */
+function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): void {
+  for (const [typeName] of childrenOf(root, ACL_TREES[pattern])) {
+    const folder = `${ACL_TREES[pattern]}/${typeName}`;
+    for (const [name, node] of childrenOf(root, folder)) {
+      const path = `${folder}/${name}`;
+      const type = named(RESOURCE_CODES, typeName) ?? unreadable(path, "type of resource");
+      for (const entry of JsonNode.of(path, node).objects("acls")) {
+        builder.acl({
+          type,
+          pattern,
+          name,
+          permission: named({ allow: 0, deny: 0 }, entry.text("permissionType")) ?? unreadable(path, "permission"),
+          operation: named(OPERATION_CODES, entry.text("operation")) ?? unreadable(path, "operation"),
+          host: entry.text("host"),
+          principal: entry.text("principal"),
+        });
+      }
+      if (node.children.size > 0)
+        notes.push(`not carried over: the ACLs below ${path} (a starting Kafka reads none with a slash in its name)`);
+    }
+  }
+}
+
+/** Kafka writes `DescribeConfigs`, and reads it in any case. */
+function named<Name extends string>(table: Readonly<Record<Name, unknown>>, text: string): Name | undefined {
+  const letters = (name: string) => name.toLowerCase().replace(/[^a-z]/g, "");
+  return (Object.keys(table) as Name[]).find((name) => letters(name) === letters(text)); // the keys of that table
+}

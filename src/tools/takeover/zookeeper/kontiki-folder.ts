@@ -1,0 +1,21 @@
+/**
+ * What stops the takeover of a folder that Kontiki wrote. After a crash its journal has acknowledged records that no
+ * segment has, and only a start brings them there. So an orderly stop is demanded, which leaves complete segments.
+ */
+import { CLEAN_SHUTDOWN, JOURNAL_HALVES, SYNC_FAILED, UNSYNCED } from "../../../broker/log/files/file-names.js";
+import { logFolders } from "../../../broker/log/directory/unrecovered.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Refusal } from "../types.js";
+
+/** A start removes each of them when the segments have all that it stands for. */
+const UNSETTLED: readonly string[] = [...JOURNAL_HALVES, SYNC_FAILED, UNSYNCED];
+
+export async function kontikiFolderRefusals({ disk }: Pick<World, "disk">, path: string): Promise<Refusal[]> {
+  const has = async (folder: string, names: readonly string[]) =>
+    (await disk.list(folder, (name) => names.includes(name))).length > 0;
+  let isSettled = (await has(path, [CLEAN_SHUTDOWN])) && !(await has(path, UNSETTLED));
+  for (const name of await logFolders(disk, path)) isSettled &&= !(await has(`${path}/${name}`, UNSETTLED));
+  if (isSettled) return [];
+  const message = `Kontiki has not stopped in order in ${path}, so the segments there may lack acknowledged records: start the cluster on ZooKeeper once more if it does not run, and stop each broker with SIGTERM`;
+  return [{ code: "unclean-stop", message }];
+}

@@ -1,0 +1,32 @@
+/** What a Kontiki on ZooKeeper keeps beside Kafka's nodes. Its settings are in our own form, and stay as they are. */
+import { FEATURE_LEVEL } from "../../../controller/metadata/records.js";
+import * as paths from "../../../controller/zookeeper/coordination/paths.js";
+import type { Kept } from "../types.js";
+import { JsonNode } from "./json.js";
+import { childrenOf, find, refuse, type Znode } from "./tree.js";
+
+/** @param topics those that are taken over: settings of others were left behind @throws TakeoverRefused */
+export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[] {
+  return paths.CONFIG_TYPES.flatMap((type) =>
+    childrenOf(root, paths.configFolder(type)).flatMap(([nodeName, node]): Kept[] => {
+      const name = paths.configName(nodeName);
+      const config = JsonNode.of(paths.configPath(type, name), node).object("config");
+      const isLeft = type === "topic" && !topics.has(name);
+      return isLeft || config.keys.length === 0 ? [] : [{ type, name, values: config.texts() }];
+    }),
+  );
+}
+
+/** @throws TakeoverRefused */
+export function readFeatureLevel(root: Znode): number {
+  const node = find(root, paths.OWN);
+  if (node === null)
+    refuse("no-cluster", "this cluster has never had a controller, so it has nothing to take over: start a new one");
+  const level = JsonNode.of(paths.OWN, node).int("feature_level");
+  if (level > FEATURE_LEVEL)
+    refuse(
+      "feature-level",
+      `the cluster is at feature level ${level}, and this build knows ${FEATURE_LEVEL}: take it over with the build that it ran`,
+    );
+  return level;
+}

@@ -1,0 +1,121 @@
+/** Copies nodes from a running ZooKeeper. It only reads, and a node that it may not read is never taken for missing. */
+import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
+import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
+import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
+import { within } from "../../../platform/world/within.js";
+import type { World } from "../../../platform/world/world.js";
+import { insert, refuse, znode, type Znode, type ZnodeTree } from "./tree.js";
+
+export const USE_FILES = "give its files with --zookeeper-data FOLDER (its dataDir, and its dataLogDir if it has one)";
+
+const SESSION_MS = 30_000;
+/** How long ZooKeeper may leave a round of requests without an answer. */
+const ANSWER_MS = 20_000;
+const AT_ONCE = 1_000;
+const TRIES = 5;
+const POLL_MS = 250;
+
+export interface LiveReading extends Pick<ZooKeeperConfig, "servers" | "chroot"> {
+  readonly wanted: readonly (readonly [path: string, levels: number])[];
+  /** How long to wait for registered brokers to go. Those that were killed stay until their sessions expire. */
+  readonly waitMs: number;
+}
+
+/** @throws TakeoverRefused */
+export async function readLiveTree(world: World, reading: LiveReading): Promise<ZnodeTree> {
+  const { servers, chroot } = reading;
+  const client = connectZooKeeper(world, { servers, chroot, sessionMs: SESSION_MS, inFlightMax: AT_ONCE });
+  try {
+    const reader = new TreeReader(world, client, chroot);
+    await reader.waitForNoBrokers(reading.waitMs);
+    for (const [path, levels] of reading.wanted) await reader.copy(path, levels);
+    return { root: reader.root, zxid: reader.zxid, isLive: true };
+  } finally {
+    await client.close();
+  }
+}
+
+class TreeReader {
+  readonly root = znode();
+  zxid = 0n;
+
+  constructor(
+    readonly world: World,
+    readonly client: ZooKeeper,
+    readonly chroot: string,
+  ) {}
+
+  /** It ends with a sync, so that a follower of the ensemble has all that the brokers wrote. */
+  async waitForNoBrokers(waitMs: number): Promise<void> {
+    const { clock } = this.world;
+    await this.#sync();
+    const endMs = clock.nowMs() + waitMs;
+    while (clock.nowMs() < endMs) {
+      const [brokers] = await this.#askAll([BROKERS], (path) => this.client.children(path));
+      if ((brokers?.value.names.length ?? 0) === 0) break;
+      await clock.sleep(POLL_MS);
+    }
+    await this.#sync();
+  }
+
+  /** Level by level, so that the number of round trips does not grow with each node. */
+  async copy(top: string, levels: number): Promise<void> {
+    let paths = [top];
+    for (let level = 0; paths.length > 0; level++) {
+      const nodes = await this.#askAll(paths, (path) => this.client.get(path));
+      for (const { path, value } of nodes)
+        this.#put(path, znode(value.data, value.stat.version, value.stat.ephemeralOwner));
+      const parents = nodes.filter(({ value }) => level < levels && value.stat.numChildren > 0).map(({ path }) => path);
+      const lists = await this.#askAll(parents, (path) => this.client.children(path));
+      paths = lists.flatMap(({ path, value }) => value.names.map((name) => `${path}/${name}`));
+    }
+  }
+
+  #put(path: string, node: Znode): void {
+    if (insert(this.root, path, node)) return;
+    for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1))
+      insert(this.root, path.slice(0, end), znode());
+    insert(this.root, path, node);
+  }
+
+  async #sync(): Promise<void> {
+    await this.#askAll(["/"], (path) => this.client.sync(path));
+  }
+
+  /** Nodes that do not exist are left out. */
+  async #askAll<T>(paths: readonly string[], ask: (path: string) => Promise<Answer<T>>) {
+    const found: { readonly path: string; readonly value: T }[] = [];
+    for (let at = 0; at < paths.length; at += AT_ONCE) {
+      const asked = paths
+        .slice(at, at + AT_ONCE)
+        .map(async (path) => ({ path, answer: await retried(() => ask(path)) }));
+      const answers = await within(this.world.clock, ANSWER_MS, Promise.all(asked), null);
+      if (answers === null)
+        refuse(
+          "zookeeper-unreachable",
+          `${this.client.awaits ?? "ZooKeeper does not answer"}. Start it, or, also if it demands TLS or SASL, ${USE_FILES}`,
+        );
+      for (const { path, answer } of answers) {
+        if (answer.ok) {
+          found.push({ path, value: answer.value });
+          if (answer.zxid > this.zxid) this.zxid = answer.zxid;
+        } else if (answer.error === "no-auth")
+          refuse("zookeeper-closed", `${this.chroot}${path} in ZooKeeper may be read by Kafka alone: ${USE_FILES}`);
+        else if (answer.error !== "no-node")
+          refuse(
+            "zookeeper-unreachable",
+            `ZooKeeper answered ${answer.error} for ${this.chroot}${path}. Try again, or, also if it demands SASL, ${USE_FILES}`,
+          );
+      }
+    }
+    return found;
+  }
+}
+
+/** Another server accepts the session only if it has all that was read so far. */
+async function retried<T>(ask: () => Promise<Answer<T>>): Promise<Answer<T>> {
+  for (let tries = 1; ; tries++) {
+    const answer = await ask();
+    if (answer.ok || answer.error !== "connection-loss" || tries === TRIES) return answer;
+  }
+}

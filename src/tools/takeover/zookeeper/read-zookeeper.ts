@@ -1,0 +1,52 @@
+/**
+ * The metadata of a stopped cluster on ZooKeeper. Nothing is written there.
+ *
+ *   a running server   live-tree.ts   ─┐
+ *                                      ├─▶ tree.ts ─▶ cluster.ts: topics.ts, and kafka-kept.ts or kontiki-kept.ts
+ *   a server's files   stored-tree.ts ─┘
+ */
+import { readConnectString } from "../../../controller/zookeeper/client/connect-string.js";
+import type { World } from "../../../platform/world/world.js";
+import type { KafkaCluster, Origin, Values } from "../types.js";
+import { clusterOf, WANTED } from "./cluster.js";
+import { readLiveTree, USE_FILES } from "./live-tree.js";
+import { readStoredTree } from "./stored-tree.js";
+import { refuse } from "./tree.js";
+
+const KAFKA_SESSION_MS = 18_000;
+/** A server rounds a session up to its next tick, and grants at least two of them. */
+const SESSION_SLACK_MS = 10_000;
+
+export interface ZooKeeperSource {
+  readonly origin: Origin;
+  /** The brokers' static settings. `zookeeper.connect` gives the chroot also where the files are read. */
+  readonly settings: Values;
+  /** `dataDir` and `dataLogDir` of one server, which are read in place of a running one. */
+  readonly data?: readonly string[] | undefined;
+  /** Whether to wait until the sessions of killed brokers have expired. Default: true. */
+  readonly waitsForSessions?: boolean;
+}
+
+/** @throws TakeoverRefused where no cluster can be read; other refusals are in the result */
+export async function readZooKeeper(world: World, source: ZooKeeperSource): Promise<KafkaCluster> {
+  const { origin, settings, data = [] } = source;
+  const flag = (name: string) => settings[name]?.trim().toLowerCase();
+  const address = settings["zookeeper.connect"] ?? "";
+  const connect = readConnectString(address);
+  if ("wrong" in connect) refuse("zookeeper-connect", `zookeeper.connect cannot be used, since ${connect.wrong}`);
+  const expected = { origin, deletesTopics: flag("delete.topic.enable") !== "false" };
+
+  if (data.length > 0) {
+    const tree = await readStoredTree(world, data, connect.chroot);
+    return clusterOf(tree, {
+      ...expected,
+      where: `the files in ${data.join(" and ")}, below ${connect.chroot || "/"}`,
+    });
+  }
+  if (flag("zookeeper.ssl.client.enable") === "true")
+    refuse("zookeeper-closed", `Kafka reaches ZooKeeper by TLS, which the takeover does not: ${USE_FILES}`);
+  const sessionMs = Number(settings["zookeeper.session.timeout.ms"]) || KAFKA_SESSION_MS;
+  const waitMs = source.waitsForSessions === false ? 0 : sessionMs + SESSION_SLACK_MS;
+  const tree = await readLiveTree(world, { ...connect, wanted: WANTED, waitMs });
+  return clusterOf(tree, { ...expected, where: `ZooKeeper at ${address}` });
+}

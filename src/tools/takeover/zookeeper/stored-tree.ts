@@ -1,0 +1,159 @@
+/**
+ * The tree in the files of Apache ZooKeeper, as that server would restore it: the newest whole snapshot, then the
+ * transactions after it. A snapshot alone is an older state that looks complete, so missing transactions are refused.
+ */
+import { JuteError } from "../../../controller/zookeeper/wire/jute.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { CodecError, decompress } from "../../../protocol/records/codecs.js";
+import { decodeLog, type TreeChange } from "./log-file.js";
+import { decodeSnapshot, type Snapshot } from "./snapshot-file.js";
+import { find, insert, refuse, remove, znode, type ZnodeTree } from "./tree.js";
+
+const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
+/** Where the files are below a folder that is given. Images keep `data` and `log` or `datalog` in one volume. */
+const PLACES = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
+const SNAPSHOT_MAX_BYTES = 2 ** 31 - 1;
+const COUNTER_BITS = 32n;
+const OTHER_WAY = "give the files of another server of the ensemble, or start ZooKeeper and leave out --zookeeper-data";
+
+interface StoredFile {
+  readonly path: string;
+  readonly kind: string;
+  readonly zxid: bigint;
+}
+
+/** @param folders `dataDir` and `dataLogDir` of one server, in any order @throws TakeoverRefused */
+export async function readStoredTree(
+  { disk, clock }: Pick<World, "disk" | "clock">,
+  folders: readonly string[],
+  chroot: string,
+): Promise<ZnodeTree> {
+  const files = await listFiles(disk, folders);
+  const snapshots = files.filter(({ kind }) => kind === "snapshot");
+  const logs = files.filter(({ kind }) => kind === "log");
+  const { snapshot, zxid: start } = await newestSnapshot(disk, snapshots);
+  const replay = new Replay(snapshot);
+  let zxid = start;
+  let logged = -1n;
+  const first = logs.findLastIndex((log) => log.zxid <= start);
+  for (const { path } of logs.slice(Math.max(0, first))) {
+    try {
+      for (const transaction of decodeLog(await read(disk, path))) {
+        logged = transaction.zxid;
+        if (logged <= start) continue;
+        if (!follows(logged, zxid))
+          refuse(
+            "zookeeper-files",
+            `${path} goes on with transaction ${hex(logged)}, and the files before it end with ${hex(zxid)}: give both dataDir and dataLogDir of one server with --zookeeper-data. If these are all, ${OTHER_WAY}`,
+          );
+        for (const change of transaction.changes) replay.apply(change);
+        zxid = logged;
+      }
+    } catch (error) {
+      if (error instanceof JuteError)
+        refuse("zookeeper-files", `${path} cannot be read (${error.message}): ${OTHER_WAY}`);
+      throw error;
+    }
+    await clock.yield();
+  }
+  // A torn snapshot too shows how far the log went.
+  if (logged < (snapshots.at(-1)?.zxid ?? 0n))
+    refuse(
+      "zookeeper-files",
+      `${folders.join(" and ")} ${folders.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: give its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If it has none, ${OTHER_WAY}`,
+    );
+  return { root: find(snapshot.root, chroot), zxid, isLive: false };
+}
+
+/** They are sorted by zxid. */
+async function listFiles(disk: Disk, folders: readonly string[]): Promise<StoredFile[]> {
+  const files = new Map<string, StoredFile>();
+  for (const folder of folders) {
+    let count = 0;
+    for (const place of PLACES.map((below) => `${folder.replace(/\/+$/, "")}${below}`)) {
+      for (const { name } of await disk.list(place, (name) => FILE_NAME.test(name))) {
+        const [, kind = "", zxid = ""] = FILE_NAME.exec(name) ?? [];
+        files.set(`${place}/${name}`, { path: `${place}/${name}`, kind, zxid: BigInt(`0x${zxid}`) });
+        count++;
+      }
+    }
+    if (count === 0)
+      refuse(
+        "zookeeper-files",
+        `${folder} has no files of Apache ZooKeeper: give --zookeeper-data the folder that has version-2 in it. The files of kontiki zookeeper are not read: start that server, and leave out the option`,
+      );
+  }
+  return [...files.values()].sort((a, b) => Number(a.zxid - b.zxid));
+}
+
+/** Without any, the logs have to begin with the first transaction. */
+async function newestSnapshot(disk: Disk, files: readonly StoredFile[]) {
+  for (const { path, zxid } of files.toReversed()) {
+    const bytes = unpacked(path, await read(disk, path));
+    const snapshot = bytes === null ? null : decodeSnapshot(bytes);
+    if (snapshot !== null) return { snapshot, zxid };
+  }
+  return { snapshot: { root: znode(), ephemerals: [] }, zxid: 0n };
+}
+
+function unpacked(path: string, bytes: Uint8Array): Uint8Array | null {
+  const codec = path.endsWith(".gz") ? "gzip" : path.endsWith(".snappy") ? "snappy" : "none";
+  try {
+    return decompress(codec, bytes, { maxBytes: SNAPSHOT_MAX_BYTES });
+  } catch (error) {
+    if (error instanceof CodecError) return null;
+    throw error;
+  }
+}
+
+async function read(disk: Disk, path: string): Promise<Uint8Array> {
+  return (
+    (await disk.readFile(path)) ?? refuse("zookeeper-files", `${path} was removed meanwhile: stop ZooKeeper first`)
+  );
+}
+
+/** A zxid is an epoch and a counter, which begins at 1 in each epoch. */
+function follows(zxid: bigint, previous: bigint): boolean {
+  return zxid === previous + 1n || (zxid >> COUNTER_BITS > previous >> COUNTER_BITS && counterOf(zxid) === 1n);
+}
+
+const counterOf = (zxid: bigint): bigint => BigInt.asUintN(Number(COUNTER_BITS), zxid);
+const hex = (zxid: bigint): string => `0x${zxid.toString(16)}`;
+
+/**
+ * A fuzzy snapshot may have a change already, or a later one that has removed its node. Each change states its whole
+ * result, so one that does not fit is skipped, and those after it lead to the right end.
+ */
+class Replay {
+  /** The paths that each session has created. */
+  readonly #owned = new Map<bigint, Set<string>>();
+
+  constructor(readonly snapshot: Snapshot) {
+    for (const path of snapshot.ephemerals) this.#own(find(snapshot.root, path)?.owner ?? 0n, path);
+  }
+
+  apply(change: TreeChange): void {
+    const { root } = this.snapshot;
+    switch (change.kind) {
+      case "create":
+        if (insert(root, change.path, znode(change.data, 0, change.owner))) this.#own(change.owner, change.path);
+        return;
+      case "set": {
+        const node = find(root, change.path);
+        if (node !== null) [node.data, node.version] = [change.data, change.version];
+        return;
+      }
+      case "delete":
+        return remove(root, change.path);
+      case "close":
+        for (const path of this.#owned.get(change.session) ?? [])
+          if (find(root, path)?.owner === change.session) remove(root, path);
+        this.#owned.delete(change.session);
+    }
+  }
+
+  #own(session: bigint, path: string): void {
+    if (session !== 0n) this.#owned.set(session, (this.#owned.get(session) ?? new Set<string>()).add(path));
+  }
+}
