@@ -196,6 +196,7 @@ const SPEAKS_KAFKA = [
   "src/tools/copy/requests.ts",
   "src/tools/records/",
   "src/tools/overview/records/",
+  "src/tools/takeover/kraft/metadata-record.ts", // the records of Kafka's own metadata
   "src/testing/simulator/",
   "src/testing/kit/",
   "src/testing/lab/",

@@ -17,6 +17,7 @@ import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group
 import { TransactionLogKey, TransactionLogValue } from "../../../src/protocol/wire/internal/transaction-log.js";
 import { NO_UUID } from "../../../src/platform/base/ids.js";
 import { goldenJson, kafkaDeclarations } from "../../golden.js";
+import * as kraft from "../../../src/protocol/wire/internal/kraft-metadata.js";
 import * as unread from "./unread-records.js";
 import { anyMessage, plain, type AnyMessage } from "./vectors.js";
 
@@ -221,6 +222,7 @@ describe("records of internal topics", () => {
     ...shareState,
     ...streamsGroup,
     ...control,
+    ...kraft,
     ...unread,
   };
   test.each(Object.entries(ours).map(([name, message]) => ({ name, message: anyMessage(message) })))(

@@ -31,6 +31,7 @@ import * as streamsGroup from "../../../src/protocol/wire/internal/streams-group
 import { TransactionLogKey, TransactionLogValue } from "../../../src/protocol/wire/internal/transaction-log.js";
 import { ProtocolError } from "../../../src/protocol/wire/schema.js";
 import { goldenLines } from "../../golden.js";
+import * as kraft from "../../../src/protocol/wire/internal/kraft-metadata.js";
 import * as unread from "./unread-records.js";
 import { anyMessage, decoded, hex, input, plain, type AnyMessage, type Json } from "./vectors.js";
 
@@ -131,7 +132,7 @@ const BARE: { readonly [name: string]: AnyMessage } = {
   SnapshotHeaderRecord: anyMessage(unread.SnapshotHeaderRecord),
   SnapshotFooterRecord: anyMessage(unread.SnapshotFooterRecord),
   KRaftVersionRecord: anyMessage(unread.KRaftVersionRecord),
-  VotersRecord: anyMessage(unread.VotersRecord),
+  VotersRecord: anyMessage(kraft.VotersRecord),
 };
 
 interface Codec {

@@ -1,16 +1,5 @@
 /** Records that Kafka writes and no build of ours reads: with them the codec is compared on more of its bytes. */
-import {
-  array,
-  data,
-  int16,
-  int32,
-  int64,
-  since,
-  string,
-  struct,
-  uint16,
-  uuid,
-} from "../../../src/protocol/wire/schema.js";
+import { array, data, int16, int32, int64, since, string, struct, uuid } from "../../../src/protocol/wire/schema.js";
 
 export const ConsumerGroupPartitionMetadataValue = data(
   { versions: [0, 0], flexibleSince: 0 },
@@ -71,30 +60,5 @@ export const KRaftVersionRecord = data(
   {
     version: int16(),
     kRaftVersion: int16(),
-  },
-);
-
-export const VotersRecord = data(
-  { versions: [0, 0], flexibleSince: 0 },
-  {
-    version: int16(),
-    voters: array(
-      struct({
-        voterId: int32(),
-        voterDirectoryId: uuid(),
-        endpoints: array(
-          struct({
-            name: string(),
-            host: string(),
-            port: uint16(),
-          }),
-        ),
-        kRaftVersionFeature: struct({
-          // quorum versions that the voter supports
-          minSupportedVersion: int16(),
-          maxSupportedVersion: int16(),
-        }),
-      }),
-    ),
   },
 );

@@ -1,0 +1,139 @@
+/** Puts the replayed metadata into the words of a takeover, and finds what in it cannot be carried over. */
+import { readRule } from "../../../broker/server/api/access-rules.js";
+import type { ConfigType } from "../../../controller/metadata/image.js";
+import { counted } from "../../../platform/base/counted.js";
+import { nodeId, type Uuid } from "../../../platform/base/ids.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
+import { KeptBuilder } from "../kept.js";
+import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Refusal } from "../types.js";
+import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";
+import { damaged, USE_COPY } from "./unreadable.js";
+
+/** Each release with its first level of `metadata.version`. */
+const RELEASES = [
+  [4, "3.3"],
+  [8, "3.4"],
+  [9, "3.5"],
+  [12, "3.6"],
+  [15, "3.7"],
+  [20, "3.8"],
+  [21, "3.9"],
+  [22, "4.0"],
+  [26, "4.1"],
+  [28, "4.2"],
+  [30, "4.3"],
+  [31, "4.4"],
+] as const;
+const LAST_LEVEL = 33;
+/** From this level on the host of an ACL may be a subnet (KIP-1276). Before, such a rule matches nobody, as here. */
+const SUBNET_LEVEL = 32;
+/** There was no migration, or it is finalized. */
+const SETTLED_MIGRATION: ReadonlySet<number> = new Set([0, 3]);
+
+const CONFIG_TYPES: ReadonlyMap<number, ConfigType> = new Map([
+  [TOPIC_RESOURCE, "topic"],
+  [4, "broker"],
+  [16, "client-metrics"],
+  [32, "group"],
+] as const);
+
+export type Described = Omit<KafkaCluster, "origin" | "clusterId" | "rank" | "voters">;
+
+/** @throws Unreadable */
+export function describeState(state: KraftState): Described {
+  const level = state.features.get("metadata.version") ?? 0;
+  const { kept, refusals, notes } = keptOf(state, level);
+  const tokens = `not carried over: ${counted(state.tokens.size, "delegation token")} (their clients need another login)`;
+  return {
+    version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
+    brokers: [...state.brokers].sort(([a], [b]) => a - b).map(([id, rack]) => ({ id: nodeId(id), rack })),
+    topics: [...state.topics].map(([id, topic]) => topicOf(id, topic)).sort((a, b) => (a.name < b.name ? -1 : 1)),
+    kept,
+    nextProducerId: state.nextProducerId,
+    refusals: [...versionRefusals(state, level), ...migrationRefusals(state), ...refusals],
+    notes: state.tokens.size === 0 ? notes : [...notes, tokens],
+  };
+}
+
+function versionRefusals({ features, isEmpty }: KraftState, level: number): readonly Refusal[] {
+  if (features.has("confluent.metadata.version"))
+    return [{ code: "confluent-server", message: `the metadata is that of Confluent Server; ${USE_COPY}` }];
+  if (level > LAST_LEVEL) {
+    const message = `metadata.version is at level ${level}, of a Kafka after 4.4; use a newer Kontiki, or ${USE_COPY}`;
+    return [{ code: "new-kraft", message }];
+  }
+  if (isEmpty || level >= RELEASES[0][0]) return [];
+  const upgrade = 'run Kafka 3.3 to 3.9 on it and "kafka-features.sh upgrade --metadata 3.3"';
+  return [{ code: "old-kraft", message: `the metadata is that of KRaft before Kafka 3.3; ${upgrade}, or ${USE_COPY}` }];
+}
+
+function migrationRefusals({ migrationState }: KraftState): readonly Refusal[] {
+  if (SETTLED_MIGRATION.has(migrationState)) return [];
+  const message =
+    "a migration from ZooKeeper to KRaft is under way; finalize it (start the controllers without " +
+    "zookeeper.metadata.migration.enable) or revert it, and stop Kafka again";
+  return [{ code: "migration-under-way", message }];
+}
+
+function topicOf(id: Uuid, { name, partitions }: KraftTopic): KafkaTopic {
+  const all = Array.from({ length: Math.max(1, partitions.size) }, (_, index) => {
+    const partition = partitions.get(index);
+    if (partition === undefined) throw damaged(`the topic ${name} lacks partition ${index}`);
+    return partitionOf(partition);
+  });
+  return { name, id, partitions: all };
+}
+
+function partitionOf(partition: KraftPartition): KafkaPartition {
+  // Kafka writes -1 among the last known ones for a partition that had no leader.
+  const ids = (brokers: readonly number[] | null) => (brokers ?? []).filter((id) => id >= 0).map(nodeId);
+  return {
+    replicas: ids(partition.replicas),
+    isr: ids(partition.isr),
+    elr: ids(partition.eligibleLeaderReplicas),
+    lastKnownElr: ids(partition.lastKnownElr),
+    leader: partition.leader < 0 ? null : nodeId(partition.leader),
+    leaderEpoch: partition.leaderEpoch,
+    partitionEpoch: partition.partitionEpoch,
+    isMoving: partition.addingReplicas.length + partition.removingReplicas.length > 0,
+  };
+}
+
+function keptOf(state: KraftState, level: number): Findings & { readonly kept: readonly Kept[] } {
+  const builder = new KeptBuilder();
+  const notes: string[] = [];
+  const topics = new Set(Array.from(state.topics.values(), ({ name }) => name));
+  for (const { resourceType, resourceName, values } of state.configs.values()) {
+    const type = CONFIG_TYPES.get(resourceType);
+    if (type === undefined)
+      notes.push(`not carried over: the settings of "${resourceName}" (unknown resource type ${resourceType})`);
+    else if (type !== "topic" || topics.has(resourceName))
+      for (const [key, value] of values) builder.setting(type, resourceName, key, value);
+  }
+  for (const credential of state.credentials.values()) {
+    const mechanism = SCRAM_MECHANISMS[credential.mechanism - 1];
+    if (mechanism !== undefined) builder.credential(credential.name, mechanism, credential);
+    else notes.push(`not carried over: a password of user "${credential.name}" (unknown mechanism)`);
+  }
+  for (const { entity, key, value } of state.quotas.values()) builder.quota(entity, key, value);
+
+  // No ACL is left out: without it a resource could be open to more clients than before.
+  const unsupported: string[] = [];
+  for (const acl of state.acls.values()) {
+    const rule = readRule({ ...acl, resourcePatternType: acl.patternType });
+    const isSubnet = level >= SUBNET_LEVEL && acl.host.includes("/");
+    const why = "error" in rule ? rule.message : isSubnet ? `the host ${acl.host} is a subnet` : null;
+    if (why !== null) unsupported.push(`${acl.principal} on ${acl.resourceName} (${why})`);
+    else if (!("error" in rule)) builder.acl(rule);
+  }
+  const message =
+    `Kontiki cannot enforce ${counted(unsupported.length, "ACL")}: ${someNames(unsupported)}; ` +
+    "start Kafka, replace or remove them with kafka-acls.sh, and stop it again";
+  const built = builder.build();
+  return {
+    kept: built.kept,
+    notes: [...notes, ...built.notes],
+    refusals: unsupported.length === 0 ? [] : [{ code: "unsupported-acl", message }],
+  };
+}

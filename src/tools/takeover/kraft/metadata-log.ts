@@ -1,0 +1,129 @@
+/**
+ * Replays the segments of Kafka's metadata log behind a snapshot. The committed offset is stored nowhere, so the log
+ * counts to its end, as it would for Kafka's next leader.
+ *
+ * No checksum covers a batch's base offset and epoch. They are verified by two rules of the quorum: offsets have no
+ * gaps, and an epoch begins with the record of a new leader.
+ */
+import { findIntactBatch } from "../../../broker/log/recover/batch-scan.js";
+import { READ_MAX_BYTES } from "../../../broker/log/read/log-reads.js";
+import { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { counted } from "../../../platform/base/counted.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import { readRecords } from "../../../protocol/records/record.js";
+import type { KraftState } from "./kraft-state.js";
+import { decodeControl, decodeRecord, type KraftVoters } from "./metadata-record.js";
+import type { LogEnd, Snapshot } from "./snapshot.js";
+import { damaged, gap } from "./unreadable.js";
+import { visitBatches } from "./whole-batches.js";
+
+export interface Replayed extends Snapshot, LogEnd {
+  readonly notes: readonly string[];
+}
+
+/** @param names the files in `folder`. @param snapshot its state is changed. @throws Unreadable */
+export async function replayLog(
+  disk: Disk,
+  folder: string,
+  names: readonly string[],
+  snapshot: Snapshot & LogEnd,
+): Promise<Replayed> {
+  const all = basesOf(names, "log");
+  const first = all.findLastIndex((base) => base <= snapshot.end);
+  const bases = all.slice(Math.max(0, first));
+  const replay = new Replay(snapshot, Math.min(bases[0] ?? snapshot.end, snapshot.end));
+  const notes: string[] = [];
+  for (const base of bases) {
+    const name = `${String(base).padStart(20, "0")}.log`;
+    if (base > replay.next) throw gap(Math.max(replay.next, snapshot.end), base);
+    if (base < replay.next) throw damaged(`${name} overlaps the segment before it`);
+    const tornBytes = await replaySegment(disk, folder, name, replay);
+    // What is cut off an earlier segment shows as a gap before the next.
+    if (tornBytes > 0 && base === bases.at(-1))
+      notes.push(`${folder}/${name} ends in ${counted(tornBytes, "byte")} of an unfinished write, which is ignored`);
+  }
+  // Kafka names a snapshot of producers by the log's end when it stops or rolls, and removes it when it truncates.
+  const reached = basesOf(names, "snapshot").at(-1) ?? 0;
+  if (reached > Math.max(replay.next, snapshot.end)) throw gap(Math.max(replay.next, snapshot.end), reached);
+  return { state: replay.state, voters: replay.voters, ...replay.applied, notes };
+}
+
+function basesOf(names: readonly string[], suffix: string): readonly number[] {
+  return names
+    .filter((name) => /^\d{20}\./.test(name) && name.slice(21) === suffix)
+    .map((name) => Number(name.slice(0, 20)))
+    .sort((a, b) => a - b);
+}
+
+/** @returns how many bytes at its end are no batch */
+async function replaySegment(disk: Disk, folder: string, name: string, replay: Replay): Promise<number> {
+  const file = disk.open(`${folder}/${name}`, { readOnly: true });
+  try {
+    const to = file.size();
+    for (let from = 0; ;) {
+      const position = await visitBatches(file, { from, to }, (header, batch) => replay.onBatch(header, batch));
+      if (position === to) return 0;
+      const behind = { from: position + 1, to, minOffset: replay.next - 1 };
+      const found = await findIntactBatch(
+        file,
+        new BufferPool({ keepMaxBytes: 0, largestBytes: READ_MAX_BYTES }),
+        behind,
+      );
+      if (found === null) return to - position;
+      if (found.header.baseOffset > replay.snapshot.end)
+        throw damaged(`${name} has no intact batch at position ${position}, but further on`);
+      replay.skipTo(found.header.baseOffset); // the snapshot has what is damaged
+      from = found.position;
+    }
+  } finally {
+    file.close();
+  }
+}
+
+class Replay {
+  readonly state: KraftState;
+  voters: KraftVoters;
+  applied: LogEnd;
+  /** That of the batch before; null at the start. */
+  #epoch: number | null = null;
+  /** A follower that got a snapshot has stopped before it dropped its own log, which had diverged. */
+  #isSuperseded = false;
+
+  /** @param next the offset of the next batch */
+  constructor(
+    readonly snapshot: Snapshot & LogEnd,
+    public next: number,
+  ) {
+    this.state = snapshot.state;
+    this.voters = snapshot.voters;
+    this.applied = { end: snapshot.end, epoch: snapshot.epoch };
+  }
+
+  skipTo(offset: number): void {
+    this.next = offset;
+    this.#epoch = null;
+  }
+
+  onBatch(header: BatchHeader, batch: Uint8Array): void {
+    const { baseOffset, lastOffset, leaderEpoch } = header;
+    if (baseOffset !== this.next) throw damaged(`the offset ${baseOffset} stands where ${this.next} belongs`);
+    const controls = header.control ? readRecords(batch).map(decodeControl) : [];
+    const before = this.#epoch ?? leaderEpoch;
+    if (leaderEpoch < before || (leaderEpoch > before && controls[0]?.kind !== "leader-change"))
+      throw damaged(`the epoch goes from ${before} to ${leaderEpoch} at offset ${baseOffset}`);
+    this.#epoch = leaderEpoch;
+    this.next = lastOffset + 1;
+    if (lastOffset < this.snapshot.end) return;
+
+    if (leaderEpoch < this.snapshot.epoch) this.#isSuperseded = true;
+    else if (this.#isSuperseded) throw damaged(`its snapshot does not fit the epochs before offset ${baseOffset}`);
+    if (this.#isSuperseded) return;
+    for (const control of controls) if (control.kind === "kraft-voters") this.voters = control.voters;
+    // Before Kafka 4.0 a snapshot may end inside a batch.
+    if (!header.control)
+      for (const { offset, value } of readRecords(batch))
+        if (offset >= this.snapshot.end) this.state.replay(decodeRecord(value));
+    this.applied = { end: this.next, epoch: leaderEpoch };
+  }
+}

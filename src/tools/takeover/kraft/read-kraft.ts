@@ -1,0 +1,138 @@
+/**
+ * Reads one node's copy of the metadata of a Kafka 3.3 to 4.4 with KRaft. It writes nothing, and Kafka may be running.
+ *
+ *   newest whole snapshot ─▶ the log behind it ─▶ KraftState ─▶ KafkaCluster
+ *   snapshot.ts              metadata-log.ts      kraft-state.ts  describe-state.ts
+ *
+ * Memory holds the state and one piece of a file.
+ */
+import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
+import { nodeId } from "../../../platform/base/ids.js";
+import { type Disk, DiskFault } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { CodecError } from "../../../protocol/records/codec-support.js";
+import { RecordFault } from "../../../protocol/records/record.js";
+import { ProtocolError } from "../../../protocol/wire/schema.js";
+import type { KafkaCluster, Refusal, Voter } from "../types.js";
+import { describeState } from "./describe-state.js";
+import { KraftState } from "./kraft-state.js";
+import { type Replayed, replayLog } from "./metadata-log.js";
+import type { KraftVoters } from "./metadata-record.js";
+import { type LogEnd, readSnapshot, type Snapshot, snapshotsAmong } from "./snapshot.js";
+import { damaged, Unreadable } from "./unreadable.js";
+
+export const METADATA_LOG = "__cluster_metadata-0";
+const BOOTSTRAP = "bootstrap.checkpoint";
+/** A running Kafka may delete a file between the listing and the reading. */
+const ATTEMPTS = 3;
+
+/**
+ * A copy that cannot be read to its end gives one refusal, no topics, and the rank [-1, -1n].
+ * @param folder Kafka's `metadata.log.dir`, or the first of its `log.dirs`
+ * @param listener voters are named by their address at this listener, or else at their first
+ */
+export async function readKraft(
+  { disk }: Pick<World, "disk">,
+  folder: string,
+  listener: string | null = null,
+): Promise<KafkaCluster> {
+  let clusterId = "";
+  for (let attempt = 1; ; attempt++) {
+    try {
+      clusterId = await clusterIdOf(disk, folder);
+      const { state, voters, epoch, end, notes } = await replayFolder(disk, folder);
+      const described = describeState(state);
+      return {
+        ...described,
+        origin: "kraft",
+        clusterId,
+        rank: [epoch, BigInt(end)],
+        voters: votersOf(voters, listener),
+        notes: [...notes, ...described.notes],
+      };
+    } catch (error) {
+      if (error instanceof DiskFault && error.code === "missing" && attempt < ATTEMPTS) continue;
+      const { code, message } = refusalOf(error);
+      const refusal = { code, message: `Kafka's metadata in ${folder}/${METADATA_LOG} ${message}` };
+      const nothing = describeState(new KraftState());
+      return { ...nothing, origin: "kraft", clusterId, rank: [-1, -1n], voters: [], refusals: [refusal] };
+    }
+  }
+}
+
+function refusalOf(error: unknown): Refusal {
+  if (error instanceof Unreadable) return error;
+  if (error instanceof ProtocolError || error instanceof RecordFault || error instanceof CodecError)
+    return damaged(`a record cannot be decoded (${error.message})`);
+  if (!(error instanceof DiskFault)) throw error;
+  return {
+    code: "metadata-unreadable",
+    message: `cannot be read (${error.message}); run this as a user who may read it`,
+  };
+}
+
+function missing(what: string): Unreadable {
+  return new Unreadable(
+    "no-metadata",
+    `is missing: ${what}; it is in metadata.log.dir, or else the first of log.dirs, of a Kafka that has run with KRaft`,
+  );
+}
+
+async function clusterIdOf(disk: Disk, folder: string): Promise<string> {
+  const bytes = await disk.readFile(`${folder}/${META_PROPERTIES}`);
+  const id = bytes === null ? undefined : metaValues(Buffer.from(bytes).toString("utf8")).get("cluster.id");
+  if (id === undefined || id === "") throw missing(`no ${META_PROPERTIES} beside it has a cluster.id`);
+  return id;
+}
+
+async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
+  const path = `${folder}/${METADATA_LOG}`;
+  const names = (await disk.list(path)).map(({ name }) => name);
+  const snapshots = snapshotsAmong(names);
+  if (snapshots.length === 0 && !names.some((name) => name.endsWith(".log"))) throw missing("it has no log");
+
+  const { snapshot, skipped } = await newestWhole(disk, path, snapshots);
+  // The snapshot of offset 0 is what formatting wrote. The first leader copies its records into the log.
+  const start = snapshot.end === 0 ? { ...snapshot, state: new KraftState() } : snapshot;
+  const replayed = await replayLog(disk, path, names, start);
+  const [newest] = skipped;
+  if (newest !== undefined && (replayed.end < newest.end || replayed.epoch < newest.epoch))
+    throw damaged(`the snapshot ${newest.name} is not whole, and the log does not make up for it`);
+  const notes = [
+    ...skipped.map(({ name }) => `${path}/${name} is not whole: the log was read instead`),
+    ...replayed.notes,
+  ];
+  if (!replayed.state.isEmpty) return { ...replayed, notes };
+  const state = snapshot.state.isEmpty ? await bootstrapState(disk, folder) : snapshot.state;
+  return { ...replayed, state, notes: [...notes, `${path} has no metadata yet, beside what formatting gave it`] };
+}
+
+async function newestWhole<Named extends LogEnd & { readonly name: string }>(
+  disk: Disk,
+  path: string,
+  snapshots: readonly Named[],
+): Promise<{ readonly snapshot: Snapshot & LogEnd; readonly skipped: readonly Named[] }> {
+  for (const [i, { name, end, epoch }] of snapshots.entries()) {
+    const whole = await readSnapshot(disk, `${path}/${name}`);
+    if (whole !== null) return { snapshot: { ...whole, end, epoch }, skipped: snapshots.slice(0, i) };
+  }
+  return { snapshot: { state: new KraftState(), voters: [], end: 0, epoch: 0 }, skipped: snapshots };
+}
+
+/** Before Kafka 4.4 the first feature levels and users lie beside the log. */
+async function bootstrapState(disk: Disk, folder: string): Promise<KraftState> {
+  if (!(await disk.exists(`${folder}/${BOOTSTRAP}`))) return new KraftState();
+  const whole = await readSnapshot(disk, `${folder}/${BOOTSTRAP}`);
+  if (whole === null) throw damaged(`its log is empty, and ${BOOTSTRAP} is not whole`);
+  return whole.state;
+}
+
+function votersOf(voters: KraftVoters, listener: string | null): readonly Voter[] {
+  return voters
+    .map(({ voterId, endpoints }) => {
+      const endpoint = endpoints.find(({ name }) => name.toUpperCase() === listener?.toUpperCase()) ?? endpoints[0];
+      if (endpoint === undefined) throw damaged(`voter ${voterId} has no address`);
+      return { id: nodeId(voterId), host: endpoint.host, port: endpoint.port };
+    })
+    .sort((a, b) => a.id - b.id);
+}
