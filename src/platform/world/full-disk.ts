@@ -43,6 +43,8 @@ export interface BallastUse {
   isBulk(path: string): boolean;
   /** A call has found no room, whether or not the ballast has saved it. */
   onFull(): void;
+  /** A write or a sync has failed for good. Its caller has not heard of it yet. */
+  onFailure?(): void;
 }
 
 /**
@@ -76,7 +78,7 @@ export function withBallast(disk: Disk, clock: Clock, use: BallastUse): Disk {
     rename: (from, to) => awaited(() => disk.rename(from, to)),
     unlink: (path) => removal(() => disk.unlink(path)),
     removeTree: (path) => removal(() => disk.removeTree(path)),
-    syncDirectory: (path) => disk.syncDirectory(path).catch(failedSync),
+    syncDirectory: (path) => disk.syncDirectory(path).catch((error: unknown) => failedSync(use, error)),
   });
 }
 
@@ -109,7 +111,7 @@ class BallastedFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.file.sync().catch(failedSync);
+    return this.file.sync().catch((error: unknown) => failedSync(this.use, error));
   }
 
   size(): number {
@@ -145,12 +147,14 @@ function atOnce<T>(use: BallastUse, call: () => T): T {
 
 /** @throws `error`, unless another attempt may succeed */
 function makeRoom(use: BallastUse, error: unknown, isBulk = false): void {
+  if (error instanceof DiskFault && error.code === "failed") use.onFailure?.();
   if (!isFull(error)) throw error;
   use.onFull();
   if (isBulk || !use.ballast.givePiece()) throw error;
 }
 
-function failedSync(error: unknown): never {
+function failedSync(use: BallastUse, error: unknown): never {
+  if (error instanceof DiskFault && (error.code === "failed" || error.code === "full")) use.onFailure?.();
   if (!isFull(error)) throw error;
   const detail = "no room for bytes that the file system had accepted: free some space, then restart this node";
   throw new DiskFault("failed", error.path, detail, { cause: error });

@@ -378,6 +378,24 @@ describe("restarts", () => {
     expect([fourth.log.end, (await openLog(fourth.directory, {}, { partition: 1 })).end]).toEqual([7, 1]);
   });
 
+  test.each(["sync", "write"])("so does a failed %s of any other file of a running node", async (call) => {
+    const { disk, life, directory, log } = await prepared(3);
+    append(log);
+    await until(() => log.writtenEnd === 7);
+    const index = directory.disk.open(LOG.replace(".log", ".index"), { create: true });
+    [disk.failSyncs, disk.failWrites] = [call === "sync", call === "write"];
+    const failing = async () => (call === "sync" ? index.sync() : index.writeAt(0, [Buffer.alloc(8)]));
+    await expect(failing()).rejects.toThrow("EIO");
+    life.kill();
+    disk.failSyncs = disk.failWrites = false;
+    disk.forgetUnsynced(LOG); // its sync was under way, and nobody was there to hear that it failed
+    const second = await reopened(disk);
+    expect(second.log.durableEnd).toBe(7);
+    second.life.kill();
+    disk.powerLoss(() => 0);
+    expect((await reopened(disk)).log.end).toBe(7);
+  });
+
   test("a failed sync costs the other logs of the disk nothing that they had synced", async () => {
     const { disk, life, directory, log } = await prepared(3);
     const other = await openLog(directory, {}, { partition: 1 });

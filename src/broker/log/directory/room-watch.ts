@@ -10,6 +10,7 @@ import type { Timer } from "../../../platform/world/clock.js";
 import { spaceOf, type Disk } from "../../../platform/world/disk.js";
 import { withBallast } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
+import { markUnsynced } from "./mark-unsynced.js";
 import {
   bytesToNextLevel,
   levelOf,
@@ -59,7 +60,12 @@ export class RoomWatch implements Room {
   ) {
     const ballast = (this.ballast = new Ballast(world.disk, path));
     const isBulk = (file: string) => BULK.test(file);
-    this.disk = withBallast(world.disk, world.clock, { ballast, isBulk, onFull: () => this.#refused() });
+    this.disk = withBallast(world.disk, world.clock, {
+      ballast,
+      isBulk,
+      onFull: () => this.#refused(),
+      onFailure: () => markUnsynced(world.disk, path),
+    });
   }
 
   onChange(listener: () => void): () => void {

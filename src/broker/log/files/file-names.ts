@@ -11,7 +11,7 @@ export const CLEAN_SHUTDOWN = ".kafka_cleanshutdown";
 export const SYNC_FAILED = "sync-failed";
 /** Ours: a damaged batch was found, so the next start checks all of this log. */
 export const SUSPECT = "suspect";
-/** Ours: a start could not sync a log of this directory, so the next one rewrites each log before it syncs. */
+/** Ours: this directory's disk has failed with syncs in flight, so the next start rewrites each log before it syncs. */
 export const UNSYNCED = "unsynced";
 /** Ours: recovery may have lost acknowledged records, and nothing was appended since. */
 export const LOST = "lost";

@@ -11,7 +11,6 @@ import { logFolders } from "../directory/unrecovered.js";
 import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
-import { syncOrMark } from "../recover/sync-recovered.js";
 import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
 import { decodeJournal, isAnyDamaged, type FoundJournal, type Redo } from "./journal-format.js";
 
@@ -113,7 +112,7 @@ async function redoSegments(disk: Disk, directory: string, segments: readonly Se
       files.push(file);
       for (const { position, bytes } of writes) file.writeAt(position, [bytes]);
     }
-    await Promise.all(files.map((file) => syncOrMark(disk, directory, file)));
+    await Promise.all(files.map((file) => file.sync()));
   } finally {
     for (const file of files) file.close();
   }

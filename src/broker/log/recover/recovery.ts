@@ -234,8 +234,7 @@ class Recovery {
     const all = folder.changed || !this.options.clean || rewrite;
     if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
     for (const segment of this.#segments.slice(scanned.first)) {
-      if ((all && segment.written > 0) || segment.file.dirty)
-        await syncRecovered(this.services, folder.path, segment.file, rewrite);
+      if ((all && segment.written > 0) || segment.file.dirty) await syncRecovered(this.services, segment.file, rewrite);
       if (!segment.sealed) continue;
       indexes.write(segment);
       await saveRecovered(folder, segment, this.#aborted);
@@ -261,7 +260,7 @@ class Recovery {
     if (bytes === 0) return;
     const file = this.services.files.existing(folder.file(COMPACTED), bytes);
     try {
-      await syncRecovered(this.services, folder.path, file, rewrite);
+      await syncRecovered(this.services, file, rewrite);
     } finally {
       file.retire();
     }

@@ -3,6 +3,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import { LogDirectoryRefused } from "../../log/directory/folder-owner.js";
 import { openLogDirectory, type LogDirectory } from "../../log/directory/log-directory.js";
+import { markUnsynced } from "../../log/directory/mark-unsynced.js";
 import type { Reserve, RoomLevel } from "../../log/directory/room.js";
 import { DiskGuard } from "./guarded-world.js";
 
@@ -36,7 +37,10 @@ export class DirectorySlot {
     readonly options: SlotOptions,
     onFailure: (slot: DirectorySlot, cause: unknown) => void,
   ) {
-    const failed = (cause: unknown) => onFailure(this, cause);
+    const failed = (cause: unknown) => {
+      if (this.directory !== null) markUnsynced(world.disk, path); // the slot's own Disk takes nothing any more
+      onFailure(this, cause);
+    };
     this.#guard = options.paths.length === 1 ? null : new DiskGuard(world, path, options.paths.length, failed);
     this.world = this.#guard?.world ?? world;
   }

@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/ids.js";
-import { SYNC_FAILED } from "../../../../src/broker/log/files/file-names.js";
+import { DiskFault } from "../../../../src/platform/world/disk.js";
+import { SYNC_FAILED, UNSYNCED } from "../../../../src/broker/log/files/file-names.js";
 import type { DirectorySlot } from "../../../../src/broker/replication/disks/directory-slot.js";
 import { noteFailure } from "../../../../src/broker/replication/disks/failure-notes.js";
 import { openLogDirectories } from "../../../../src/broker/replication/log-directories.js";
@@ -20,4 +21,14 @@ test("at the next start a note on another disk marks the logs of the failed one,
   const after = await open();
   expect(await Promise.all(logs.map((log) => world.disk.exists(`${log}/${SYNC_FAILED}`)))).toEqual([false, true]);
   await after.each((one) => one.close(-1n));
+});
+
+test("a directory that is cut off, for whatever file, is marked itself: the other disk may fail as well", async () => {
+  const making = await hostMaking();
+  onTestFinished(() => making.end());
+  const world = await making.world({ disk: "d" });
+  const directories = await openLogDirectories(world, { paths: ["a", "b"], nodeId: nodeId(1), clusterId: null });
+  expect(directories.slots[1]?.absorbs(new DiskFault("failed", "b/t-1/0.index", "EIO"))).toBe(true);
+  expect(await Promise.all(["a", "b"].map((path) => world.disk.exists(`${path}/${UNSYNCED}`)))).toEqual([false, true]);
+  await directories.each((one) => one.close(-1n));
 });
