@@ -1,6 +1,6 @@
 /** `kontiki schemas`. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { LEVELS } from "../../client/schemas/responses.js";
+import { LEVELS } from "../../protocol/schemas/levels.js";
 import type { WantedReference } from "../../tools/cluster-file/schemas/wanted.js";
 import { oneOf } from "../../tools/common/input-values.js";
 import { type Command, count, numberFromZero, parsed, repeated } from "../command-line.js";

@@ -9,7 +9,8 @@ import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../proto
 import { UserError } from "../cluster/errors.js";
 import { NoRegistry, RegistryRefusal, unlessMissing } from "./errors.js";
 import * as shapes from "./responses.js";
-import type { Compatibility, Level, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
+import type { Level } from "../../protocol/schemas/levels.js";
+import type { Compatibility, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
 import type { RegistryTransport } from "./transport.js";
 
 export type Version = number | "latest";

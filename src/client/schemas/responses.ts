@@ -1,16 +1,6 @@
 /** What a registry answers, checked and typed: it may be any server that a user has named. Pure. */
+import { LEVELS, type Level } from "../../protocol/schemas/levels.js";
 import { SCHEMA_TYPES, type SchemaType } from "../../protocol/schemas/format.js";
-
-export const LEVELS = [
-  "NONE",
-  "BACKWARD",
-  "BACKWARD_TRANSITIVE",
-  "FORWARD",
-  "FORWARD_TRANSITIVE",
-  "FULL",
-  "FULL_TRANSITIVE",
-] as const;
-export type Level = (typeof LEVELS)[number];
 
 export interface SubjectVersion {
   readonly subject: string;

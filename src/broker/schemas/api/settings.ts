@@ -1,6 +1,7 @@
 /** The routes of /config and /mode. A subject of null stands for the whole registry. */
 import { refuse } from "../refusal.js";
-import { checkWritable, configInForce, LEVELS, modeInForce, MODES } from "../state/settings.js";
+import { LEVELS } from "../../../protocol/schemas/levels.js";
+import { checkWritable, configInForce, modeInForce, MODES } from "../state/settings.js";
 import { type Answer, type ApiRequest, bodyOf, checkSubjectName, demand, flag, ok, refuseSubject } from "./request.js";
 
 export function getConfig(request: ApiRequest, subject: string | null = null): Answer {

@@ -1,17 +1,7 @@
 /** Levels of compatibility and modes: a subject's own, else the registry's, else the default. */
+import { LEVELS, type Level } from "../../../protocol/schemas/levels.js";
 import { refuse } from "../refusal.js";
 import type { RegistryState } from "./state.js";
-
-export const LEVELS = [
-  "NONE",
-  "BACKWARD",
-  "BACKWARD_TRANSITIVE",
-  "FORWARD",
-  "FORWARD_TRANSITIVE",
-  "FULL",
-  "FULL_TRANSITIVE",
-] as const;
-export type Level = (typeof LEVELS)[number];
 
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 

@@ -1,5 +1,5 @@
 /** Compares a schema with earlier versions as a level demands, and says in words what breaks. Pure. */
-import type { Level } from "../../../client/schemas/responses.js";
+import type { Level } from "../../../protocol/schemas/levels.js";
 import type { Incompatibility, SchemaSource, SchemaType } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";
 import { TYPE_NAMES } from "./wanted.js";

@@ -6,7 +6,8 @@
  */
 import { isRefusal, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "../../../client/schemas/errors.js";
 import type { RegistryClient } from "../../../client/schemas/registry-client.js";
-import type { Level, RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
+import type { Level } from "../../../protocol/schemas/levels.js";
+import type { RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
 import { listed } from "../../../platform/format/lists.js";
 import { SchemaError, type SchemaImport } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";

@@ -1,5 +1,5 @@
 /** Reads an entry of the section `schemas`. All functions throw a Mistake. */
-import { LEVELS } from "../../../client/schemas/responses.js";
+import { LEVELS } from "../../../protocol/schemas/levels.js";
 import { wholeNumber } from "../../../platform/format/amounts.js";
 import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
 import { bare, entriesOf, fieldsOf, itemsOf, required, textOf } from "../fields.js";

@@ -3,7 +3,7 @@
  *
  *     read.ts ─▶ SchemaEntry ─▶ files.ts, imports.ts ─▶ WantedSubject ─▶ plan.ts ─▶ SubjectPlan ─▶ register.ts
  */
-import type { Level } from "../../../client/schemas/responses.js";
+import type { Level } from "../../../protocol/schemas/levels.js";
 import type { SchemaType } from "../../../protocol/schemas/format.js";
 
 export interface WantedReference {
