@@ -25,6 +25,7 @@ const BY_DESIGN = [
   { in: "e2e/clients.e2e.test.ts", name: /zookeeper.* a consumer killed with kill -9/, most: 1, why: "it runs with Raft alone" },
   { in: "e2e/transactions.e2e.test.ts", name: /zookeeper.* a copy job copies each record once/, most: 1, why: "it runs with Raft alone" },
   { in: "e2e/full-disk.e2e.test.ts", name: /^by name /, most: 9, why: "they take minutes, and run with KONTIKI_DISKS=all" },
+  { in: "real-zookeeper.e2e.test.ts", name: /^by name /, most: 2, why: "they take a minute, and run with KONTIKI_TEST_ZOOKEEPER_FILES=1" },
 ];
 
 // prettier-ignore
