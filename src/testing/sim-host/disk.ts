@@ -82,7 +82,7 @@ export class SimDisk implements Disk {
         .filter(([entry]) => isWanted(entry))
         .map(([entry, node]): DiskEntry => {
           if (node.kind === "directory") return { name: entry, kind: node.kind, bytes: 0, modifiedMs: 0 };
-          const file = { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs };
+          const file: DiskEntry = { name: entry, kind: node.kind, bytes: node.size, modifiedMs: node.modifiedMs };
           return node.links > 1 ? { ...file, isLinked: true } : file;
         })
         .sort((a, b) => (a.name < b.name ? -1 : 1));

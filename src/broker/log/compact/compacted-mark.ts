@@ -11,6 +11,8 @@ import { syncFile } from "../files/small-files.js";
 /** The file is overwritten in place: fixed width leaves no digits of an earlier value, and one sector is written whole. */
 const DIGITS = 16;
 
+export const encodeMark = (to: number): Buffer => Buffer.from(String(to).padStart(DIGITS, "0"));
+
 export class CompactedMark {
   #wanted = 0;
   #written = 0;
@@ -49,7 +51,7 @@ export class CompactedMark {
     if (to === this.#written) return;
     const file = this.disk.open(this.#path, { create: true });
     try {
-      file.writeAt(0, [Buffer.from(String(to).padStart(DIGITS, "0"))]);
+      file.writeAt(0, [encodeMark(to)]);
     } finally {
       file.close();
     }

@@ -20,7 +20,7 @@ import { RoomWatch } from "./room-watch.js";
 import { logFolders, Unrecovered } from "./unrecovered.js";
 
 const LOCK = ".lock";
-const BOOT_ID = "boot-id";
+export const BOOT_ID = "boot-id";
 
 export interface DirectoryOwner {
   readonly path: string;

@@ -1,0 +1,162 @@
+/**
+ * Builds our folder beside one of Kafka's, as a node of ours leaves it after a clean stop. Kafka's files are read and
+ * linked, never changed. All is written first and synced afterwards, so that the file system can commit it together.
+ * The clean-shutdown file comes last; a build that is repeated begins by removing it, and then the logs.
+ */
+import {
+  encodeCheckpoint,
+  HIGH_WATERMARKS,
+  LOG_STARTS,
+  RECOVERY_POINTS,
+} from "../../../broker/log/directory/checkpoint-file.js";
+import { BOOT_ID, writeCleanShutdown } from "../../../broker/log/directory/directory-start.js";
+import { META_PROPERTIES, writeMetaProperties } from "../../../broker/log/directory/meta-properties.js";
+import { CLEAN_SHUTDOWN, folderName, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { syncFile } from "../../../broker/log/files/small-files.js";
+import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { FIRST_BROKER_EPOCH, TakeoverRefused, type OnProgress, type Refusal, type TakeoverPlan } from "../types.js";
+import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
+import { fingerprintOf } from "./kafka-folder.js";
+import { readingOf } from "./read-batches.js";
+import { changedFolder } from "./refusals.js";
+import { bytesToWrite, lackOfRoom } from "./room.js";
+import { unopenedFile } from "./segment-indexes.js";
+import { sideBySide } from "./side-by-side.js";
+import type { SurveyedFolder } from "./survey-folder.js";
+import type { FoundLog } from "./survey-log.js";
+
+const LOGS_AT_ONCE = 8;
+const SYNCS_AT_ONCE = 32;
+
+export interface BuildOptions {
+  /** Its parent exists. What else it has, such as the quorum's folder, stays. */
+  readonly into: string;
+  readonly nodeId: NodeId;
+  readonly directoryId: Uuid;
+  readonly plan: TakeoverPlan;
+  readonly onProgress?: OnProgress;
+}
+
+export interface BuiltFolder {
+  readonly directoryId: Uuid;
+  readonly notes: readonly string[];
+  readonly linkedBytes: number;
+  readonly copiedBytes: number;
+}
+
+/** Durable when it resolves. @throws TakeoverRefused, DiskFault: it may be called again */
+export async function buildFolder(
+  { disk }: Pick<World, "disk">,
+  found: SurveyedFolder,
+  options: BuildOptions,
+): Promise<BuiltFolder> {
+  const { into, nodeId, directoryId, plan, onProgress } = options;
+  refuse(found.survey.refusals);
+  await checkUnchanged(disk, found);
+  await clear(disk, found, into);
+
+  const sample = found.logs.flatMap(({ segments }) => segments.slice(0, 1))[0];
+  const links = sample !== undefined && (await canLink(disk, sample.file.path, into));
+  const { logs, notes } = plannedLogs(found, options, links);
+  const bytes = logs.reduce((sum, { log, committed }) => sum + bytesToWrite(log, committed), 0);
+  refuse(await lackOfRoom(disk, into, { bytes, links: links || sample === undefined }));
+
+  const counts = { linked: 0, copied: 0 };
+  const all = logs.reduce((sum, { log }) => sum + log.survey.bytes, 0);
+  const building: Building = {
+    ...readingOf(disk),
+    unopened: unopenedFile(disk),
+    onSegment(more, how) {
+      counts[how] += more;
+      onProgress?.({ step: `building ${into}`, done: counts.linked + counts.copied, all });
+    },
+  };
+  await writeMetaProperties(disk, into, { clusterId: plan.clusterId, nodeId, directoryId });
+  const files = (await sideBySide(logs, LOGS_AT_ONCE, (log) => buildLog(building, log))).flat();
+  const syncs = [
+    ...files.map((path) => () => syncFile(disk, path)),
+    ...logs.map(
+      ({ folder }) =>
+        () =>
+          disk.syncDirectory(folder),
+    ),
+  ];
+  let done = 0;
+  await sideBySide(syncs, SYNCS_AT_ONCE, async (sync) => {
+    await sync();
+    onProgress?.({ step: `syncing ${into}`, done: ++done, all: syncs.length });
+  });
+  await writeCheckpoints(disk, into, logs);
+  await checkUnchanged(disk, found);
+  await writeCleanShutdown(disk, into, FIRST_BROKER_EPOCH);
+  return { directoryId, notes, linkedBytes: counts.linked, copiedBytes: counts.copied };
+}
+
+function refuse(refusals: readonly Refusal[]): void {
+  if (refusals.length > 0) throw new TakeoverRefused(refusals);
+}
+
+async function checkUnchanged(disk: Disk, { survey, fingerprint }: SurveyedFolder): Promise<void> {
+  if ((await fingerprintOf(disk, survey.path)) !== fingerprint) refuse([changedFolder(survey.path)]);
+}
+
+/** Removes what an earlier build has left, and only what Kafka's folder has too. */
+async function clear(disk: Disk, found: SurveyedFolder, into: string): Promise<void> {
+  const names = (await disk.list(into)).map(({ name }) => name);
+  const folders = names.filter((name) => parseFolderName(name) !== null);
+  const kafkas = new Set(found.logs.map(keyOf));
+  const isSource = names.includes(META_PROPERTIES) && (await fingerprintOf(disk, into)) === found.fingerprint;
+  if (names.includes(BOOT_ID) || isSource || folders.some((name) => !kafkas.has(name))) {
+    const message = `${into} has data that no takeover of ${found.survey.path} has left there: move it away, or choose another folder`;
+    refuse([{ code: "folder-in-use", message }]);
+  }
+  await makeDirectoryDurably(disk, into);
+  await unlinkDurably(disk, `${into}/${CLEAN_SHUTDOWN}`);
+  await sideBySide(folders, LOGS_AT_ONCE, (name) => disk.removeTree(`${into}/${name}`));
+}
+
+function plannedLogs(
+  found: SurveyedFolder,
+  { plan, nodeId, into }: BuildOptions,
+  links: boolean,
+): { readonly logs: readonly PlannedLog[]; readonly notes: readonly string[] } {
+  const topics = new Map(plan.topics.map((topic) => [topic.name, topic]));
+  const logs: PlannedLog[] = [];
+  const ofOthers: string[] = [];
+  const unassigned: string[] = [];
+  for (const log of found.logs) {
+    const { topic: name, partition, topicId, end } = log.survey;
+    const topic = topics.get(name);
+    const replicas = topic?.partitions[partition]?.replicas ?? [];
+    if (topic === undefined || !replicas.includes(nodeId)) unassigned.push(keyOf(log));
+    else if (topicId !== null && topicId !== topic.id) ofOthers.push(keyOf(log));
+    else {
+      const committed = replicas.length === 1 ? end : log.highWatermark;
+      logs.push({ log, topic, folder: `${into}/${keyOf(log)}`, committed: links ? committed : -1 });
+    }
+  }
+  const note = (keys: readonly string[], why: string) =>
+    keys.length === 0 ? [] : [`not carried over: ${someNames(keys)} in ${found.survey.path} (${why})`];
+  return {
+    logs,
+    notes: [...note(ofOthers, "of an earlier topic of that name"), ...note(unassigned, "no replica of this broker")],
+  };
+}
+
+async function writeCheckpoints(disk: Disk, into: string, logs: readonly PlannedLog[]): Promise<void> {
+  const write = (name: string, offsetOf: (log: FoundLog) => number) => {
+    const offsets = new Map(logs.map(({ log }) => [keyOf(log), offsetOf(log)]));
+    return writeFileAtomically(disk, `${into}/${name}`, encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS }));
+  };
+  await write(LOG_STARTS, ({ survey }) => survey.start);
+  await write(RECOVERY_POINTS, ({ survey }) => survey.end);
+  await write(HIGH_WATERMARKS, ({ highWatermark }) => highWatermark);
+}
+
+function keyOf({ survey }: FoundLog): string {
+  return folderName(survey.topic, survey.partition);
+}

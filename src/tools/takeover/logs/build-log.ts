@@ -1,0 +1,107 @@
+/** Writes the folder of one log to the page cache, with an empty segment at its end: no append goes to a file of Kafka's. */
+import {
+  segmentName,
+  COMPACTED,
+  encodePartitionMetadata,
+  PARTITION_METADATA,
+} from "../../../broker/log/files/file-names.js";
+import type { PooledFile } from "../../../broker/log/files/file-pool.js";
+import { writeSmallFile } from "../../../broker/log/files/small-files.js";
+import { encodeMark } from "../../../broker/log/compact/compacted-mark.js";
+import { abortedChecksum, encodeAborted } from "../../../broker/log/producers/transactions.js";
+import { copyRange } from "../../../broker/log/recover/quarantine.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { PlannedTopic } from "../types.js";
+import type { FoundSegment } from "./log-walk.js";
+import { readBatches, type Reading } from "./read-batches.js";
+import { mayLink } from "./room.js";
+import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
+import type { FoundLog } from "./survey-log.js";
+
+export interface Building extends Reading {
+  readonly unopened: PooledFile;
+  onSegment(bytes: number, how: "linked" | "copied"): void;
+}
+
+export interface PlannedLog {
+  readonly log: FoundLog;
+  readonly topic: PlannedTopic;
+  readonly folder: string;
+  /** Segments up to this offset are linked. */
+  readonly committed: number;
+}
+
+/** @returns the files that have to be synced */
+export async function buildLog(
+  building: Building,
+  { log, topic, folder, committed }: PlannedLog,
+): Promise<readonly string[]> {
+  const { disk } = building;
+  const written: string[] = [];
+  const write = (name: string, bytes: Uint8Array) => {
+    writeSmallFile(disk, `${folder}/${name}`, bytes);
+    written.push(`${folder}/${name}`);
+  };
+  await disk.makeDirectory(folder);
+  write(PARTITION_METADATA, encodePartitionMetadata(topic.id));
+  for (const segment of log.segments) {
+    const { base, file } = segment;
+    const path = `${folder}/${segmentName(base, "log")}`;
+    const isLinked = mayLink(segment, committed) && (await disk.link?.(file.path, path)) === true;
+    if (!isLinked) await copySegment(building, segment, path);
+    written.push(path); // Kafka may not have synced it
+    const { offsets, times } = segment.indexes ?? (await indexAgain(building, segment));
+    write(segmentName(base, "index"), offsets);
+    write(segmentName(base, "timeindex"), times);
+    if (segment.aborted.length > 0) {
+      const entries = encodeAborted(segment.aborted);
+      write(segmentName(base, "txnindex"), entries);
+      write(segmentName(base, "txnsum"), abortedChecksum(entries));
+    }
+    building.onSegment(segment.bytes, isLinked ? "linked" : "copied");
+  }
+  write(segmentName(log.survey.end, "log"), new Uint8Array(0));
+  for (const { name, bytes } of log.files) write(name, bytes);
+  // Only committed records are compacted. A mark at the end would make a follower empty its log for any truncation.
+  const mark = log.compactedTo > 0 || topic.isCompacted ? Math.max(log.compactedTo, log.highWatermark) : 0;
+  if (mark > 0) write(COMPACTED, encodeMark(mark));
+  return written;
+}
+
+/** Retention goes by the file's time where records have none, or one in the future. */
+async function copySegment({ disk, buffers }: Building, { file, bytes }: FoundSegment, path: string): Promise<void> {
+  const source = disk.open(file.path, { readOnly: true });
+  try {
+    const copy = disk.open(path, { create: true });
+    await copyRange(buffers, { file: source, from: 0, to: bytes }, copy).finally(() => copy.close());
+  } finally {
+    source.close();
+  }
+  await disk.setModified?.(path, file.modifiedMs);
+}
+
+async function indexAgain(building: Building, { base, file, bytes }: FoundSegment): Promise<IndexBytes> {
+  const indexer = new SegmentIndexer(base, building.unopened);
+  await readBatches(
+    building,
+    { path: file.path, bytes },
+    {
+      checksums: false,
+      visit(header) {
+        indexer.add(header);
+        return true;
+      },
+    },
+  );
+  return indexer.finish();
+}
+
+/** Whether a link from this file into that folder works, and shows in a listing: by that a node knows not to change it. */
+export async function canLink(disk: Disk, file: string, into: string): Promise<boolean> {
+  const name = "link-probe.tmp";
+  await disk.unlink(`${into}/${name}`);
+  if ((await disk.link?.(file, `${into}/${name}`)) !== true) return false;
+  const [entry] = await disk.list(into, (other) => other === name);
+  await disk.unlink(`${into}/${name}`);
+  return entry?.isLinked === true;
+}

@@ -1,0 +1,36 @@
+/** The leader epochs of a log. Kafka's file also knows epochs whose batches were compacted away, but it has no checksum. */
+import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+
+export class EpochRuns {
+  readonly #runs: { readonly epoch: number; readonly first: number; last: number }[] = [];
+
+  /** Of the last batch; -1 without one. */
+  get last(): number {
+    return this.#runs.at(-1)?.epoch ?? -1;
+  }
+
+  /** Its epoch is not below `last`. */
+  add({ leaderEpoch: epoch, baseOffset: first, lastOffset: last }: BatchHeader): void {
+    const run = this.#runs.at(-1);
+    if (run?.epoch === epoch) run.last = last;
+    else if (epoch >= 0) this.#runs.push({ epoch, first, last });
+  }
+
+  /** Kafka's list where every batch agrees with it, or else that of the batches. */
+  settle(
+    kafkas: LeaderEpochCache | null,
+    { start, end }: { readonly start: number; readonly end: number },
+  ): LeaderEpochCache {
+    const agrees = this.#runs.every(
+      ({ epoch, first, last }) =>
+        last < start || (kafkas?.epochAt(Math.max(first, start)) === epoch && kafkas.epochAt(last) === epoch),
+    );
+    const epochs = new LeaderEpochCache(
+      agrees && kafkas !== null ? kafkas.entries : this.#runs.map(({ epoch, first }) => ({ epoch, start: first })),
+    );
+    epochs.truncateFromEnd(end);
+    epochs.truncateFromStart(start);
+    return epochs;
+  }
+}

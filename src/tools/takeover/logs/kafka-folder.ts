@@ -1,0 +1,103 @@
+/** What one of Kafka's `log.dirs` says without a batch being read: its owner, its checkpoints and its files. */
+import { createHash } from "node:crypto";
+import {
+  CLEANED,
+  decodeCheckpoint,
+  HIGH_WATERMARKS,
+  LOG_STARTS,
+  RECOVERY_POINTS,
+  type OffsetCheckpoint,
+} from "../../../broker/log/directory/checkpoint-file.js";
+import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
+import { CLEAN_SHUTDOWN, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { nodeId, type NodeId } from "../../../platform/base/ids.js";
+import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
+import { sideBySide } from "./side-by-side.js";
+
+export const METADATA_FOLDER = "__cluster_metadata-0";
+const KAFKAS_CLEANED = "cleaner-offset-checkpoint";
+const LISTS_AT_ONCE = 16;
+
+export interface KafkaOwner {
+  readonly clusterId: string | null;
+  readonly nodeId: NodeId | null;
+}
+
+/** By `meta.properties` of version 0 or 1; null without that file. */
+export async function readKafkaOwner(disk: Disk, path: string): Promise<KafkaOwner | null> {
+  const bytes = await disk.readFile(`${path}/${META_PROPERTIES}`);
+  if (bytes === null) return null;
+  const values = metaValues(Buffer.from(bytes).toString("utf8"));
+  const id = values.get("node.id") ?? values.get("broker.id") ?? "";
+  const isId = /^\d+$/.test(id) && Number(id) <= 0x7fffffff;
+  return { clusterId: values.get("cluster.id") ?? null, nodeId: isId ? nodeId(Number(id)) : null };
+}
+
+/** On Windows Kafka ends its lines with two characters. */
+export function withPlainLines(bytes: Uint8Array): Buffer {
+  return Buffer.from(Buffer.from(bytes).toString("utf8").replaceAll("\r\n", "\n"));
+}
+
+export interface KafkaCheckpoints {
+  readonly recoveryPoints: OffsetCheckpoint;
+  readonly starts: OffsetCheckpoint;
+  readonly highWatermarks: OffsetCheckpoint;
+  readonly cleaned: OffsetCheckpoint;
+  /** Names of the unreadable files that decide where a log begins or may be cut. */
+  readonly unreadable: readonly string[];
+}
+
+export async function readKafkaCheckpoints(disk: Disk, path: string): Promise<KafkaCheckpoints> {
+  const read = async (name: string) => {
+    const bytes = await disk.readFile(`${path}/${name}`);
+    return decodeCheckpoint(bytes === null || bytes.length === 0 ? null : withPlainLines(bytes));
+  };
+  const recoveryPoints = await read(RECOVERY_POINTS);
+  const starts = await read(LOG_STARTS);
+  return {
+    recoveryPoints: recoveryPoints ?? new Map(),
+    starts: starts ?? new Map(),
+    highWatermarks: (await read(HIGH_WATERMARKS)) ?? new Map(),
+    cleaned: new Map([...((await read(KAFKAS_CLEANED)) ?? []), ...((await read(CLEANED)) ?? [])]),
+    unreadable: [...(recoveryPoints === null ? [RECOVERY_POINTS] : []), ...(starts === null ? [LOG_STARTS] : [])],
+  };
+}
+
+export interface FolderListing {
+  readonly entries: readonly DiskEntry[];
+  /** The files of each partition's folder, without the indexes. */
+  readonly logs: ReadonlyMap<string, readonly DiskEntry[]>;
+  /** Changes when Kafka has run, or when any of its segments has changed. Links to them do not change it. */
+  readonly fingerprint: string;
+}
+
+const WATCHED = new Set([META_PROPERTIES, CLEAN_SHUTDOWN, RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS]);
+
+export async function listFolder(disk: Disk, path: string): Promise<FolderListing> {
+  const entries = await disk.list(path);
+  const names = entries
+    .filter(({ kind, name }) => kind === "directory" && parseFolderName(name) !== null)
+    .map(({ name }) => name);
+  const logs = new Map(
+    await sideBySide(names, LISTS_AT_ONCE, async (name) => [name, await listLog(disk, `${path}/${name}`)] as const),
+  );
+  const hash = createHash("sha256");
+  const add = ({ name, bytes, modifiedMs }: DiskEntry) => hash.update(`${name} ${bytes} ${modifiedMs}\n`);
+  entries.filter(({ name }) => WATCHED.has(name)).forEach(add);
+  for (const [name, files] of logs) {
+    hash.update(`${name}/\n`);
+    files.forEach(add);
+  }
+  logs.delete(METADATA_FOLDER);
+  return { entries, logs, fingerprint: hash.digest("hex") };
+}
+
+export async function listLog(disk: Disk, folder: string): Promise<readonly DiskEntry[]> {
+  const entries = await disk.list(folder, (name) => !/index|\.deleted$/.test(name));
+  return entries.filter(({ kind }) => kind === "file");
+}
+
+/** See `FolderListing.fingerprint`. It reads no file. */
+export async function fingerprintOf(disk: Disk, path: string): Promise<string> {
+  return (await listFolder(disk, path)).fingerprint;
+}

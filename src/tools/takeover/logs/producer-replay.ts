@@ -1,0 +1,81 @@
+/**
+ * The producers of a log, while its batches pass. Kafka's snapshots overrule the batches before them: only they know
+ * who has expired, and whose batches were deleted or compacted. The batches add the last five of each producer.
+ */
+import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/derived-files.js";
+import { readSmallFile } from "../../../broker/log/files/small-files.js";
+import { decodeSnapshot } from "../../../broker/log/producers/producer-snapshot.js";
+import { Producers } from "../../../broker/log/producers/producer-state.js";
+import { readMarker, type AbortedTransaction } from "../../../broker/log/producers/transactions.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+import type { SegmentFile } from "./segment-files.js";
+
+/** Offsets stand in for the clock: it only decides which producers are dropped from a table that is full. */
+export class ProducerReplay {
+  highestId = -1n;
+  #producers = new Producers();
+  /** Kafka's snapshots that were not passed yet, the newest first. */
+  readonly #ahead: SegmentFile[];
+  /** Behind the last batch. */
+  #next: number;
+
+  constructor(
+    private readonly disk: Disk,
+    private readonly log: {
+      readonly snapshots: readonly SegmentFile[];
+      readonly first: number;
+      readonly highWatermark: number;
+    },
+  ) {
+    this.#ahead = log.snapshots.toReversed();
+    this.#next = log.first;
+  }
+
+  get openProducers(): readonly bigint[] {
+    return [...this.#producers.entries()].filter(([, { openSince }]) => openSince !== null).map(([id]) => id);
+  }
+
+  /** @returns the aborted transaction that the batch ends */
+  add(header: BatchHeader, bytes: Buffer, at: number): AbortedTransaction | null {
+    this.advanceTo(header.baseOffset);
+    this.#next = header.lastOffset + 1;
+    if (header.producerId < 0n) return null;
+    if (header.producerId > this.highestId) this.highestId = header.producerId;
+    if (!header.control) return this.#producers.apply(header, null, header.baseOffset);
+    const aborted = this.#producers.apply(header, readMarker(bytes, at, header.bytes), header.baseOffset);
+    this.#producers.transactions.unstableFrom(this.log.highWatermark); // forgets those that hold back no reader
+    return aborted;
+  }
+
+  /** All batches below `offset` were added. */
+  advanceTo(offset: number): void {
+    for (
+      let snapshot = this.#ahead.at(-1);
+      snapshot !== undefined && snapshot.base <= offset;
+      snapshot = this.#ahead.at(-1)
+    ) {
+      this.#ahead.pop();
+      const bytes = snapshot.base < this.#next ? null : readSmallFile(this.disk, snapshot.path);
+      const kafkas = bytes === null ? null : decodeSnapshot(bytes, snapshot.base);
+      if (kafkas !== null) this.#adopt(kafkas);
+    }
+  }
+
+  /** Our snapshot at `offset`. The one at the log's first offset is needed only if it has a producer. */
+  filesAt(offset: number): readonly DerivedFile[] {
+    this.advanceTo(offset);
+    return offset === this.log.first && this.#producers.size === 0 ? [] : snapshotFiles(offset, this.#producers);
+  }
+
+  #adopt(kafkas: Producers): void {
+    for (const [id, producer] of kafkas.entries()) {
+      if (id > this.highestId) this.highestId = id;
+      const seen = this.#producers.get(id);
+      if (seen?.epoch === producer.epoch && seen.batches.at(-1)?.lastOffset === producer.batches.at(-1)?.lastOffset)
+        producer.batches = seen.batches;
+    }
+    for (const ended of this.#producers.transactions.ended) kafkas.transactions.restoreEnded(ended);
+    this.#producers = kafkas;
+  }
+}

@@ -1,0 +1,122 @@
+/** Reads a segment of Kafka's in large pieces. It opens the file for reading only. */
+import { crc32 } from "node:zlib";
+import { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { Disk, DiskFile } from "../../../platform/world/disk.js";
+import {
+  FIELD_AT,
+  HEADER_BYTES,
+  isIntact,
+  MAGIC,
+  readBatchHeader,
+  sizeAt,
+  type BatchHeader,
+} from "../../../protocol/records/batch.js";
+
+export const PIECE_BYTES = 1024 * 1024;
+/** Offset, length, checksum, format, attributes, and the lengths of key and value. */
+const OLD_MESSAGE_MIN_BYTES = 26;
+const OLD_CHECKSUM_AT = 12;
+
+export interface Reading {
+  readonly disk: Disk;
+  readonly buffers: BufferPool;
+}
+
+export function readingOf(disk: Disk): Reading {
+  return { disk, buffers: new BufferPool({ keepMaxBytes: 16 * PIECE_BYTES, largestBytes: PIECE_BYTES }) };
+}
+
+export interface BatchesEnd {
+  /** Behind the last batch that was visited. */
+  readonly position: number;
+  /** "zeros": nothing else follows, as in a preallocated file. "stopped": by the visitor. */
+  readonly reason: "end" | "zeros" | "broken" | "old-format" | "stopped";
+}
+
+export interface BatchVisitor {
+  /** Whether every batch is checked. Control batches always are. */
+  readonly checksums: boolean;
+  /** `bytes` has a checked batch whole, from `at` on, during the call. Return false to stop before this batch. */
+  visit(header: BatchHeader, bytes: Buffer, at: number): boolean;
+}
+
+export async function readBatches(
+  { disk, buffers }: Reading,
+  segment: { readonly path: string; readonly bytes: number },
+  visitor: BatchVisitor,
+): Promise<BatchesEnd> {
+  if (segment.bytes === 0) return { position: 0, reason: "end" };
+  const file = disk.open(segment.path, { readOnly: true });
+  const piece = buffers.take(Math.min(PIECE_BYTES, segment.bytes));
+  try {
+    const window = new Window(file, segment.bytes, piece);
+    const { position, reason } = await visitAll(window, visitor);
+    if (reason !== "broken") return { position, reason };
+    if (await isOldMessage(window, position)) return { position, reason: "old-format" };
+    return { position, reason: (await areZeros(window, position)) ? "zeros" : "broken" };
+  } finally {
+    buffers.give(piece);
+    file.close();
+  }
+}
+
+async function visitAll(window: Window, visitor: BatchVisitor): Promise<BatchesEnd> {
+  for (let position = 0; ;) {
+    if (position === window.end) return { position, reason: "end" };
+    if (!window.has(position, HEADER_BYTES) && !(await window.load(position, HEADER_BYTES)))
+      return { position, reason: "broken" };
+    const header = readBatchHeader(window.bytes, position - window.at);
+    const { magic, bytes, lastOffsetDelta } = header;
+    if (magic !== MAGIC || bytes < HEADER_BYTES || position + bytes > window.end || lastOffsetDelta < 0)
+      return { position, reason: "broken" };
+    if (visitor.checksums || header.control) {
+      const isWhole = window.has(position, bytes) || (await window.load(position, bytes));
+      if (!isWhole || !isIntact(window.bytes, position - window.at, bytes)) return { position, reason: "broken" };
+    }
+    if (!visitor.visit(header, window.bytes, position - window.at)) return { position, reason: "stopped" };
+    position += bytes;
+  }
+}
+
+/** Only its checksum tells a message of format 0 or 1 from a torn write. */
+async function isOldMessage(window: Window, position: number): Promise<boolean> {
+  if (!(await window.load(position, OLD_MESSAGE_MIN_BYTES))) return false;
+  const bytes = sizeAt(window.bytes);
+  if (window.bytes.readUInt8(FIELD_AT.magic) >= MAGIC || bytes < OLD_MESSAGE_MIN_BYTES) return false;
+  if (!(await window.load(position, bytes))) return false;
+  return crc32(window.bytes.subarray(FIELD_AT.magic, bytes)) === window.bytes.readUInt32BE(OLD_CHECKSUM_AT);
+}
+
+async function areZeros(window: Window, from: number): Promise<boolean> {
+  const zeros = Buffer.alloc(Math.min(PIECE_BYTES, window.end - from));
+  for (let position = from; position < window.end; position += window.bytes.length)
+    if (!(await window.load(position, 1)) || !window.bytes.equals(zeros.subarray(0, window.bytes.length))) return false;
+  return true;
+}
+
+/** The part of a file that is in memory. */
+class Window {
+  at = 0;
+  bytes: Buffer;
+
+  constructor(
+    private readonly file: DiskFile,
+    readonly end: number,
+    private readonly piece: Buffer,
+  ) {
+    this.bytes = piece.subarray(0, 0);
+  }
+
+  has(position: number, count: number): boolean {
+    return position >= this.at && position + count <= this.at + this.bytes.length;
+  }
+
+  /** Moves it to `position`. @returns whether it has `count` bytes from there on */
+  async load(position: number, count: number): Promise<boolean> {
+    if (position + count > this.end) return false;
+    const into = count > this.piece.length ? Buffer.allocUnsafe(count) : this.piece.subarray(0, this.end - position);
+    this.at = position;
+    this.bytes = into.subarray(0, await this.file.read(position, into));
+    return count <= this.bytes.length;
+  }
+}

@@ -1,0 +1,40 @@
+/** A segment's indexes as a node of ours would have written them. Kafka's are not read: before 4.0.1 ours reject some. */
+import { FilePool, type PooledFile } from "../../../broker/log/files/file-pool.js";
+import { Segment } from "../../../broker/log/segment.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
+
+/** The default of `index.interval.bytes`. */
+export const INDEX_INTERVAL_BYTES = 4096;
+
+export interface IndexBytes {
+  readonly offsets: Uint8Array;
+  readonly times: Uint8Array;
+}
+
+/** A Segment wants a file, which indexing never opens. */
+export function unopenedFile(disk: Disk): PooledFile {
+  return new FilePool(disk, { openFilesMax: 1 }).existing("", 0);
+}
+
+export class SegmentIndexer {
+  readonly #segment: Segment;
+
+  constructor(base: number, file: PooledFile) {
+    this.#segment = new Segment(base, file, { next: base, bytes: 0 });
+  }
+
+  /** The largest timestamp; null if no batch has one. */
+  get newestMs(): number | null {
+    return this.#segment.max?.timestampMs ?? null;
+  }
+
+  add(header: BatchHeader): void {
+    this.#segment.accept(header, INDEX_INTERVAL_BYTES);
+  }
+
+  finish(): IndexBytes {
+    const { offsets, times } = this.#segment.seal();
+    return { offsets: offsets.encode(), times: times.encode() };
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Surveys one of Kafka's `log.dirs`, and writes nothing.
+ *
+ *   kafka-folder.ts ─▶ for each partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-folder.ts
+ */
+import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
+import {
+  CLEAN_SHUTDOWN,
+  folderName,
+  JOURNAL,
+  parseFolderName,
+  SYNC_FAILED,
+  UNSYNCED,
+} from "../../../broker/log/files/file-names.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import type { FolderSurvey, OnProgress, Refusal } from "../types.js";
+import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
+import type { Walking } from "./log-walk.js";
+import { readingOf } from "./read-batches.js";
+import { changedFolder, unreadableFile, unrecovered } from "./refusals.js";
+import { filesOf } from "./segment-files.js";
+import { unopenedFile } from "./segment-indexes.js";
+import { sideBySide } from "./side-by-side.js";
+import { surveyLog, type FoundLog, type LogPlace } from "./survey-log.js";
+
+const LOGS_AT_ONCE = 8;
+/** The indexes of at least 50 GB of segments. The build reads the other segments once more. */
+const INDEXES_MAX_BYTES = 256 * 1024 * 1024;
+/** While Kafka runs, it may remove a segment between the listing and the reading. */
+const ATTEMPTS = 3;
+
+export interface SurveyedFolder {
+  /** This part travels. */
+  readonly survey: FolderSurvey;
+  /** See `fingerprintOf`. */
+  readonly fingerprint: string;
+  readonly logs: readonly FoundLog[];
+  /** The `-future` folders: copies of logs that were being moved here. */
+  readonly futures: readonly string[];
+}
+
+export async function surveyFolder(
+  { disk }: Pick<World, "disk">,
+  path: string,
+  onProgress: OnProgress = () => undefined,
+): Promise<SurveyedFolder> {
+  const { entries, logs: listed, fingerprint } = await listFolder(disk, path);
+  const owner = await readKafkaOwner(disk, path);
+  const checkpoints = await readKafkaCheckpoints(disk, path);
+  const names = entries.map(({ name }) => name);
+  const stoppedCleanly = names.includes(CLEAN_SHUTDOWN);
+
+  const step = `reading ${path}`;
+  const all = [...listed.values()]
+    .flatMap((files) => filesOf("", files, "log"))
+    .reduce((sum, { bytes }) => sum + bytes, 0);
+  let done = 0;
+  const walking: Walking = {
+    ...readingOf(disk),
+    unopened: unopenedFile(disk),
+    indexBytes: INDEXES_MAX_BYTES,
+    onRead: (bytes) => onProgress({ step, done: Math.min(all, (done += bytes)), all }),
+  };
+  const found = await sideBySide([...listed], LOGS_AT_ONCE, async ([name, files]) => {
+    const which = parseFolderName(name);
+    if (which === null || folderName(which.topic, which.partition) !== name) return [];
+    return surveyPatiently(walking, { path, ...which, stoppedCleanly, checkpoints }, files);
+  });
+  onProgress({ step, done: all, all });
+  const logs = found.flatMap((log) => log ?? []);
+
+  const refusals = [
+    ...(listed.size > 0 && (owner?.nodeId ?? null) === null ? [withoutOwner(path)] : []),
+    ...checkpoints.unreadable.map((name) => unreadableFile(`${path}/${name}`)),
+    ...[SYNC_FAILED, UNSYNCED, ...(stoppedCleanly ? [] : [JOURNAL])]
+      .filter((name) => names.includes(name))
+      .map((name) => unrecovered(`${path}/${name}`)),
+    ...(found.includes(null) ? [changedFolder(path)] : []),
+    ...logs.flatMap((log) => log.refusals),
+  ];
+  const strays = names.filter((name) => name.endsWith("-stray"));
+  const notes = [
+    ...(strays.length > 0 ? [`not carried over: ${someNames(strays)} in ${path}, which the broker had set aside`] : []),
+    ...logs.flatMap((log) => log.notes),
+  ];
+  const survey = {
+    path,
+    clusterId: owner?.clusterId ?? null,
+    nodeId: owner?.nodeId ?? null,
+    stoppedCleanly,
+    logs: logs.map((log) => log.survey),
+    refusals: [...new Map(refusals.map((refusal) => [refusal.message, refusal])).values()],
+    notes: [...new Set(notes)],
+  };
+  return { survey, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
+}
+
+/** Null if its segments keep vanishing. */
+async function surveyPatiently(
+  walking: Walking,
+  place: LogPlace,
+  listed: readonly DiskEntry[],
+): Promise<FoundLog | null> {
+  let entries = listed;
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    try {
+      return await surveyLog(walking, place, entries);
+    } catch (error) {
+      if (!(error instanceof DiskFault && error.code === "missing")) throw error;
+      entries = await listLog(walking.disk, `${place.path}/${folderName(place.topic, place.partition)}`);
+    }
+  }
+  return null;
+}
+
+function withoutOwner(path: string): Refusal {
+  return {
+    code: "no-owner",
+    message: `${path} has partitions, but no ${META_PROPERTIES} that names their broker: restore that file, or take the folder out of log.dirs`,
+  };
+}
+
+const FUTURE = /^(.+)\.[0-9a-f]{32}-future$/;
+
+/** What only all folders of a node show together: a move between them that has left no other copy. */
+export function refusalsAcross(folders: readonly SurveyedFolder[]): readonly Refusal[] {
+  const held = new Set(folders.flatMap(({ survey }) => survey.logs.map((log) => folderName(log.topic, log.partition))));
+  return folders.flatMap(({ survey, futures }) =>
+    futures
+      .filter((name) => !held.has(FUTURE.exec(name)?.[1] ?? ""))
+      .map((name) => ({
+        code: "unfinished-move",
+        message: `${survey.path}/${name} is this broker's only copy of that partition, from a move between its folders: start the broker with all of its log.dirs, let the move end, and stop it`,
+      })),
+  );
+}

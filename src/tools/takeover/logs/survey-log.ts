@@ -1,0 +1,127 @@
+/** Surveys the folder of one partition, and keeps what the build needs so that it reads no batch again. */
+import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
+import {
+  COMPACTED,
+  decodePartitionMetadata,
+  EPOCH_CHECKPOINT,
+  folderName,
+  LOST,
+  PARTITION_METADATA,
+  SUSPECT,
+  SYNC_FAILED,
+  UNSYNCED,
+} from "../../../broker/log/files/file-names.js";
+import { readSmallFile } from "../../../broker/log/files/small-files.js";
+import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
+import { NO_UUID, uuid } from "../../../platform/base/ids.js";
+import type { DiskEntry } from "../../../platform/world/disk.js";
+import type { Findings, LogSurvey, Refusal } from "../types.js";
+import { CoordinatorRecords } from "./coordinator-records.js";
+import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
+import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
+import { ProducerReplay } from "./producer-replay.js";
+import { shortLog, unreadableFile, unrecovered } from "./refusals.js";
+import { filesOf, segmentFiles } from "./segment-files.js";
+
+export interface FoundLog extends Findings {
+  readonly survey: LogSurvey;
+  /** Oldest first, without empty ones: our recovery takes those for lost. */
+  readonly segments: readonly FoundSegment[];
+  /** By the checkpoint, within the log. */
+  readonly highWatermark: number;
+  /** Behind the last gap, or what the cleaner has reached; 0 for a log that shows no compaction. */
+  readonly compactedTo: number;
+  /** Leader epochs, producer snapshots and markers, as our folder has them. */
+  readonly files: readonly DerivedFile[];
+}
+
+export interface LogPlace {
+  readonly path: string;
+  readonly topic: string;
+  readonly partition: number;
+  readonly stoppedCleanly: boolean;
+  readonly checkpoints: KafkaCheckpoints;
+}
+
+/** @throws DiskFault "missing" if a Kafka that still runs has removed one of `entries` */
+export async function surveyLog(walking: Walking, place: LogPlace, entries: readonly DiskEntry[]): Promise<FoundLog> {
+  const { topic, partition, stoppedCleanly, checkpoints } = place;
+  const key = folderName(topic, partition);
+  const folder = `${place.path}/${key}`;
+  const has = (name: string) => entries.some((entry) => entry.name === name);
+  const read = (name: string) => {
+    const bytes = has(name) ? readSmallFile(walking.disk, `${folder}/${name}`) : null;
+    return bytes === null || bytes.length === 0 ? null : withPlainLines(bytes);
+  };
+
+  const all = await segmentFiles(walking, folder, entries);
+  const start = Math.max(checkpoints.starts.get(key) ?? 0, all[0]?.base ?? 0);
+  const files = all.slice(all.findLastIndex(({ base }) => base <= start));
+  const first = files[0]?.base ?? start;
+  const recoveryPoint = checkpoints.recoveryPoints.get(key) ?? 0;
+  const highWatermark = Math.max(start, checkpoints.highWatermarks.get(key) ?? 0);
+  const snapshots = filesOf(folder, entries, "snapshot");
+  const producers = new ProducerReplay(walking.disk, { snapshots, first, highWatermark });
+  const records = CoordinatorRecords.of(topic);
+  const walk = new LogWalk(
+    walking,
+    { topic, folder, stoppedCleanly, recoveryPoint, highWatermark, producers, records },
+    first,
+  );
+  await walk.run(files);
+
+  // Like Kafka, a log that ends below its start begins anew there.
+  const isVoid = walk.end < start;
+  const end = Math.max(walk.end, start);
+  const segments = isVoid ? [] : fromStart(walk.segments, start);
+  const producerFiles = isVoid ? [] : [...walk.snapshots, ...producers.filesAt(end)];
+  const epochFile = read(EPOCH_CHECKPOINT);
+  const kafkasEpochs = epochFile === null ? null : LeaderEpochCache.decode(epochFile);
+  const epochs = walk.epochs.settle(kafkasEpochs, { start, end });
+  const idFile = read(PARTITION_METADATA);
+  const id = idFile === null ? NO_UUID : decodePartitionMetadata(idFile);
+  const ownMark = Number(/^\d+$/.exec(read(COMPACTED)?.toString() ?? "")?.[0] ?? 0);
+  const stored = records?.findings(folder) ?? { refusals: [], notes: [] };
+
+  const refusals: Refusal[] = [...stored.refusals];
+  if (walk.refusal !== null) refusals.push(walk.refusal);
+  else if (end < recoveryPoint) refusals.push(shortLog(folder, { end, recoveryPoint }));
+  if (id === null) refusals.push(unreadableFile(`${folder}/${PARTITION_METADATA}`));
+  for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) refusals.push(unrecovered(`${folder}/${marker}`));
+  return {
+    refusals,
+    notes: [...walk.notes, ...stored.notes],
+    survey: {
+      topic,
+      partition,
+      topicId: id === null || id === NO_UUID ? null : uuid(id),
+      start,
+      end,
+      lastEpoch: isVoid ? -1 : walk.epochs.last,
+      highestEpoch: Math.max(walk.epochs.last, kafkasEpochs?.last ?? -1),
+      highestProducerId: producers.highestId,
+      bytes: segments.reduce((sum, { bytes }) => sum + bytes, 0),
+      segments: segments.map(({ base, bytes, newestMs }) => ({ base, bytes, newestMs })),
+      openProducers: isVoid ? [] : producers.openProducers,
+      ...records?.counts,
+    },
+    segments,
+    highWatermark: Math.min(highWatermark, end),
+    compactedTo: Math.min(end, Math.max(walk.gapsEnd, checkpoints.cleaned.get(key) ?? 0, ownMark)),
+    files: [
+      { name: EPOCH_CHECKPOINT, bytes: epochs.encode() },
+      ...producerFiles,
+      ...[LOST, SUSPECT].filter(has).map((name) => ({ name, bytes: new Uint8Array(0) })),
+    ],
+  };
+}
+
+/**
+ * Kafka's cleaner may leave the first segment empty. The next one then takes its base: otherwise the log's start would
+ * rise, and a group whose offset lies below it would be reset.
+ */
+function fromStart(segments: readonly FoundSegment[], start: number): readonly FoundSegment[] {
+  const [first, ...rest] = segments;
+  if (first === undefined || first.base <= start || first.next - start > SEGMENT_OFFSETS_MAX) return segments;
+  return [{ ...first, base: start, indexes: null }, ...rest];
+}
