@@ -91,8 +91,8 @@ export function relocated(record: TakenOver, folders: readonly string[], exists:
     absolutePath(into) === absolutePath(path) || (into === ourFolderIn(from) && from === path);
   const moved = record.folders.filter((one) => !folders.some((path) => isAt(path, one)));
   const found = [...new Set(folders)].flatMap((path): TakenFolder[] => {
-    const same = record.folders.find((one) => isAt(path, one));
-    if (same !== undefined) return [same];
+    const same = record.folders.filter((one) => isAt(path, one));
+    if (same.length > 0) return same;
     const from = /^(.+)[/\\]kontiki$/.exec(path)?.[1];
     const now = [path, from].find((one) => one !== undefined && exists(ourFolderIn(one)));
     const before = now === undefined ? undefined : moved.shift();
@@ -144,12 +144,14 @@ const BY_LISTENER: readonly string[] = ["listeners", "listener.security.protocol
 const INSTEAD: Readonly<Record<string, string>> = {
   "node.id": "broker.id",
   "controller.quorum.voters": "kontiki.quorum.size",
+  "kontiki.controller.accepts": "controller.quorum.voters", // it was meant for a lone controller on loopback
 };
 
 /** What the user has set, then or since, comes first. */
 export function applyOverlay(values: Values, overlay: Overlay): void {
-  const isGiven = (name: string) => (values.get(name) ?? "").trim() !== "";
   if (values.get("broker.id")?.trim() === "-1") values.delete("broker.id"); // Kafka's word for a generated id
+  const given = new Map(values);
+  const isGiven = (name: string) => (given.get(name) ?? "").trim() !== "";
   for (const [name, value] of Object.entries(overlay)) {
     if (value === null) values.delete(name);
     else if (!isGiven(name) && !isGiven(INSTEAD[name] ?? name)) values.set(name, value);

@@ -10,7 +10,9 @@ type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 
 /** Those of `log.dirs`, and then that of the metadata if it is another one. */
 export function allFolders({ folders, metadata }: Where): TakeoverSetup["folders"] {
-  return folders.some(({ into }) => into === metadata.into) ? folders : [...folders, metadata];
+  return folders.some(({ from, into }) => from === metadata.from && into === metadata.into)
+    ? folders
+    : [...folders, metadata];
 }
 
 /** In the state `begun`. Call it once Kafka is known to have stopped. */

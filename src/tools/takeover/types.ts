@@ -107,6 +107,8 @@ export interface TakeoverSetup {
   readonly zookeeperData?: readonly string[];
   /** Of the new quorum. */
   readonly voters: readonly Voter[];
+  /** Nobody has named voters, so this broker is a quorum of one, on loopback. No other node can join it. */
+  readonly isQuorumAssumed?: true;
   /** What the node runs with beside the given settings, from now on. Null removes a setting. */
   readonly overlay: Readonly<Record<string, string | null>>;
 }

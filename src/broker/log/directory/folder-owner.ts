@@ -60,14 +60,14 @@ const KAFKAS: ReadonlySet<string> = new Set([
   "cleaner-offset-checkpoint",
 ]);
 
-function isKafkas({ names, meta }: FolderView): boolean {
+export function isKafkas({ names, meta }: FolderView): boolean {
   return (
     names.some((name) => KAFKAS.has(name)) ||
     (meta !== null && (/^#(\s*$|\w{3} \w{3} \d\d )/m.test(meta) || metaValues(meta).has("broker.id")))
   );
 }
 
-function ownerOf({ meta }: FolderView): { readonly nodeId: string | null; readonly clusterId: string | null } {
+export function ownerOf({ meta }: FolderView): { readonly nodeId: string | null; readonly clusterId: string | null } {
   const values = metaValues(meta ?? "");
   return {
     nodeId: values.get("node.id") ?? values.get("broker.id") ?? null,

@@ -1,0 +1,49 @@
+/** Where a node has settings of its own, as in the chart: Kafka's clients must be asked for as much as before. */
+import type { ListenerConfig } from "../../../node/config.js";
+import { Settings } from "../../../node/settings.js";
+import type { Findings, Refusal } from "../types.js";
+import type { Given } from "./places.js";
+
+/** Kafka's file is not validated: a chart's has placeholders for addresses and passwords. */
+export function compareListeners(kafka: Given, listeners: readonly ListenerConfig[]): Findings {
+  const settings = new Settings(kafka);
+  const upper = (text: string | null | undefined) => (text ?? "").trim().toUpperCase();
+  const protocols = new Map(
+    settings
+      .list("listener.security.protocol.map")
+      .map((pair) => [upper(pair.split(":")[0]), upper(pair.split(":")[1])]),
+  );
+  const all = settings.list("listeners").map((text) => ({
+    name: upper(text.split(":")[0]),
+    port: Number(text.split(":").at(-1)),
+  }));
+  const notOfClients = [...settings.list("controller.listener.names"), settings.text("control.plane.listener.name")];
+  const ofBrokers = all.filter(({ name }) => !notOfClients.map(upper).includes(name));
+  const between = ofBrokers.length > 1 ? upper(settings.text("inter.broker.listener.name")) : "";
+  const refusals: Refusal[] = [];
+  const notes: string[] = [];
+  for (const { name, port } of listeners.length === 0 ? [] : ofBrokers.filter((one) => one.name !== between)) {
+    const own = listeners.find(({ bind }) => bind.port === port) ?? listeners.find((one) => one.name === name);
+    if (own?.bind.port !== port) notes.push(`no listener of this node has the port ${port} of Kafka's ${name}`);
+    if (own === undefined) continue;
+    const protocol = protocols.get(name) ?? name;
+    const { tls, sasl } = own.security;
+    const refuse = (what: string) =>
+      refusals.push({
+        code: "weaker-listener",
+        message: `Kafka's listener ${name} demands ${what}, and this node's ${own.name} (${own.security.protocol}) does not: give it the same security, or its clients are locked out and others let in`,
+      });
+    if (protocol.startsWith("SASL_") && sasl === null) refuse("a login");
+    else if (protocol.endsWith("SSL") && tls === null) refuse("TLS");
+    else if (protocol === "SSL" && settings.of(name).text("ssl.client.auth")?.trim() === "required")
+      if (sasl === null && tls?.clients !== "required") refuse("a certificate of each client");
+    const jaas = sasl === null ? "" : (settings.of(name, "PLAIN").text("sasl.jaas.config") ?? "");
+    const users = [...jaas.matchAll(/\buser_([^\s=]+)\s*=/g)].map(([, user = ""]) => user);
+    const missing = users.filter((user) => sasl?.plainUsers?.has(user) !== true && sasl?.administrator?.name !== user);
+    if (missing.length > 0)
+      notes.push(
+        `not carried over: the PLAIN passwords of ${missing.join(", ")} on ${name}, which are in Kafka's settings. Those who have no SCRAM credential need "kontiki users add"`,
+      );
+  }
+  return { refusals, notes };
+}

@@ -1,0 +1,88 @@
+/** The settings of a quorum, for a node whose own have none: a broker on ZooKeeper, or one whose image has added them. */
+import { listOf } from "../../../controller/metadata/setting-value.js";
+import { isLoopback, readListeners, type NamedAddress } from "../../../node/addresses.js";
+import { Settings } from "../../../node/settings.js";
+import type { Overlay } from "../../../node/taken-over.js";
+import { addressText } from "../../../platform/world/address.js";
+import { TakeoverRefused, type Voter } from "../types.js";
+import type { Given } from "./places.js";
+
+export const VOTERS = "controller.quorum.voters";
+const MAP = "listener.security.protocol.map";
+const NAMES = "controller.listener.names";
+const ACCEPTS = "kontiki.controller.accepts";
+
+export const votersText = (voters: readonly Voter[]): string =>
+  voters.map((voter) => `${voter.id}@${addressText(voter)}`).join(",");
+
+/**
+ * The controllers' listener is as secure as the one between brokers.
+ *
+ * @param given  with the listeners that Kafka had
+ * @param plane  Kafka's `control.plane.listener.name`. No client is served there: it becomes the controllers' listener
+ *               if this voter has its port, and is closed otherwise
+ * @throws TakeoverRefused, SettingsError
+ */
+export function quorumOverlay(given: Given, nodeId: number, voters: readonly Voter[], plane: string | null): Overlay {
+  const settings = new Settings(given);
+  const listeners = readListeners(settings.list("listeners"), "listeners");
+  const protocols = new Map(settings.list(MAP).map((pair) => [upper(pair.split(":")[0]), upper(pair.split(":")[1])]));
+  const own = voters.find(({ id }) => id === nodeId);
+  const closed = listeners.find(({ name }) => name === plane?.toUpperCase());
+  const named = settings.list(NAMES).map(upper);
+  const name = named[0] ?? (closed !== undefined && closed.port === own?.port ? closed.name : freeName(listeners));
+  const between = interBroker(
+    settings,
+    listeners.filter((one) => one !== closed),
+  );
+  const betweenProtocol = protocols.get(between?.name ?? "") ?? "PLAINTEXT";
+  const isLocal = voters.every(({ host }) => isLoopback(host));
+  const isAlone = isLocal && voters.length === 1;
+  const protocol = protocols.get(name) ?? (!isAlone && betweenProtocol.endsWith("SSL") ? "SSL" : "PLAINTEXT");
+  if (protocol === "PLAINTEXT" && betweenProtocol !== "PLAINTEXT" && !isLocal && !settings.has(ACCEPTS)) {
+    const message = `Kafka's brokers log in to each other by ${betweenProtocol}, and anybody could connect to the new listener ${name}: add ${name}:SSL to ${MAP}, or ${ACCEPTS}=PLAINTEXT if only the nodes reach its port`;
+    throw new TakeoverRefused([{ code: "open-controller", message }]);
+  }
+
+  const isNew = own !== undefined && !listeners.some((one) => one.name === name);
+  const host =
+    own !== undefined && isLoopback(own.host) ? own.host : isLoopback(between?.host ?? "") ? "" : between?.host;
+  const added = isNew ? [`${name}://${addressText({ host: host ?? "", port: own.port })}`] : [];
+  const mapped = protocols.has(name) ? [] : [`${name}:${protocol}`];
+  return {
+    "process.roles": own === undefined ? "broker" : "broker,controller",
+    [NAMES]: [...new Set([name, ...(closed === undefined ? [] : [closed.name])])].join(","),
+    [VOTERS]: votersText(voters),
+    listeners: [...added, ...settings.list("listeners")].join(","),
+    [MAP]: [...mapped, ...settings.list(MAP)].join(","),
+    ...(isAlone && isNew && protocol === "PLAINTEXT" && { [ACCEPTS]: "PLAINTEXT" }), // it is on loopback
+  };
+}
+
+const upper = (text = "") => text.trim().toUpperCase();
+
+function freeName(listeners: readonly NamedAddress[]): string {
+  let name = "CONTROLLER";
+  while (listeners.some((one) => one.name === name)) name += "2";
+  return name;
+}
+
+function interBroker(settings: Settings, listeners: readonly NamedAddress[]): NamedAddress | undefined {
+  const name = upper(
+    settings.text("inter.broker.listener.name") ?? settings.text("security.inter.broker.protocol") ?? "",
+  );
+  return listeners.find((one) => one.name === name) ?? listeners[0];
+}
+
+/** Below the ports that systems hand out, and apart from those that are usual beside Kafka. */
+const FIRST_PORT = 12_000;
+const PORTS_TRIED = 1_000;
+
+/** Ports for the controller of a lone broker, none of which is in its settings. Brokers of one machine begin at different ones. */
+export function lonePorts(given: Given): readonly number[] {
+  const addresses = [...given].filter(([name]) => /listeners?$|\.connect$|port$/.test(name));
+  const taken = new Set(addresses.flatMap(([, value]) => value.match(/\d+/g) ?? []).map(Number));
+  const client = Number(/\d+$/.exec(listOf(given.get("listeners") ?? "")[0] ?? "")?.[0] ?? 9092);
+  const ports = Array.from({ length: PORTS_TRIED }, (_, i) => FIRST_PORT + (client % 1_000) + i);
+  return ports.filter((port) => !taken.has(port));
+}

@@ -1,0 +1,87 @@
+/** Where Kafka's folders are by a node's settings, which of ours take their places, and whose they are. */
+import { isKafkas } from "../../../broker/log/directory/folder-owner.js";
+import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
+import { listOf } from "../../../controller/metadata/setting-value.js";
+import { SettingsError } from "../../../node/settings.js";
+import { foldersIn, ourFolderIn } from "../../../node/taken-over.js";
+import { absolutePath } from "../../../platform/host/process/process.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import { allFolders, readText } from "../record.js";
+import type { Origin, TakeoverSetup } from "../types.js";
+
+export type Places = Pick<TakeoverSetup, "folders" | "metadata">;
+export type Given = ReadonlyMap<string, string>;
+type Environment = Readonly<Record<string, string | undefined>>;
+
+const FROM = "kontiki.takeover.from";
+const METADATA_LOG = "__cluster_metadata-0";
+
+/** @param kafka Kafka's settings, where they are not the node's own. @throws SettingsError */
+export async function placesOf(disk: Disk, own: Given, environment: Environment, kafka: Given | null): Promise<Places> {
+  const { data, metadata } = foldersIn(own, environment);
+  const [first] = data;
+  if (first === undefined) throw new SettingsError("log.dirs is required: the folders of Kafka's partitions");
+  const sources = listOf(own.get(FROM) ?? "").map((path) => absolutePath(path));
+  const [firstSource] = sources;
+  if (firstSource === undefined) {
+    const inside = (from: string) => ({ from, into: ourFolderIn(from) });
+    return { folders: data.map(inside), metadata: inside(metadata ?? first) };
+  }
+  if (new Set(sources).size !== data.length || sources.length !== data.length)
+    throw new SettingsError(
+      `${FROM} has ${new Set(sources).size} and log.dirs ${data.length} folders: name one of Kafka's for each, in the same order`,
+    );
+  const apart = kafka === null ? null : foldersIn(kafka, environment).metadata;
+  const candidates = apart === null ? sources : [...sources, apart];
+  for (const from of candidates) {
+    const into = [...data, metadata ?? first].find((path) => isWithin(path, from) || isWithin(from, path));
+    if (into !== undefined)
+      throw new SettingsError(`${FROM}: ${from} and ${into} overlap: give the node a folder beside Kafka's`);
+  }
+  let from = firstSource;
+  for (const path of candidates) if (await disk.exists(`${path}/${METADATA_LOG}`)) from = path;
+  return {
+    folders: sources.map((source, i) => ({ from: source, into: data[i] ?? first })),
+    metadata: { from, into: metadata ?? first },
+  };
+}
+
+const isWithin = (path: string, folder: string) =>
+  `${path}/`.replaceAll("\\", "/").startsWith(`${folder}/`.replaceAll("\\", "/"));
+
+export interface Owner {
+  readonly path: string;
+  readonly nodeId: number | null;
+  readonly writer: "kafka-zookeeper" | "kafka-kraft" | "kontiki";
+}
+
+/** By the first `meta.properties`; null if no folder has one. */
+export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null> {
+  for (const { from: path } of allFolders(places)) {
+    const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
+    if (meta === null) continue;
+    const values = metaValues(meta);
+    const id = values.get("node.id") ?? values.get("broker.id") ?? "";
+    const names = (await disk.list(path, (name) => !/-\d+$/.test(name) || name === METADATA_LOG)).map(
+      ({ name }) => name,
+    );
+    const kafka = values.get("version") === "0" ? "kafka-zookeeper" : "kafka-kraft";
+    return {
+      path,
+      nodeId: /^\d+$/.test(id) ? Number(id) : null,
+      writer: isKafkas({ path, names, meta }) ? kafka : "kontiki",
+    };
+  }
+  return null;
+}
+
+/** The folders know best: an image may have had settings of its own, and a user may have prepared some for the quorum. */
+export function originOf(owner: Owner | null, kafka: Given): Origin {
+  if (owner?.writer === "kafka-zookeeper") return "zookeeper";
+  if (owner?.writer === "kafka-kraft") return "kraft";
+  const has = (name: string) => (kafka.get(name) ?? "").trim() !== "";
+  if (!has("zookeeper.connect")) return "kraft";
+  if (kafka.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper") return "kontiki-zookeeper";
+  if (owner === null) return "zookeeper";
+  return has("process.roles") ? "kraft" : "kontiki-zookeeper";
+}

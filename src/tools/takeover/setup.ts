@@ -1,0 +1,235 @@
+/**
+ * From Kafka's settings to those of a takeover. The node's settings are made and validated here as its start will make
+ * them, so that nothing is taken over on which it would not start.
+ */
+import { listOf } from "../../controller/metadata/setting-value.js";
+import { readAddress } from "../../node/addresses.js";
+import { nodeConfig, type NodeConfig } from "../../node/config.js";
+import { resolveValues } from "../../node/config-providers.js";
+import { consoleConfig } from "../../node/console/config.js";
+import type { GivenSettings, SettingsSource } from "../../node/load-settings.js";
+import { fillIn } from "../../node/placeholders.js";
+import { readProperties } from "../../node/properties.js";
+import { registryConfig } from "../../node/schemas/config.js";
+import { hasRegistry } from "../../node/schemas/setting.js";
+import { isSettingName, SettingsError } from "../../node/settings.js";
+import { applyOverlay, redirect, type Overlay } from "../../node/taken-over.js";
+import { nodeId, type NodeId } from "../../platform/base/ids.js";
+import { decodeText } from "../../platform/base/text-file.js";
+import { readInputFile } from "../../platform/host/disk/input-file.js";
+import { absolutePath } from "../../platform/host/process/process.js";
+import { NetworkFault, type Network } from "../../platform/world/network.js";
+import type { World } from "../../platform/world/world.js";
+import { readKraft } from "./kraft/read-kraft.js";
+import { allFolders, readRecord } from "./record.js";
+import { compareListeners } from "./settings/compare-listeners.js";
+import { lonePorts, quorumOverlay, VOTERS, votersText } from "./settings/new-quorum.js";
+import { withoutOldSettings } from "./settings/old-settings.js";
+import { type Given, originOf, type Owner, ownerOf, type Places, placesOf } from "./settings/places.js";
+import { TakeoverRefused, type Findings, type Origin, type TakeoverSetup, type Values, type Voter } from "./types.js";
+
+export interface SetupOptions {
+  /** Of --voters. */
+  readonly voters?: readonly Voter[] | undefined;
+  readonly zookeeperData?: readonly string[] | undefined;
+}
+
+/** Its refusals are those that a dry run lists with the others. */
+export interface Prepared extends Findings {
+  readonly setup: TakeoverSetup;
+  /** As the node will run. */
+  readonly config: NodeConfig;
+  readonly nodeSettings: Values;
+}
+
+type SetupWorld = Pick<World, "disk" | "network">;
+
+const KAFKA_FILE = "kontiki.takeover.settings";
+const LOOPBACK = "127.0.0.1";
+
+/** Writes nothing. @throws SettingsError, TakeoverRefused */
+export async function prepareTakeover(
+  world: SetupWorld,
+  source: SettingsSource,
+  options: SetupOptions = {},
+): Promise<Prepared> {
+  const given = source.read();
+  const own = resolved(given.values, source.environment);
+  const apart = kafkaFile(own);
+  const kafka = apart ?? own;
+  const places = await placesOf(world.disk, own, source.environment, apart);
+  const owner = await ownerOf(world.disk, places);
+  const record = await readRecord(world.disk, places);
+  const origin = record?.origin ?? originOf(owner, kafka);
+  const old = withoutOldSettings(own);
+  const id = idOf(own, owner, record?.nodeId ?? null, places);
+  const overlay = record?.overlay ?? {
+    ...old.overlay,
+    ...(givenId(own) === null && { "node.id": String(id) }),
+    ...(await quorumOf(world, { own, old: old.overlay, id, origin, places }, options)),
+  };
+
+  const { config, warnings } = settle(source, given, places, overlay);
+  if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
+    throw refusal(
+      "other-voters",
+      `--voters differs from ${votersText(config.voters)}, which ${record === null ? "the settings name: leave out one of the two" : 'this takeover was begun with: leave it out, or run "kontiki takeover undo" first'}`,
+    );
+  const isAlone = config.roles.broker && config.roles.controller && config.voters.length === 1;
+  if (owner === null && record === null && isAlone) throw nothingIn(places);
+
+  const listeners = apart === null ? { refusals: [], notes: [] } : compareListeners(apart, config.listeners);
+  const locksOut = (warning: string) => /users cannot log in|so it has no users/.test(warning);
+  const { zookeeperData } = options;
+  return {
+    setup: {
+      ...places,
+      nodeId: config.nodeId,
+      origin,
+      roles: config.roles,
+      kafkaSettings: Object.fromEntries(kafka),
+      voters: config.voters,
+      overlay,
+      ...(zookeeperData !== undefined && { zookeeperData: zookeeperData.map((path) => absolutePath(path)) }),
+      ...(isAlone && options.voters === undefined && !namesQuorum(own) && { isQuorumAssumed: true }),
+    },
+    config,
+    nodeSettings: Object.fromEntries(config.settings.given()),
+    refusals: [...warnings.filter(locksOut).map((message) => ({ code: "jaas-file", message })), ...listeners.refusals],
+    notes: [
+      ...old.notes,
+      ...warnings.filter((one) => !locksOut(one) && !/no meaning here/.test(one)),
+      ...listeners.notes,
+    ],
+  };
+}
+
+/** With the values of config providers and placeholders. What is wrong with those is said when the settings are validated. */
+function resolved(given: Given, environment: SettingsSource["environment"]): Given {
+  const values = new Map(given);
+  resolveValues(values, environment, isSettingName);
+  fillIn(values, environment);
+  return values;
+}
+
+function kafkaFile(own: Given): Given | null {
+  const path = own.get(KAFKA_FILE)?.trim() ?? "";
+  if (path === "") return null;
+  const found = readInputFile(absolutePath(path));
+  if ("wrong" in found) throw new SettingsError(`${KAFKA_FILE}: ${found.wrong}`);
+  const { values } = readProperties(decodeText(found).text);
+  if (values.size === 0) throw new SettingsError(`${KAFKA_FILE}: ${path} is empty: it needs Kafka's server.properties`);
+  return values;
+}
+
+function givenId(own: Given): number | null {
+  const id = ["node.id", "broker.id"].map((name) => own.get(name)?.trim() ?? "").find((text) => /^\d+$/.test(text));
+  return id === undefined ? null : Number(id);
+}
+
+/** An id that Kafka has generated, or that a start script has set, is only in the folder. */
+function idOf(own: Given, owner: Owner | null, recorded: number | null, places: Places): NodeId {
+  const id = givenId(own) ?? owner?.nodeId ?? recorded;
+  if (id === null) throw nothingIn(places);
+  if (owner?.nodeId != null && owner.nodeId !== id)
+    throw refusal(
+      "other-node",
+      `${owner.path} belongs to node ${owner.nodeId}, and these are the settings of node ${id}: use those of node ${owner.nodeId}`,
+    );
+  return nodeId(id);
+}
+
+const has = (given: Given, name: string) => (given.get(name) ?? "").trim() !== "";
+const namesQuorum = (own: Given) => [VOTERS, "kontiki.quorum.size", BOOTSTRAP].some((name) => has(own, name));
+const BOOTSTRAP = "controller.quorum.bootstrap.servers";
+
+interface Node {
+  readonly own: Given;
+  /** Of `withoutOldSettings`. */
+  readonly old: Overlay;
+  readonly id: NodeId;
+  readonly origin: Origin;
+  readonly places: Places;
+}
+
+/** What the node's settings lack of a quorum. */
+async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): Promise<Overlay> {
+  const { own, id } = node;
+  if (has(own, "kontiki.quorum.size")) return {};
+  const voters = has(own, VOTERS)
+    ? readVoters(own.get(VOTERS) ?? "", VOTERS)
+    : (options.voters ?? (await storedVoters(world, node)));
+  const hasRoles = has(own, "process.roles") && node.origin !== "kontiki-zookeeper";
+  if (hasRoles && has(own, "controller.listener.names"))
+    return has(own, VOTERS) || voters.length === 0 ? {} : { [VOTERS]: votersText(voters) };
+  const values = new Map(own);
+  applyOverlay(values, node.old);
+  const all = voters.length > 0 ? voters : [{ id, host: LOOPBACK, port: await freePort(world.network, own) }];
+  const overlay = quorumOverlay(values, id, all, own.get("control.plane.listener.name")?.trim() ?? null);
+  if (
+    has(own, "process.roles") &&
+    all.some((voter) => voter.id === id) &&
+    !/controller/.test(own.get("process.roles") ?? "")
+  )
+    throw refusal("broker-role", `node ${id} becomes a voter of the quorum: remove process.roles from its settings`);
+  return overlay;
+}
+
+/** A dynamic quorum has its voters in the log. The address of a single one may be that of a container that is gone. */
+async function storedVoters(world: SetupWorld, { own, origin, places }: Node): Promise<readonly Voter[]> {
+  if (origin !== "kraft") return [];
+  const listener = listOf(own.get("controller.listener.names") ?? "")[0] ?? null;
+  const { voters } = await readKraft(world, places.metadata.from, listener);
+  const [server, ...others] = listOf(own.get(BOOTSTRAP) ?? "");
+  if (voters.length > 1 || others.length > 0) return voters;
+  return server === undefined ? [] : voters.map(({ id }) => ({ id, ...readAddress(server, BOOTSTRAP) }));
+}
+
+/** @throws SettingsError */
+export function readVoters(text: string, where: string): readonly Voter[] {
+  return listOf(text).map((item) => {
+    const [, id, address] = /^(\d{1,9})@(.+)$/.exec(item) ?? [];
+    if (address === undefined) throw new SettingsError(`${where}: ${item} is not id@host:port`);
+    return { id: nodeId(Number(id)), ...readAddress(address, where, item) };
+  });
+}
+
+async function freePort(network: Network, own: Given): Promise<number> {
+  for (const port of lonePorts(own)) {
+    try {
+      await (await network.listen({ host: LOOPBACK, port }, (connection) => connection.close())).close();
+      return port;
+    } catch (error) {
+      if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
+    }
+  }
+  throw refusal("no-port", "no port is free for the controller: name one with --voters");
+}
+
+function settle(source: SettingsSource, given: GivenSettings, places: Places, overlay: Overlay) {
+  redirect(given.values, source.environment, allFolders(places));
+  applyOverlay(given.values, overlay);
+  try {
+    const { settings, warnings } = source.settle(given);
+    const config = nodeConfig(settings);
+    consoleConfig(config);
+    if (hasRegistry(config)) registryConfig(config);
+    return { config, warnings };
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    const lines = error.message.split("\n");
+    throw new TakeoverRefused(
+      lines.map((line) => ({ code: "settings", message: `the node would not start: ${line}` })),
+    );
+  }
+}
+
+function nothingIn(places: Places): TakeoverRefused {
+  const paths = [...new Set(allFolders(places).map(({ from }) => from))].join(", ");
+  return refusal(
+    "no-data",
+    `there is nothing to take over in ${paths}, which has no meta.properties: check log.dirs, and in a container that Kafka's volume is mounted there`,
+  );
+}
+
+const refusal = (code: string, message: string) => new TakeoverRefused([{ code, message }]);
