@@ -8,7 +8,7 @@ import type { PartitionImage } from "./image.js";
 /** "full": it can be read, and has no room for records. "offline": its disk has failed. */
 export type ReplicaCondition = "online" | "full" | "offline";
 
-const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ"); // Kafka's LOST
+const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ"); // (0,1), Kafka's UNASSIGNED: never carry its directory ids over
 const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
 
 type Row = Pick<PartitionImage, "replicas" | "directories">;

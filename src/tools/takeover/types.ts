@@ -127,10 +127,12 @@ export interface NodeSurvey extends Findings {
   readonly folders: readonly FolderSurvey[];
 }
 
-/** Static settings that decide on records and rights, with the values in force, defaults too. None is a secret. */
+/** Static settings that decide on records and rights, as they were given. None is a secret. */
 export interface SettingsSurvey {
   readonly kafka: Values;
   readonly node: Values;
+  /** The node has ACLs, and its controller listener would let any client change them. */
+  readonly isExposed?: boolean;
 }
 
 export interface FolderSurvey extends Findings {
@@ -176,6 +178,9 @@ export interface TakeoverPlan {
   /** Each broker that has replicas, also one that is left out. */
   readonly brokers: readonly { readonly id: NodeId; readonly rack: string | null }[];
   readonly notes: readonly string[];
+  /** Of the first image, where it is not this build's. */
+  readonly featureLevel?: number;
+  readonly report?: TakeoverReport;
 }
 
 export interface PlannedTopic {
@@ -205,5 +210,46 @@ export interface NodeBuilt {
   /** That of its quorum's folder; null without the controller role. */
   readonly quorumDirectory: Uuid | null;
 }
+
+// ---- The report
+
+/** It has no bigint, so it can be printed as JSON. */
+export interface TakeoverReport extends Findings {
+  readonly isDryRun: boolean;
+  /** Null where no metadata could be read. */
+  readonly cluster: ClusterReport | null;
+}
+
+/** Bytes, groups, transactions and retention are those of the surveyed nodes, with one replica of each partition. */
+export interface ClusterReport {
+  readonly origin: Origin;
+  readonly version: string | null;
+  readonly clusterId: string;
+  readonly brokers: readonly NodeId[];
+  /** Those that were surveyed. */
+  readonly nodes: readonly { readonly id: NodeId; readonly isBroker: boolean; readonly stoppedCleanly: boolean }[];
+  readonly topics: number;
+  readonly partitions: number;
+  readonly bytes: number;
+  /** Null where they could not be counted. */
+  readonly groups: number | null;
+  readonly users: number;
+  readonly acls: number;
+  /** The users, clients and addresses that have one. */
+  readonly quotas: number;
+  readonly openTransactions: number;
+  readonly retention: RetentionReport;
+}
+
+/**
+ * What the first retention check deletes. Of that, `overdue` expired long ago, which casts doubt on the given settings,
+ * and `beyondKafka` is what Kafka would keep by them.
+ */
+export type RetentionReport = {
+  readonly [part in "expired" | "overdue" | "beyondKafka"]: {
+    readonly bytes: number;
+    readonly topics: readonly string[];
+  };
+};
 
 export type OnProgress = (progress: { readonly step: string; readonly done: number; readonly all: number }) => void;

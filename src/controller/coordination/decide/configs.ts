@@ -84,7 +84,7 @@ function replayed(image: ClusterImage, records: readonly MetadataRecord[]): Clus
  * The metadata of a cluster always has these settings, from its first record on. min.insync.replicas: controller and leaders must count by the same number, or the controller
  * would hold replicas eligible that the leader no longer waits for (KIP-966). Who may log in by PLAIN: clusters without this entry are older, and accept users as before.
  */
-export function firstSettings(context: DecideContext): ReadonlyMap<string, string> {
+export function firstSettings(context: Pick<DecideContext, "setting">): ReadonlyMap<string, string> {
   return new Map([
     [MIN_ISR, context.setting(MIN_ISR) ?? "1"],
     [PLAIN_STORED, "false"],

@@ -1,0 +1,81 @@
+/**
+ * The brokers' defaults are in no metadata, and the node's may differ from Kafka's: by its file, or by Kafka's version.
+ * Where they do, Kafka's value is stored, which overrides every file.
+ */
+import { firstSettings, MIN_ISR } from "../../../controller/coordination/decide/configs.js";
+import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
+import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../controller/metadata/setting-layers.js";
+import { invalidReason } from "../../../controller/metadata/setting-value.js";
+import { listed } from "../../../platform/format/lists.js";
+import type { Origin } from "../types.js";
+import { raisedToLeast } from "./dynamic-settings.js";
+import type { FindingsBuilder } from "./findings.js";
+import type { Compared, Stored } from "./in-force.js";
+import { STORABLE } from "./survey-settings.js";
+
+export const UNCLEAN = "unclean.leader.election.enable";
+
+/** @param stored what the first image will have; the nodes' side of `nodes` goes by it */
+export function keepKafkasDefaults(
+  origin: Origin,
+  nodes: readonly Compared[],
+  stored: Stored,
+  findings: FindingsBuilder,
+): void {
+  const brokers = nodes.filter(({ survey }) => survey.roles.broker);
+  const lines = new Set<string>();
+  const store = (broker: string, name: string, value: string) => {
+    const wrong = invalidReason(brokerSetting(name) ?? { type: "string" }, value);
+    if (wrong !== null) findings.refuse("invalid-setting", `${name}=${value} in Kafka's settings ${wrong}: correct it`);
+    stored.set("broker", broker, name, value);
+    lines.add(`${name}=${value}${broker === "" ? "" : ` on broker ${broker}`}`);
+  };
+
+  for (const name of STORABLE.filter((one) => one !== MIN_ISR && one !== UNCLEAN)) {
+    const wanted = ({ kafka }: Compared) => raisedToLeast(name, kafka.value(name));
+    const differing = () => brokers.filter((broker) => broker.node.value(name) !== wanted(broker));
+    const [value, ...others] = new Set(brokers.map(wanted));
+    if (value !== undefined && others.length === 0 && differing().length > 0) store("", name, value);
+    for (const broker of differing()) store(String(broker.survey.nodeId), name, wanted(broker));
+  }
+
+  // Controllers go by these two, so there is one value for all. With the lowest minimum, what was writable stays so.
+  const least = Math.min(...(brokers.length > 0 ? brokers : nodes).map(({ kafka }) => Number(kafka.value(MIN_ISR))));
+  const electors = nodes.filter(({ survey }) => (origin === "kraft" ? survey.wasVoter : survey.roles.broker));
+  const isUnclean = (electors.length > 0 ? electors : nodes).every(({ kafka }) => kafka.value(UNCLEAN) === "true");
+  for (const [name, value] of [
+    [MIN_ISR, String(least)],
+    [UNCLEAN, String(isUnclean)],
+  ] as const) {
+    const differs = nodes.some(({ node }) => node.value(name) !== value);
+    removeFromEachBroker(stored, name);
+    if (differs || nodes.some(({ node }) => node.value(name) !== value)) store("", name, value);
+  }
+
+  const first = firstSettings({ setting: () => String(least) });
+  // A Kontiki that lacks one of the others is older, and goes on as it did.
+  for (const [name, value] of first)
+    if (name === MIN_ISR || origin !== "kontiki-zookeeper") stored.set("broker", "", name, value);
+  if (lines.size > 0)
+    findings.note(`kept as in Kafka, by settings of the cluster that override the nodes' files: ${listed([...lines])}`);
+}
+
+/** Deleting a segment that is linked to Kafka's frees nothing, so under pressure one after the other would go. */
+export function keepUnderPressure(nodes: readonly Compared[], stored: Stored, findings: FindingsBuilder): void {
+  let wasDeleting = false;
+  for (const { type, name, values } of stored.all())
+    for (const key of [UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT].filter((one) => values[one]?.trim() === "delete")) {
+      stored.set(type, name, key, null);
+      wasDeleting = true;
+    }
+  const isInFile = nodes.some(({ node }) => node.value(UNDER_PRESSURE) === "delete");
+  if (isInFile) stored.set("broker", "", UNDER_PRESSURE, "keep");
+  if (wasDeleting || isInFile)
+    findings.note(
+      `not carried over: ${UNDER_PRESSURE}=delete (deleting frees no room until "kontiki takeover finish"; set it again after that)`,
+    );
+}
+
+function removeFromEachBroker(stored: Stored, key: string): void {
+  for (const { type, name } of stored.all()) if (type === "broker" && name !== "") stored.set(type, name, key, null);
+}

@@ -1,0 +1,80 @@
+/** The nodes have to be those of one cluster, each with its own folders, and enough of them have to take part. */
+import { groupBy } from "../../../platform/base/group-by.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { named } from "../../../platform/format/lists.js";
+import type { KafkaCluster, NodeSurvey } from "../types.js";
+import type { FindingsBuilder } from "./findings.js";
+import { ascending, brokersWithReplicas, hasCopy } from "./metadata-copy.js";
+import { missingNodes } from "./missing-nodes.js";
+
+/** What a node can tell by itself. */
+export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: FindingsBuilder): void {
+  const { nodeId, folders } = survey;
+  const copy = hasCopy(survey) ? survey.cluster : cluster;
+  const ids = [survey.clusterId, copy.clusterId, ...folders.map(({ clusterId }) => clusterId)];
+  const other = ids.find((id) => id !== null && id !== cluster.clusterId);
+  if (other !== undefined)
+    findings.refuse(
+      "other-cluster",
+      `node ${nodeId} has data of cluster ${other}, and the metadata is that of ${cluster.clusterId}: check ${cluster.origin === "kraft" ? "log.dirs and metadata.log.dir" : "log.dirs, and zookeeper.connect with its chroot,"} on every node`,
+    );
+  if (copy.origin !== cluster.origin)
+    findings.refuse(
+      "other-origin",
+      `the metadata of node ${nodeId} is of the kind "${copy.origin}", and that of others "${cluster.origin}": finish the migration in Kafka first, or give each node the settings that it last ran with`,
+    );
+  for (const folder of folders.filter((one) => one.nodeId !== null && one.nodeId !== nodeId))
+    findings.refuse(
+      "other-node",
+      `${folder.path} belongs to node ${folder.nodeId}, and is given to node ${nodeId}: correct node.id or log.dirs`,
+    );
+  if (!survey.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
+    findings.refuse(
+      "not-a-broker",
+      `node ${nodeId} has replicas, and is to run as a controller only: add broker to its process.roles`,
+    );
+}
+
+/** What only shows when all surveys have come. */
+export function checkAttendance(
+  cluster: KafkaCluster,
+  surveys: readonly NodeSurvey[],
+  without: readonly NodeId[],
+  findings: FindingsBuilder,
+): void {
+  const present = surveys.map(({ nodeId }) => nodeId);
+  for (const id of present.filter((one, i) => present.indexOf(one) !== i))
+    findings.refuse("duplicate-node", `two nodes have the id ${id}: give each the node.id that it had in Kafka`);
+  for (const id of without.filter((one) => present.includes(one)))
+    findings.refuse("left-out-but-here", `node ${id} takes part, and is left out: remove it from --without`);
+  const missing = missingNodes(surveys, { without });
+  if (missing.length > 0)
+    findings.refuse(
+      "missing-node",
+      `the takeover has not run on ${named("node", missing)}: run it on all nodes at the same time, or leave out one that is gone with --without`,
+    );
+  checkVoters(surveys, without, findings);
+  for (const { id } of cluster.brokers.filter((one) => ![...present, ...without, ...missing].includes(one.id)))
+    findings.noteFor(String(id), (ids) => `brokers that have no replicas and took no part are forgotten: ${ids}`);
+}
+
+function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[], findings: FindingsBuilder): void {
+  const views = groupBy(surveys, ({ voters }) => ascending(voters).join(", "));
+  if (views.size > 1) {
+    const each = Array.from(views, ([voters, nodes]) => `${voters} on ${named("node", nodes.map(idOf))}`);
+    return findings.refuse("other-voters", `the voters differ (${each.join("; ")}): give all nodes the same ones`);
+  }
+  const voters = ascending(surveys.flatMap((survey) => survey.voters));
+  const gone = voters.filter((id) => without.includes(id));
+  if (gone.length > 0 && gone.length * 2 >= voters.length)
+    findings.refuse(
+      "no-quorum",
+      `without ${named("node", gone)}, the ${named("voter", voters)} could elect no leader: most of them have to take part`,
+    );
+  for (const { nodeId } of surveys.filter((one) => voters.includes(one.nodeId) && !one.roles.controller))
+    findings.refuse("not-a-controller", `node ${nodeId} is a voter: add controller to its process.roles`);
+}
+
+function idOf({ nodeId }: NodeSurvey): NodeId {
+  return nodeId;
+}

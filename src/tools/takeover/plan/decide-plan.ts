@@ -1,0 +1,114 @@
+/**
+ * The door of `plan/`: all surveys go in, and the plan or the refusals come out. It is pure.
+ *
+ *   which copy of the metadata counts ─▶ the nodes agree ─▶ settings ─▶ logs by topic ─▶ who may lead ─▶ retention
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
+import type { KafkaCluster, NodeSurvey, Refusal, TakeoverPlan, TakeoverReport } from "../types.js";
+import { checkAttendance, checkNode } from "./check-nodes.js";
+import { FindingsBuilder } from "./findings.js";
+import { firstRetention } from "./first-retention.js";
+import { type FoundLog, logsOf, matchLogs } from "./found-logs.js";
+import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./metadata-copy.js";
+import { PlannedSettings } from "./plan-settings.js";
+import { planTopic } from "./plan-topic.js";
+import { clusterReport } from "./report.js";
+
+export interface PlanOptions {
+  /** Nodes that are gone. */
+  readonly without: readonly NodeId[];
+  readonly nowMs: number;
+  /** There is only one node's survey, so nothing is said about the others. */
+  readonly isDryRun?: boolean;
+}
+
+export interface PlanDecision {
+  /** Null with a refusal, and in a dry run. */
+  readonly plan: TakeoverPlan | null;
+  /** Those of the surveys, of their folders and of their metadata too. */
+  readonly refusals: readonly Refusal[];
+  readonly report: TakeoverReport;
+}
+
+/** A client can write any producer id. No cluster has handed out one this high, and the ids above it must not run out. */
+const PRODUCER_ID_MAX = 2n ** 62n;
+
+export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): PlanDecision {
+  const { without, nowMs, isDryRun = false } = options;
+  const surveys = [...given].sort((a, b) => a.nodeId - b.nodeId);
+  const cluster = countingCopy(surveys);
+  const findings = findingsOf(surveys, cluster);
+  if (cluster === null) {
+    if (findings.build().refusals.length === 0)
+      findings.refuse("no-metadata", "no copy of Kafka's metadata was found: check metadata.log.dir and log.dirs");
+    const report = { ...findings.build(), isDryRun, cluster: null };
+    return { plan: null, refusals: report.refusals, report };
+  }
+
+  for (const survey of surveys) checkNode(cluster, survey, findings);
+  if (!isDryRun) {
+    checkAttendance(cluster, surveys, without, findings);
+    checkCopy(cluster, surveys, findings);
+  }
+  const settings = new PlannedSettings(cluster, surveys, findings);
+  const logs = logsOf(surveys);
+  const found = matchLogs(cluster, logs, findings);
+  const attendance = { present: surveys.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
+  const topics = found.map((topic) => planTopic(topic, settings.policyOf(topic.name), attendance, findings));
+  const retention = firstRetention(found, settings, nowMs, findings);
+
+  const { refusals, notes } = findings.build();
+  const report = { refusals, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
+  if (isDryRun || refusals.length > 0) return { plan: null, refusals, report };
+  const brokers = surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
+  const plan: TakeoverPlan = {
+    origin: cluster.origin,
+    clusterId: cluster.clusterId,
+    ...(cluster.featureLevel === undefined ? {} : { featureLevel: cluster.featureLevel }),
+    topics,
+    kept: settings.kept,
+    nextProducerId: nextProducerId(cluster, logs),
+    brokers: ascending([...brokersWithReplicas(cluster), ...brokers]).map((id) => ({
+      id,
+      rack: rackOf(id, cluster, surveys),
+    })),
+    notes,
+    report,
+  };
+  return { plan, refusals, report };
+}
+
+function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | null): FindingsBuilder {
+  const findings = new FindingsBuilder();
+  for (const { cluster } of surveys)
+    if (cluster !== null) findings.include(cluster === counting ? cluster : { refusals: cluster.refusals, notes: [] });
+  for (const survey of surveys) {
+    // The nodes' folders often have the same path.
+    const here = (text: string) => (surveys.length > 1 ? `node ${survey.nodeId}: ${text}` : text);
+    const isOfMetadata = (message: string) => survey.cluster?.refusals.some((one) => one.message === message) === true;
+    for (const { refusals, notes } of [survey, ...survey.folders]) {
+      for (const { code, message } of refusals) if (!isOfMetadata(message)) findings.refuse(code, here(message));
+      for (const note of notes) if (survey.cluster?.notes.includes(note) !== true) findings.note(here(note));
+    }
+  }
+  return findings;
+}
+
+/** What a survey has refused, it may have left out. That is not reported again as a missing log. */
+function hasAllLogs({ roles, refusals, folders }: NodeSurvey): boolean {
+  return (
+    roles.broker && (folders.length > 0 || refusals.length === 0) && folders.every((one) => one.refusals.length === 0)
+  );
+}
+
+function nextProducerId(cluster: KafkaCluster, logs: readonly FoundLog[]): bigint {
+  return logs.reduce(
+    (next, { highestProducerId: id }) => (id >= next && id < PRODUCER_ID_MAX ? id + 1n : next),
+    cluster.nextProducerId,
+  );
+}
+
+function rackOf(id: NodeId, cluster: KafkaCluster, surveys: readonly NodeSurvey[]): string | null {
+  const given = surveys.find(({ nodeId }) => nodeId === id)?.settings.node["broker.rack"];
+  return given ?? cluster.brokers.find((broker) => broker.id === id)?.rack ?? null;
+}

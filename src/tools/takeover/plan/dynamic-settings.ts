@@ -1,0 +1,153 @@
+/** Kafka's dynamic settings, checked as if a client had set them here. No message shows a value that may be a secret. */
+import { wrongTopicSetting } from "../../../controller/coordination/decide/configs.js";
+import { brokerSetting } from "../../../controller/metadata/broker-settings.js";
+import { clientMetricsSetting } from "../../../controller/metadata/client-metrics-settings.js";
+import { CORDONED } from "../../../controller/metadata/cordon.js";
+import { droppedText } from "../../../controller/metadata/dropped-settings.js";
+import { groupSetting, wrongGroupSetting } from "../../../controller/metadata/group-settings.js";
+import { invalidReason } from "../../../controller/metadata/setting-value.js";
+import { TOPIC_SETTINGS, topicSetting } from "../../../controller/metadata/topic-settings.js";
+import { counted } from "../../../platform/base/counted.js";
+import { groupBy } from "../../../platform/base/group-by.js";
+import { LEAST, settingsFor } from "../../copy/settings.js";
+import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
+import type { FindingsBuilder } from "./findings.js";
+import { OF_LISTENERS } from "./survey-settings.js";
+
+const TOPIC_DEFAULTS = new Map(TOPIC_SETTINGS.map((setting) => [setting.name, setting.default]));
+const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable"];
+const TIMESTAMP_DIFFERENCE = "message.timestamp.difference.max.ms";
+
+interface LeftOut {
+  readonly key: string;
+  readonly of: Kept["type"];
+  readonly why: string;
+}
+
+interface Check {
+  readonly surveys: readonly NodeSurvey[];
+  readonly findings: FindingsBuilder;
+  readonly leftOut: LeftOut[];
+}
+
+/** ACLs, users and quotas were checked when they were read, and so was all that a Kontiki has stored. */
+export function checkedKept(
+  cluster: KafkaCluster,
+  surveys: readonly NodeSurvey[],
+  findings: FindingsBuilder,
+): readonly Kept[] {
+  const topics = new Set(cluster.topics.map(({ name }) => name));
+  const current = cluster.kept.filter(({ type, name }) => type !== "topic" || topics.has(name));
+  for (const { type, name, values } of current)
+    if (type === "topic" && TIERED.some((key) => values[key]?.trim().toLowerCase() === "true"))
+      findings.refuseFor(
+        name,
+        "tiered-topic",
+        (names) => `tiered topics have only their newest records on disk: ${names}. "kontiki copy" reads all of them`,
+      );
+  if (cluster.origin === "kontiki-zookeeper") return current;
+
+  const check: Check = { surveys, findings, leftOut: [] };
+  const kept = current.map((entry) => ({ ...entry, values: checkedValues(entry, check) }));
+  for (const same of groupBy(check.leftOut, ({ key, of, why }) => `${key} ${of} ${why}`).values())
+    for (const { key, of, why } of same.slice(0, 1)) {
+      const owners =
+        of === "broker" ? "the brokers" : counted(same.length, of === "client-metrics" ? "subscription" : of);
+      findings.note(`not carried over: ${key} of ${owners} (${why})`);
+    }
+  return kept;
+}
+
+function checkedValues(entry: Kept, check: Check): Values {
+  if (entry.type === "topic") return ofTopic(entry, check);
+  const entries = Object.entries(entry.values).flatMap(([key, given]) => {
+    const value = entry.type === "broker" ? ofBroker(entry, key, given, check) : ofOther(entry, key, given, check);
+    return value === null ? [] : [[key, value] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function ofTopic(entry: Kept, check: Check): Values {
+  const { [TIMESTAMP_DIFFERENCE]: difference, ...others } = entry.values;
+  const limits =
+    difference === undefined
+      ? {}
+      : { "message.timestamp.after.max.ms": difference, "message.timestamp.before.max.ms": difference };
+  const source = Object.entries({ ...limits, ...others }).map(([name, value]) => ({ name, value, isOwn: true }));
+  const { kept, raised, leftOut } = settingsFor(source, TOPIC_DEFAULTS);
+  for (const { name: key } of leftOut)
+    check.leftOut.push({ key, of: "topic", why: topicSetting(key) === null ? whyUnknown(key) : "no effect here" });
+  for (const { name: key, value } of raised)
+    check.findings.noteFor(entry.name, (names) => `${key} is raised to ${value}, its least value here: ${names}`);
+  const values = kept.map(({ name, value }) => [name, value ?? ""] as const);
+  for (const [key, value] of values) refuseWrong(entry, key, wrongTopicSetting(key, value, entry.name), check);
+  return Object.fromEntries(values);
+}
+
+function ofBroker(entry: Kept, key: string, given: string, check: Check): string | null {
+  const leaveOut = (why: string) => {
+    check.leftOut.push({ key, of: "broker", why });
+    return null;
+  };
+  if (OF_LISTENERS.test(key)) return demandInFile(entry, key, given.trim(), check);
+  // It is carried over as the two limits that have replaced it.
+  if (key === `log.${TIMESTAMP_DIFFERENCE}`) return null;
+  const setting = brokerSetting(key);
+  if (setting?.update === "read-only" || /^(listener\.name\.|ssl\.|sasl\.)/.test(key))
+    return leaveOut("it is read at the start: put it into the node's file");
+  if (setting === null) return leaveOut(whyUnknown(key));
+  if (key === CORDONED && given.trim() !== "*")
+    return given.trim() === "" ? null : leaveOut("it names Kafka's folders");
+  if (setting.update === "per-broker" && entry.name === "") return leaveOut("it is set for each broker");
+  const value = raisedToLeast(key, given);
+  if (value !== given) check.findings.note(`${key} is raised to ${value}, its least value here`);
+  refuseWrong(entry, key, invalidReason(setting, value), check);
+  return value;
+}
+
+/** As `copy` does for the topic's setting that this one is the default of. */
+export function raisedToLeast(key: string, value: string): string {
+  const ofTopics = TOPIC_SETTINGS.find(({ synonyms }) => synonyms[0]?.name === key);
+  const least = LEAST.get(ofTopics?.name ?? "") ?? -Infinity;
+  return Number(value) < least ? String(least) : value;
+}
+
+function demandInFile({ name }: Kept, key: string, value: string, { surveys, findings }: Check): null {
+  for (const { nodeId, roles, settings } of surveys) {
+    const isMeant = roles.broker && (name === "" || name === String(nodeId));
+    if (isMeant && settings.node[key] !== value && settings.kafka[key] !== value)
+      findings.refuseFor(
+        String(nodeId),
+        "setting-differs",
+        (ids) =>
+          `${key} was changed while Kafka ran, and is read at the start here: set ${key}=${value} on node ${ids}`,
+      );
+  }
+  return null;
+}
+
+function ofOther(entry: Kept, key: string, value: string, check: Check): string | null {
+  if (entry.type !== "group" && entry.type !== "client-metrics") return value;
+  const setting = entry.type === "group" ? groupSetting(key) : clientMetricsSetting(key);
+  if (setting === null) {
+    check.leftOut.push({ key, of: entry.type, why: whyUnknown(key) });
+    return null;
+  }
+  // A group's value outside the broker's bounds counts as the nearest one inside.
+  const wrong = entry.type === "group" ? wrongGroupSetting(key, value, () => null) : invalidReason(setting, value);
+  refuseWrong(entry, key, wrong, check);
+  return value;
+}
+
+function refuseWrong({ type, name }: Kept, key: string, wrong: string | null, { findings }: Check): void {
+  if (wrong === null) return;
+  findings.refuseFor(
+    name === "" ? "all brokers" : `${type} ${name}`,
+    "invalid-setting",
+    (names) => `${key} of ${names}: ${wrong}. Change it in Kafka first, with kafka-configs.sh`,
+  );
+}
+
+function whyUnknown(key: string): string {
+  return droppedText(key) === null ? "unknown here" : "no longer a setting";
+}

@@ -1,0 +1,60 @@
+/** Collects what the parts of the plan find. A cause is said once, with all the topics or nodes that it concerns. */
+import { someNames } from "../../../platform/format/lists.js";
+import type { Findings, Refusal } from "../types.js";
+
+/** Makes a message from a list of names. */
+type Sentence = (names: string) => string;
+
+interface Cause {
+  /** Null for a note. */
+  readonly code: string | null;
+  readonly sentence: Sentence;
+  readonly names: Set<string>;
+}
+
+export class FindingsBuilder {
+  readonly #causes = new Map<string, Cause>();
+
+  refuse(code: string, message: string): void {
+    this.#add(code, () => message, "");
+  }
+
+  /** Calls with the same sentence make one refusal. */
+  refuseFor(name: string, code: string, sentence: Sentence): void {
+    this.#add(code, sentence, name);
+  }
+
+  note(message: string): void {
+    this.#add(null, () => message, "");
+  }
+
+  noteFor(name: string, sentence: Sentence): void {
+    this.#add(null, sentence, name);
+  }
+
+  include({ refusals, notes }: Findings): void {
+    for (const { code, message } of refusals) this.refuse(code, message);
+    for (const note of notes) this.note(note);
+  }
+
+  build(): Findings {
+    const refusals: Refusal[] = [];
+    const notes: string[] = [];
+    for (const { code, sentence, names } of this.#causes.values()) {
+      const message = sentence(someNames([...names]));
+      if (code === null) notes.push(message);
+      else refusals.push({ code, message });
+    }
+    return { refusals, notes };
+  }
+
+  #add(code: string | null, sentence: Sentence, name: string): void {
+    const key = `${code} ${sentence("")}`;
+    const cause = this.#causes.get(key) ?? { code, sentence, names: new Set<string>() };
+    this.#causes.set(key, cause);
+    cause.names.add(name);
+  }
+}
+
+/** The way round most faults of a stopped Kafka: it mends them itself. */
+export const RUN_KAFKA_AGAIN = "start Kafka again, wait until all replicas are in sync, and stop it in order";

@@ -1,0 +1,54 @@
+/** All that the first image keeps by name and value, and the settings of topics that follow from it. */
+import { MIN_ISR } from "../../../controller/coordination/decide/configs.js";
+import { listOf } from "../../../controller/metadata/setting-value.js";
+import { internalTopicSettings } from "../../../controller/metadata/topic-name.js";
+import { topicSetting } from "../../../controller/metadata/topic-settings.js";
+import type { KafkaCluster, Kept, NodeSurvey } from "../types.js";
+import { keepKafkasDefaults, keepUnderPressure, UNCLEAN } from "./broker-defaults.js";
+import { checkedKept } from "./dynamic-settings.js";
+import type { FindingsBuilder } from "./findings.js";
+import { type Compared, InForce, Stored } from "./in-force.js";
+import type { TopicPolicy } from "./plan-topic.js";
+import { checkExposure, checkStaticSettings } from "./static-settings.js";
+
+export class PlannedSettings {
+  readonly nodes: readonly Compared[];
+  readonly #stored: { readonly kafka: Stored; readonly node: Stored };
+
+  constructor(cluster: KafkaCluster, surveys: readonly NodeSurvey[], findings: FindingsBuilder) {
+    const stored = { kafka: new Stored(cluster.kept), node: new Stored(checkedKept(cluster, surveys, findings)) };
+    this.#stored = stored;
+    this.nodes = surveys.map((survey) => ({
+      survey,
+      kafka: InForce.ofKafka(stored.kafka, survey, cluster),
+      node: InForce.ofNode(stored.node, survey),
+    }));
+    keepKafkasDefaults(cluster.origin, this.nodes, stored.node, findings);
+    keepUnderPressure(this.nodes, stored.node, findings);
+    const hasAcls = cluster.kept.some(({ type }) => type === "acl");
+    for (const node of this.nodes) {
+      if (node.survey.roles.broker) checkStaticSettings(node, hasAcls, findings);
+      checkExposure(node, findings);
+    }
+  }
+
+  get kept(): readonly Kept[] {
+    return this.#stored.node.all();
+  }
+
+  /** A topic's setting on one node. `isOwn`: the metadata has it for this topic, so no file can change it. */
+  ofTopic(side: "kafka" | "node", on: Compared, topic: string, name: string): { value: string; isOwn: boolean } {
+    const own = this.#stored[side].of("topic", topic)[name] ?? internalTopicSettings(topic).get(name);
+    if (own !== undefined) return { value: own.trim(), isOwn: true };
+    return { value: on[side].value(topicSetting(name)?.synonyms[0]?.name ?? name), isOwn: false };
+  }
+
+  policyOf(topic: string): TopicPolicy {
+    const values = (name: string) => this.nodes.map((node) => this.ofTopic("node", node, topic, name).value);
+    return {
+      isCompacted: values("cleanup.policy").some((policy) => listOf(policy).includes("compact")),
+      minIsr: Number(values(MIN_ISR)[0]),
+      electsUnclean: values(UNCLEAN)[0]?.toLowerCase() === "true",
+    };
+  }
+}

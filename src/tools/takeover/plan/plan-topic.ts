@@ -1,0 +1,103 @@
+/** A topic as the new cluster starts with it, or the reasons why it cannot be taken over. */
+import { REPLICAS_MAX } from "../../../controller/metadata/partition-columns.js";
+import { topicNameFault } from "../../../controller/metadata/topic-name.js";
+import { named } from "../../../platform/format/lists.js";
+import type { PlannedPartition, PlannedTopic } from "../types.js";
+import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
+import type { FoundTopic } from "./found-logs.js";
+import { type Attendance, type Doubt, settlePartition } from "./settle-partition.js";
+
+/** Of the settings in force. */
+export interface TopicPolicy {
+  readonly isCompacted: boolean;
+  readonly minIsr: number;
+  readonly electsUnclean: boolean;
+}
+
+const DOUBTS: { readonly [doubt in Doubt]: (partitions: string, brokers: string) => string } = {
+  "missing-log": (partitions, brokers) =>
+    `Kafka counts on logs that are missing on ${brokers}, or have another topic id: ${partitions}. Check that log.dirs names all folders, and that their disks are mounted; else ${RUN_KAFKA_AGAIN}`,
+  "only-left-out": (partitions, brokers) =>
+    `without ${brokers}, no replica has all committed records of ${partitions}: take it over too, or give those records up in Kafka first, by an unclean election or by deleting the topic`,
+  "left-out-after-crash": (partitions, brokers) =>
+    `without ${brokers}, committed records of ${partitions} may be lost, since no other in-sync replica stopped cleanly: take it over too, or run Kafka without it until these partitions have leaders, and stop it in order`,
+  "no-candidate": (partitions) => `Kafka knows no replica that may lead ${partitions}: ${RUN_KAFKA_AGAIN}`,
+  "old-metadata": (partitions, brokers) =>
+    `the logs on ${brokers} have records of a later leader than the metadata knows, so it may be an old copy: ${partitions}. Give the latest metadata, or ${RUN_KAFKA_AGAIN}`,
+};
+
+export function planTopic(
+  topic: FoundTopic,
+  policy: TopicPolicy,
+  attendance: Attendance,
+  findings: FindingsBuilder,
+): PlannedTopic {
+  checkShape(topic, findings);
+  const partitions = topic.partitions.map((partition, index): PlannedPartition => {
+    const name = `${topic.name}-${index}`;
+    const logs = topic.logs.get(index) ?? [];
+    const { replicas, leaderEpoch, partitionEpoch } = partition;
+    // A replica that is still being added has no log yet, and the move is refused already.
+    const settled = partition.isMoving ? null : settlePartition(partition, logs, attendance);
+    if (settled?.ok === false)
+      findings.refuseFor(name, settled.doubt, (names) =>
+        DOUBTS[settled.doubt](names, named("broker", settled.brokers)),
+      );
+    const planned = {
+      replicas,
+      isr: settled?.ok === true ? settled.isr : [],
+      leaderEpoch: Math.max(leaderEpoch, ...logs.map(({ highestEpoch }) => highestEpoch)) + 1,
+      partitionEpoch: Math.max(0, partitionEpoch + 1),
+    };
+    if (settled?.ok === true) noteRisks(name, planned, policy, attendance, findings);
+    return planned;
+  });
+  return { name: topic.name, id: topic.id, isCompacted: policy.isCompacted, partitions };
+}
+
+function checkShape({ name, partitions }: FoundTopic, findings: FindingsBuilder): void {
+  if (partitions.some(({ isMoving }) => isMoving))
+    findings.refuseFor(
+      name,
+      "reassignment",
+      (names) => `replicas are being moved: ${names}. Start Kafka again, and let the move finish or cancel it`,
+    );
+  if (partitions.some(({ replicas }) => replicas.length > REPLICAS_MAX))
+    findings.refuseFor(
+      name,
+      "too-many-replicas",
+      (names) => `a partition can have at most ${REPLICAS_MAX} replicas: ${names}. Reassign them in Kafka first`,
+    );
+  const isMalformed =
+    topicNameFault(name) !== null ||
+    partitions.length === 0 ||
+    partitions.some(({ replicas }) => replicas.length === 0 || new Set(replicas).size < replicas.length);
+  if (isMalformed)
+    findings.refuseFor(
+      name,
+      "malformed-topic",
+      (names) => `topics have an invalid name, no partitions or invalid replicas: ${names}. Delete them in Kafka first`,
+    );
+}
+
+function noteRisks(
+  name: string,
+  { replicas, isr }: PlannedPartition,
+  { minIsr, electsUnclean }: TopicPolicy,
+  { without }: Attendance,
+  findings: FindingsBuilder,
+): void {
+  const remaining = replicas.filter((id) => !without.includes(id));
+  if (remaining.length < Math.min(minIsr, replicas.length))
+    findings.noteFor(
+      name,
+      (names) =>
+        `fewer replicas remain than min.insync.replicas, so nothing is committed until a broker replaces the one that is left out: ${names}`,
+    );
+  if (electsUnclean && isr.length < replicas.length)
+    findings.noteFor(
+      name,
+      (names) =>
+        `with unclean.leader.election.enable=true, a replica that is behind leads if its broker starts first, as in Kafka. Start ${named("broker", isr)} first for ${names}`,
+    );
+}

@@ -1,0 +1,78 @@
+/** What a node reads from its file alone cannot be stored for it. Where that would do harm, the line to add is named. */
+import { readSuperUsers } from "../../../protocol/security/principal.js";
+import type { FindingsBuilder } from "./findings.js";
+import type { Compared } from "./in-force.js";
+import { READ_AT_START, type Tolerance } from "./survey-settings.js";
+
+const AUTHORIZER = "authorizer.class.name";
+const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const UNRULED = "allow.everyone.if.no.acl.found";
+
+export function checkStaticSettings(broker: Compared, hasAcls: boolean, findings: FindingsBuilder): void {
+  const { survey, kafka, node } = broker;
+  for (const [name, tolerance] of READ_AT_START) {
+    const [was, is] = [kafka.value(name), node.value(name)];
+    if (was === is) continue;
+    if (!isTolerated(tolerance, Number(was), Number(is))) refuseDifference(broker, name, findings);
+    else findings.noteFor(String(survey.nodeId), (ids) => `${name} was ${was} in Kafka, and is ${is} on node ${ids}`);
+  }
+  checkRights(broker, hasAcls, findings);
+}
+
+function isTolerated(tolerance: Tolerance, was: number, is: number): boolean {
+  return tolerance === "any" || (tolerance === "at-least" && is >= was) || (tolerance === "at-most" && is <= was);
+}
+
+function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuilder): void {
+  const { survey, kafka, node } = broker;
+  const id = String(survey.nodeId);
+  const refuse = (sentence: (ids: string) => string) => findings.refuseFor(id, "authorizer", sentence);
+  const [had, has] = [kafka.value(AUTHORIZER) !== "", node.value(AUTHORIZER) !== ""];
+  const line = `${AUTHORIZER}=${STANDARD_AUTHORIZER}`;
+  if (had && !has)
+    return refuse((ids) => `Kafka has an authorizer, and node ${ids} would allow everything: add ${line}`);
+  if (has && !had)
+    return refuse(
+      (ids) =>
+        `node ${ids} has an authorizer, and Kafka's settings have none, so clients may be locked out: remove ${AUTHORIZER} until the takeover is done, or add it to Kafka's settings if Kafka had it`,
+    );
+  if (!has) {
+    if (!hasAcls) return;
+    if (kafka.given(AUTHORIZER) === "" || node.given(AUTHORIZER) === "")
+      return findings.note("the ACLs are carried over, and have no effect without an authorizer");
+    return refuse(
+      (ids) =>
+        `the cluster has ACLs, and node ${ids} would allow everything: add ${line} and Kafka's super.users, or the line "${AUTHORIZER}=" if Kafka ran without an authorizer`,
+    );
+  }
+  if (kafka.value(UNRULED) !== node.value(UNRULED)) refuseDifference(broker, UNRULED, findings);
+  const [were, are] = [superUsers(kafka.value("super.users")), superUsers(node.value("super.users"))];
+  if (were.some((user) => !are.includes(user))) refuseDifference(broker, "super.users", findings);
+  for (const user of are.filter((one) => !were.includes(one)))
+    findings.noteFor(user, (users) => `super users that Kafka did not have: ${users}`);
+}
+
+/** A new cluster is refused this when its first broker registers. The first image has brokers already. */
+export function checkExposure({ survey }: Compared, findings: FindingsBuilder): void {
+  if (survey.settings.isExposed === true)
+    findings.refuseFor(
+      String(survey.nodeId),
+      "exposed-controllers",
+      (ids) =>
+        `any client that reaches the controller listener could change the ACLs, because it accepts plaintext: on node ${ids}, make it SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes reach it`,
+    );
+}
+
+function superUsers(text: string): readonly string[] {
+  const users = readSuperUsers(text);
+  return "wrong" in users ? [text] : [...users];
+}
+
+function refuseDifference({ survey, kafka, node }: Compared, name: string, findings: FindingsBuilder): void {
+  const [was, is] = [kafka.value(name), node.value(name)];
+  findings.refuseFor(
+    String(survey.nodeId),
+    "setting-differs",
+    (ids) => `${name} would be ${is === "" ? "empty" : is} on node ${ids}, unlike in Kafka: add ${name}=${was}`,
+  );
+}

@@ -1,0 +1,76 @@
+/** The static settings that the plan compares between Kafka and the node that takes its place. */
+import { TOPIC_SETTINGS } from "../../../controller/metadata/topic-settings.js";
+import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
+import { exposureOf } from "../../../protocol/security/exposed-controllers.js";
+import { ABOUT_RECORDS } from "../../copy/settings.js";
+import type { SettingsSurvey, Values } from "../types.js";
+
+const OF_TOPICS: readonly string[] = [
+  ...ABOUT_RECORDS,
+  "message.timestamp.after.max.ms",
+  "message.timestamp.before.max.ms",
+  "min.insync.replicas",
+  "unclean.leader.election.enable",
+];
+
+/** These can be stored in the metadata, where they override a node's file. Each by the name that can be stored. */
+export const STORABLE: readonly string[] = [
+  ...TOPIC_SETTINGS.filter(({ name }) => OF_TOPICS.includes(name)).flatMap(({ synonyms }) => synonyms[0]?.name ?? []),
+  "producer.id.expiration.ms",
+];
+
+/** How the node's value may relate to Kafka's. With "any", a difference is only noted. */
+export type Tolerance = "same" | "at-least" | "at-most" | "any";
+
+/** These are read from a node's file alone. The partitions of an internal topic that exists are counted, not set. */
+export const READ_AT_START: ReadonlyMap<string, Tolerance> = new Map([
+  ["auto.create.topics.enable", "same"],
+  ["default.replication.factor", "any"],
+  ["delete.topic.enable", "same"],
+  ["group.max.session.timeout.ms", "at-least"],
+  ["group.max.size", "at-least"],
+  ["group.min.session.timeout.ms", "at-most"],
+  ["log.cleaner.enable", "same"],
+  ["num.partitions", "any"],
+  ["offset.metadata.max.bytes", "at-least"],
+  ["offsets.retention.minutes", "at-least"],
+  ["sasl.kerberos.principal.to.local.rules", "same"],
+  ["socket.request.max.bytes", "at-least"],
+  ["ssl.principal.mapping.rules", "same"],
+  ["transaction.max.timeout.ms", "at-least"],
+  ["transactional.id.expiration.ms", "at-least"],
+]);
+
+/** Kafka changes these while it runs, and a node does not. They decide where clients connect, and who is let in. */
+export const OF_LISTENERS =
+  /^(advertised\.listeners|listeners|listener\.security\.protocol\.map|(listener\.name\..+\.)?(ssl\.client\.auth|sasl\.enabled\.mechanisms|principal\.builder\.class))$/;
+
+const SURVEYED: ReadonlySet<string> = new Set([
+  ...STORABLE,
+  ...READ_AT_START.keys(),
+  UNDER_PRESSURE,
+  "allow.everyone.if.no.acl.found",
+  "authorizer.class.name",
+  "broker.rack",
+  "inter.broker.protocol.version",
+  "log.message.timestamp.difference.max.ms",
+  "log.retention.check.interval.ms",
+  "log.retention.hours",
+  "log.retention.minutes",
+  "super.users",
+]);
+
+/** Both are as they were given, without defaults. Only names from the lists above leave the node, so no secret does. */
+export function surveySettings(kafkaSettings: Values, nodeSettings: Values): SettingsSurvey {
+  const exposure = exposureOf((name) => nodeSettings[name]?.trim() ?? null);
+  return {
+    kafka: surveyed(kafkaSettings),
+    node: surveyed(nodeSettings),
+    ...(exposure?.isRefused === true ? { isExposed: true } : {}),
+  };
+}
+
+function surveyed(given: Values): Values {
+  const entries = Object.entries(given).filter(([name]) => SURVEYED.has(name) || OF_LISTENERS.test(name));
+  return Object.fromEntries(entries.map(([name, value]) => [name, value.trim()]));
+}
