@@ -1,0 +1,121 @@
+/** Surveys of small clusters, written by what differs from the plain case. */
+import { nodeId, type NodeId, uuid } from "../../../../src/platform/base/ids.js";
+import { decidePlan, type PlanOptions } from "../../../../src/tools/takeover/plan/decide-plan.js";
+import { surveySettings } from "../../../../src/tools/takeover/plan/survey-settings.js";
+import type {
+  KafkaCluster,
+  KafkaPartition,
+  KafkaTopic,
+  Kept,
+  LogSurvey,
+  NodeSurvey,
+  TakeoverPlan,
+  Values,
+} from "../../../../src/tools/takeover/types.js";
+
+export const NOW_MS = Date.UTC(2026, 5, 1);
+export const DAY_MS = 86_400_000;
+export const CLUSTER_ID = "Nap71sAAAAAAAAAAAAAAAA";
+
+export const ids = (...numbers: readonly number[]): NodeId[] => numbers.map(nodeId);
+export const idOf = (name: string) => uuid(name.padEnd(22, "A"));
+
+export function partition(replicas: readonly number[], more: Partial<KafkaPartition> = {}): KafkaPartition {
+  const all = ids(...replicas);
+  const plain = { elr: [], lastKnownElr: [], leader: null, leaderEpoch: 5, partitionEpoch: 9, isMoving: false };
+  return { replicas: all, isr: all, ...plain, ...more };
+}
+
+export function topic(name: string, ...partitions: readonly KafkaPartition[]): KafkaTopic {
+  return { name, id: idOf(name), partitions };
+}
+
+export function cluster(more: Partial<KafkaCluster> = {}): KafkaCluster {
+  return {
+    origin: "kraft",
+    clusterId: CLUSTER_ID,
+    version: "4.3",
+    rank: [3, 100n],
+    voters: [],
+    brokers: [],
+    topics: [topic("orders", partition([1]))],
+    kept: [],
+    nextProducerId: 1000n,
+    refusals: [],
+    notes: [],
+    ...more,
+  };
+}
+
+export function log(name: string, more: Partial<LogSurvey> = {}): LogSurvey {
+  return {
+    topic: name,
+    partition: 0,
+    topicId: idOf(name),
+    start: 0,
+    end: 100,
+    lastEpoch: 5,
+    highestEpoch: more.lastEpoch ?? 5,
+    highestProducerId: -1n,
+    bytes: 1024,
+    segments: [{ base: 0, bytes: 1024, newestMs: NOW_MS }],
+    openProducers: [],
+    ...more,
+  };
+}
+
+export interface NodeOptions extends Partial<NodeSurvey> {
+  /** By default one for each of its replicas. */
+  readonly logs?: readonly LogSurvey[];
+  readonly stoppedCleanly?: boolean;
+  readonly kafka?: Values;
+  /** By default Kafka's. */
+  readonly node?: Values;
+}
+
+export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}): NodeSurvey {
+  const own = of.topics.flatMap(({ name, id: topicId, partitions }) =>
+    partitions.flatMap(({ replicas }, index) =>
+      replicas.includes(nodeId(id)) ? [log(name, { partition: index, topicId })] : [],
+    ),
+  );
+  const { logs = own, stoppedCleanly = true, kafka = {}, node = kafka, ...more } = options;
+  const identity = { nodeId: nodeId(id), clusterId: CLUSTER_ID, refusals: [], notes: [] };
+  return {
+    ...identity,
+    roles: { broker: true, controller: true },
+    voters: ids(id),
+    wasVoter: of.origin === "kraft",
+    cluster: of,
+    settings: surveySettings(kafka, node),
+    folders: [{ ...identity, path: "/data", stoppedCleanly, logs }],
+    ...more,
+  };
+}
+
+/** The nodes 1, 2 and 3, all voters. */
+export function three(of: KafkaCluster, each: Readonly<Record<number, NodeOptions>> = {}): NodeSurvey[] {
+  return [1, 2, 3].map((id) => survey(id, of, { voters: ids(1, 2, 3), ...each[id] }));
+}
+
+export function decide(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}) {
+  return decidePlan(surveys, { without: [], nowMs: NOW_MS, ...options });
+}
+
+export function planOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): TakeoverPlan {
+  const { plan, refusals } = decide(surveys, options);
+  if (plan === null) throw new Error(refusals.map(({ message }) => message).join("\n"));
+  return plan;
+}
+
+export function codesOf(surveys: readonly NodeSurvey[], options: Partial<PlanOptions> = {}): string[] {
+  return decide(surveys, options).refusals.map(({ code }) => code);
+}
+
+export function kept(type: Kept["type"], name: string, values: Values): Kept {
+  return { type, name, values };
+}
+
+export function storedIn(plan: TakeoverPlan, type: Kept["type"], name: string): Values {
+  return plan.kept.find((entry) => entry.type === type && entry.name === name)?.values ?? {};
+}
