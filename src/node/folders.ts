@@ -2,12 +2,14 @@
 import { errorMessage } from "../platform/base/realm.js";
 import { MORE_FILES } from "../platform/host/disk/fault.js";
 import { listFolder } from "../platform/host/disk/temporary.js";
+import { mountPoints } from "../platform/host/process/container.js";
 import { pathBeside, readTextFile } from "../platform/host/process/process.js";
 import { LogDirectoryRefused, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
 import { parseFolderName } from "../broker/log/files/file-names.js";
 import type { Coordinator } from "../controller/metadata/setting-layers.js";
 import type { BrokerConfig, NodeConfig } from "./config.js";
+import { IGNORE_KAFKA, kafkaBeside } from "./kafka-beside.js";
 import type { ProcessConfig } from "./process-config.js";
 import { findTakenOver, takeoverProblem } from "./taken-over.js";
 
@@ -41,6 +43,19 @@ export function checkFolders(config: ProcessConfig): void {
     const problem = ownershipProblem({ node: nodeId, data, metadata: data, above: [], ...voter });
     if (problem !== null) throw new LogDirectoryRefused(problem);
   }
+}
+
+/**
+ * Writes nothing.
+ *
+ * @returns a warning. @throws LogDirectoryRefused if the node would start without data beside that of Apache Kafka
+ */
+export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): string | null {
+  const folders = [...config.dataDirectories, ...(config.coordinator === "raft" ? [config.metadataDirectory] : [])];
+  if (config.settings.flag(IGNORE_KAFKA) || findTakenOver(folders) !== null) return null;
+  const beside = kafkaBeside(folders, { mounts, look: lookIfReadable });
+  if (beside?.isRefused === true) throw new LogDirectoryRefused(beside.message);
+  return beside?.message ?? null;
 }
 
 function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {

@@ -8,7 +8,14 @@ import { SettingsError } from "./settings.js";
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Settings that may have them, in the order in which they are replaced: later ones may use the node's id. */
-const FILLED = ["node.id", "listeners", "advertised.listeners", "broker.rack", "kontiki.http.listener"] as const;
+const FILLED = [
+  "node.id",
+  "listeners",
+  "advertised.listeners",
+  "broker.rack",
+  "kontiki.http.listener",
+  "kontiki.takeover.from",
+] as const;
 const NODE_ID = "node.id";
 
 /** Placeholder names, and the environment variables with their values. */

@@ -5,7 +5,7 @@ import { startThread } from "../platform/host/threads/thread.js";
 import type { LogLevel } from "../platform/host/logging/logger.js";
 import { isLoopback } from "./addresses.js";
 import { consoleConfig } from "./console/config.js";
-import { checkFolders, countLogs, fewFiles } from "./folders.js";
+import { checkFolders, checkVolumes, countLogs, fewFiles } from "./folders.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { hasRegistry } from "./schemas/setting.js";
@@ -21,6 +21,7 @@ export async function runNode(
   const web = consoleConfig(config);
   const registry = hasRegistry(config) ? (await import("./schemas/config.js")).registryConfig(config) : null;
   checkFolders(config);
+  const beside = checkVolumes(config);
   const thread = config.roles.controller
     ? startThread({
         module: pathBeside(__dirname, "controller-thread.js"),
@@ -32,7 +33,9 @@ export async function runNode(
   const named = namedConfig(config, servesPublicly);
   named.catch(() => undefined); // awaited later
   const { joinRoles } = await import("./node-process.js");
-  const own = [config.exposure?.why, fewFiles(openFilesLimit(), countLogs(config))].filter((one) => one != null);
+  const own = [beside, config.exposure?.why, fewFiles(openFilesLimit(), countLogs(config))].filter(
+    (one) => one != null,
+  );
   await joinRoles({ config, web, registry, named, level, warnings: [...warnings, ...own], thread, onBroker });
 }
 
