@@ -28,12 +28,14 @@ import type { BrokerRole } from "./broker-role.js";
 import { CatchingUp } from "./catching-up.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
+import { keptKafkaFiles } from "./kafka-beside.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
 import type { RegistryConfig } from "./schemas/config.js";
 import { watchCertificates } from "./security/certificate-watch.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { StopRequests, shutdownOf } from "./stopping.js";
+import { findTakenOver } from "./taken-over.js";
 import { NO_BROKER, whereClientsConnect, WrongPort } from "./wrong-port.js";
 
 const CLOSE_MAX_MS = 20_000;
@@ -174,6 +176,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       const coordination = await brokerCoordination(its, settled, hub?.self ?? null);
       const started = await startBroker(its, settled, coordination, (progress) => (running.recovery = progress));
       started.services.reporting.reports = nodeReports({ world: its, coordination, thread, meter });
+      started.services.reporting.keepsKafkaFiles = keptKafkaFiles(its.disk, findTakenOver(config.dataDirectories));
       if (onBroker !== undefined) its.own(onBroker(started), "preparing the broker");
       return started;
     };

@@ -30,6 +30,8 @@ export interface LogDir {
   readonly replicas: readonly ReplicaLog[];
   /** Records that were deleted under pressure within the last day. */
   readonly deletedEarly: readonly EarlyDeletion[];
+  /** It was taken over from Kafka, whose files are not freed yet. */
+  readonly keepsKafkaFiles?: true;
 }
 
 /** Only Kontiki's brokers report the last three. */
@@ -97,6 +99,7 @@ function logDirOf(dir: DescribedDir): LogDir {
     reserveBytes: Number(dir.reserveBytes),
     level: LEVELS.find((level) => level === dir.level) ?? "unknown",
     isCordoned: dir.isCordoned,
+    ...(dir.keepsKafkaFiles ? { keepsKafkaFiles: true } : {}),
     replicas: dir.topics.flatMap(({ name, partitions }) => partitions.map((log) => replicaLogOf(name, log))),
     deletedEarly: dir.deletedEarly.map(({ topic, partition, from, to, records, bytes, firstAgeMs, lastAgeMs }) => ({
       ...{ topic, partition, from: Number(from), to: Number(to), records: Number(records), bytes: Number(bytes) },

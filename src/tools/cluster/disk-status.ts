@@ -1,7 +1,7 @@
 /** What `kontiki status` says of disks that are short of room, damaged or failed: the effect, the cause and the remedy. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
-import { someNames } from "../../platform/format/lists.js";
+import { named, someNames } from "../../platform/format/lists.js";
 import { quoted } from "../../platform/format/shell.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { LogDir } from "../../client/admin/log-dirs.js";
@@ -25,6 +25,8 @@ export interface DiskStatus {
   /** The largest first. */
   readonly topics: readonly TopicOnDisk[];
   readonly deletedEarly: readonly DeletedEarly[];
+  /** Until `kontiki takeover finish`. */
+  readonly keepsKafkaFiles?: true;
 }
 
 interface TopicOnDisk {
@@ -57,6 +59,7 @@ export function diskStatuses(disks: ClusterDisks): readonly DiskStatus[] {
           .slice(0, LARGEST)
           .map((topic) => ({ ...topic, ...compactionIn(directory, topic) })),
         deletedEarly: deletedEarlyIn(broker, directory),
+        ...(directory.keepsKafkaFiles && { keepsKafkaFiles: true }),
       };
     }),
   );
@@ -103,13 +106,23 @@ export function diskAdvice(disks: readonly DiskStatus[], adviser = adviserFor(nu
     `mount or repair the disk at ${folder} and restart broker ${broker}; if it is lost, mount an empty one, and ${adviser.offer(`kontiki disks replace ${broker} ${quoted(folder)}`)} fills it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
-  return [...failed.map(replace), ...new Set(short.map((disk) => howToMakeRoom(disk, adviser)))];
+  const room = new Set(short.map((disk) => howToMakeRoom(disk, adviser)));
+  return [...failed.map(replace), ...takeoverReminder(disks), ...room];
+}
+
+function takeoverReminder(disks: readonly DiskStatus[]): readonly string[] {
+  const brokers = new Set(disks.filter((disk) => disk.keepsKafkaFiles).map(({ broker }) => broker));
+  if (brokers.size === 0) return [];
+  return [
+    `Kafka's files are still kept on ${named("broker", [...brokers])}, so retention and compaction free no room for what was taken over. Once you will not go back to Kafka, run "kontiki takeover finish" on each node, with its --config`,
+  ];
 }
 
 function howToMakeRoom(
-  { broker, folder, freeBytes, totalBytes, logBytes, topics }: DiskStatus,
+  { broker, folder, freeBytes, totalBytes, logBytes, topics, keepsKafkaFiles }: DiskStatus,
   adviser: Adviser,
 ): string {
+  if (keepsKafkaFiles) return `to make room on broker ${broker}, finish the takeover, or enlarge the disk`;
   const otherBytes = totalBytes - freeBytes - logBytes;
   const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)

@@ -54,6 +54,17 @@ test("nothing is said of disks with room, nor of those of brokers that do not re
   expect([...diskProblems(disks), ...disksText(disks), ...diskAdvice(disks)]).toEqual([]);
 });
 
+test("status reminds of Kafka's files after a takeover, and does not advise a retention that frees nothing", async () => {
+  const kept = (level: string) => ({ ...disk("/a", level, 15, { orders: 80 }), keepsKafkaFiles: true });
+  const disks = diskStatuses(await answers([kept("ample")], [disk("/a", "ample", 50, {})], [kept("near")]));
+  expect(disks.map(({ keepsKafkaFiles }) => keepsKafkaFiles)).toEqual([true, undefined, true]);
+  expect(diskProblems(disks)).toEqual([]);
+  expect(diskAdvice(disks)).toEqual([
+    expect.stringMatching(/^Kafka's files are still kept on brokers 1, 3, so retention .* "kontiki takeover finish"/),
+    "to make room on broker 3, finish the takeover, or enlarge the disk",
+  ]);
+});
+
 test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
   const disks = diskStatuses(troubled);
   expect(diskProblems(disks)).toEqual([

@@ -30,6 +30,10 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
   const held = () =>
     request.topics === null ? replicas.held : namedReplicas(replicas, coordination.image, request.topics);
   const directories = await replicas.describeDirectories(request.topics === null ? undefined : held);
+  const takenOver = new Set<string>();
+  const { keepsKafkaFiles } = services.reporting;
+  for (const { path, failure } of directories)
+    if (keepsKafkaFiles !== undefined && failure === null && (await keepsKafkaFiles(path))) takenOver.add(path);
   const compaction = new Map(
     Array.from(replicas.compaction.states(held()), (one) => [keyOf(one), [compactionFields(one)]]),
   );
@@ -63,6 +67,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
       isCordoned: replicas.directories.isCordoned(logDir),
       level: directory.level,
       reserveBytes: BigInt(directory.reserveBytes),
+      keepsKafkaFiles: takenOver.has(logDir),
       deletedEarly: replicas.pressure
         .deletedEarly(logDir)
         .filter(isWanted)

@@ -25,4 +25,6 @@ export interface NodeReports {
 export interface Reporting {
   /** Null in a simulation, and until the node has started. */
   reports: NodeReports | null;
+  /** Whether this folder of `log.dirs` was taken over, and Kafka's files are not freed yet. Only a process has it. */
+  keepsKafkaFiles?: (folder: string) => Promise<boolean>;
 }

@@ -58,6 +58,7 @@ export const DescribeLogDirsResponse = response({ key: 35, versions: [1, 5], fle
       firstAgeMs: int64(),
       lastAgeMs: int64(),
     })))),
+    keepsKafkaFiles: since(2, tagged(OWN_TAGS + 4, bool())), // it was taken over, and that is not finished
   })),
 });
 export type DescribeLogDirsResponse = Infer<typeof DescribeLogDirsResponse>;
