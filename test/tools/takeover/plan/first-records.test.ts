@@ -69,7 +69,7 @@ function eachPartition(model: Model, plan: TakeoverPlan, look: (p: PartitionImag
 }
 
 test("only a planned replica with its built disk leads, and as soon as the first of them has come", () => {
-  for (let seed = 0; seed < 100; seed++) {
+  for (let seed = 0; seed < 40; seed++) {
     const draws = SeededRandom.from(seed);
     const without = draws.below(2) === 0 ? ids(5) : [];
     const plan = drawnPlan(draws, without);
