@@ -28,6 +28,8 @@ interface Check {
   readonly surveys: readonly NodeSurvey[];
   readonly findings: FindingsBuilder;
   readonly leftOut: LeftOut[];
+  /** Kafka 4 ignores the one limit on timestamps that earlier versions have stored. */
+  readonly hasOneTimestampLimit: boolean;
 }
 
 /** ACLs, users and quotas were checked when they were read, and so was all that a Kontiki has stored. */
@@ -47,7 +49,8 @@ export function checkedKept(
       );
   if (cluster.origin === "kontiki-zookeeper") return current;
 
-  const check: Check = { surveys, findings, leftOut: [] };
+  const hasOneTimestampLimit = Number.parseInt(cluster.version ?? "3") < 4;
+  const check: Check = { surveys, findings, leftOut: [], hasOneTimestampLimit };
   const kept = current.map((entry) => ({ ...entry, values: checkedValues(entry, check) }));
   for (const same of groupBy(check.leftOut, ({ key, of, why }) => `${key} ${of} ${why}`).values())
     for (const { key, of, why } of same.slice(0, 1)) {
@@ -70,7 +73,7 @@ function checkedValues(entry: Kept, check: Check): Values {
 function ofTopic(entry: Kept, check: Check): Values {
   const { [TIMESTAMP_DIFFERENCE]: difference, ...others } = entry.values;
   const limits =
-    difference === undefined
+    difference === undefined || !check.hasOneTimestampLimit
       ? {}
       : { "message.timestamp.after.max.ms": difference, "message.timestamp.before.max.ms": difference };
   const source = Object.entries({ ...limits, ...others }).map(([name, value]) => ({ name, value, isOwn: true }));

@@ -45,7 +45,7 @@ export function matchLogs(
 }
 
 function matchTopic(
-  { clusterId }: KafkaCluster,
+  { clusterId, origin }: KafkaCluster,
   topic: KafkaTopic,
   logs: readonly FoundLog[],
   findings: FindingsBuilder,
@@ -81,7 +81,10 @@ function matchTopic(
         (names) =>
           `a broker has two logs of one partition, and Kafka would not start either: ${names}. Move the older one out of log.dirs`,
       );
-  return { ...topic, id, logs: groupBy(own, ({ partition }) => partition) };
+  // Kafka elects its last known member. In a Kontiki, that is the replica which has lost records.
+  const partitions =
+    origin === "kontiki-zookeeper" ? topic.partitions.map((row) => ({ ...row, lastKnownElr: [] })) : topic.partitions;
+  return { ...topic, id, partitions, logs: groupBy(own, ({ partition }) => partition) };
 }
 
 /** A broker that was down keeps the logs of topics that were deleted meanwhile. But those are few, and never internal. */

@@ -163,6 +163,11 @@ describe("replicas that differ", () => {
     expect(settled(row, tails, stoppedCleanly)).toEqual(expected);
   });
 
+  test("are refused where a Kontiki knows only the one that has lost records", () => {
+    const topics = [topic("orders", partition([1, 2, 3], { isr: [], lastKnownElr: ids(2) }))];
+    expect(codesOf(three(cluster({ origin: "kontiki-zookeeper", topics })))).toEqual(["no-candidate"]);
+  });
+
   test("go on above all epochs and producer ids", () => {
     const logs = (more: Partial<LogSurvey>) => ({ logs: [log("orders", more)] });
     const plan = planOf(

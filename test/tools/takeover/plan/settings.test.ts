@@ -191,7 +191,9 @@ describe("dynamic settings", () => {
       "message.timestamp.before.max.ms": "4",
       "vendor.feature": "on",
     };
-    const plan = planOf(storing(kept("topic", "orders", values), kept("topic", "deleted", values)));
+    const entries = [kept("topic", "orders", values), kept("topic", "deleted", values)];
+    const plan = planOf(one({}, { "log.message.timestamp.after.max.ms": NO_LIMIT }, { version: "3.9", kept: entries }));
+    expect(inForce(storing(...entries), "message.timestamp.after.max.ms")).toEqual(["3600000"]);
     expect(plan.kept.filter(({ type }) => type === "topic")).toEqual([
       kept("topic", "orders", {
         "cleanup.policy": "compact,delete",
