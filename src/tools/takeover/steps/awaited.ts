@@ -1,0 +1,41 @@
+/** Decides whom the founder waits for, and what it refuses beyond what `decidePlan` does. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { brokersWithReplicas, countingCopy } from "../plan/metadata-copy.js";
+import { missingNodes } from "../plan/missing-nodes.js";
+import type { NodeSurvey, Refusal, Voter } from "../types.js";
+import type { Agreement } from "./agreement.js";
+
+export interface Expected {
+  readonly voters: readonly Voter[];
+  readonly without: readonly NodeId[];
+  /** Its nodes are awaited too, so that a restart does not lead to another plan. */
+  readonly agreement: Agreement | null;
+}
+
+export function awaitedNodes(surveys: readonly NodeSurvey[], { voters, without, agreement }: Expected): NodeId[] {
+  const known = [...voters, ...(agreement?.nodes ?? [])].map(({ id }) => id);
+  const all = new Set([...known, ...(surveys.length === 0 ? [] : missingNodes(surveys, { without }))]);
+  const hasCome = (id: NodeId) => surveys.some(({ nodeId }) => nodeId === id);
+  return [...all].filter((id) => !without.includes(id) && !hasCome(id)).sort((a, b) => a - b);
+}
+
+/** New controllers do not know the brokers of a cluster on ZooKeeper before the first of those has come. */
+export function awaitsFirstBroker(surveys: readonly NodeSurvey[]): boolean {
+  return surveys.every(({ cluster }) => cluster === null) && !surveys.some(isBrokerAndVoter);
+}
+
+function isBrokerAndVoter({ roles }: NodeSurvey): boolean {
+  return roles.broker && roles.controller;
+}
+
+/** A volume that is not mounted looks like a lost one, and only the operator can tell them apart. */
+export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Refusal[] {
+  const cluster = countingCopy(surveys);
+  const brokers = cluster === null ? [] : brokersWithReplicas(cluster);
+  return surveys
+    .filter(({ nodeId, roles, folders }) => roles.broker && folders.length === 0 && brokers.includes(nodeId))
+    .map(({ nodeId }) => ({
+      code: "empty-broker",
+      message: `broker ${nodeId} has replicas, and none of Kafka's files: mount its volume. If that is lost, leave it out with --without ${nodeId} (in a container: KONTIKI_TAKEOVER_WITHOUT) on every node, and it joins as an empty broker`,
+    }));
+}

@@ -1,0 +1,275 @@
+/**
+ * The founder's side of a takeover. It gathers the surveys, decides, hands the plan out, and founds the cluster once
+ * every node has built. Its own node takes part as any other, over a line without the network.
+ *
+ * Only the plan is stored. All else lives with a node's line, so a node that comes back is asked for everything again.
+ * The plan stays as long as each survey is the one that it was decided on; until the commit a new one may replace it.
+ */
+import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import { named } from "../../../platform/format/lists.js";
+import { Signal } from "../../../platform/world/signal.js";
+import { withSaltSecret } from "../kept.js";
+import { decidePlan } from "../plan/decide-plan.js";
+import { TakeoverRefused, type NodeBuilt, type Refusal } from "../types.js";
+import { isDecidedOn, type Agreement } from "./agreement.js";
+import { awaitedNodes, awaitsFirstBroker, emptyBrokers } from "./awaited.js";
+import { foundQuorum, isFounded } from "./found-quorum.js";
+import { Line, METHOD, TELL_MS, type Message, type Surveyed } from "./line.js";
+import type { LocalNode } from "./local-node.js";
+import { takePart } from "./member.js";
+import { noData, ofNode, refusalsOf, refuseIfAny } from "./refusals.js";
+import type { Lookout } from "./running-cluster.js";
+
+/** Further lines are closed at once. */
+const LINES_MAX = 1_024;
+const LOOK_MS = 500;
+
+/** A node that has sent its survey. The ids are those of agreements. */
+interface Seat extends Surveyed {
+  readonly line: Line;
+  waiting: string;
+  sent: Uuid | null;
+  stored: Uuid | null;
+  built: { readonly by: Uuid; readonly report: NodeBuilt } | null;
+  confirmed: number;
+}
+
+type End = Extract<Message, { kind: "founded" | "refused" }>;
+
+export class Gathering {
+  readonly #lines = new Set<Line>();
+  readonly #seats = new Map<NodeId, Seat>();
+  /** The nodes that have been seen, and those of them that know the end. */
+  readonly #seen = new Set<NodeId>();
+  readonly #informed = new Set<NodeId>();
+  readonly #changed: Signal;
+  #agreement: Agreement | null;
+  #end: End | null = null;
+  /** The confirmation that was asked for last. It is void once a node has come or gone. */
+  #round = { number: 0, isValid: false };
+  #changes = 0;
+  #lookedMs = -Infinity;
+  #isListening = false;
+  #isFounding = false;
+  #isClosed = false;
+
+  constructor(
+    readonly node: LocalNode,
+    readonly lookout: Lookout,
+  ) {
+    this.#changed = new Signal(node.world);
+    const stored = node.stored?.agreement;
+    this.#agreement = stored?.founder === node.setup.nodeId ? stored : null;
+  }
+
+  /** Ends when this node is done, or the cluster is found running. @throws TakeoverRefused */
+  async run(): Promise<void> {
+    const { node } = this;
+    const agreement = this.#agreement;
+    if (agreement !== null && node.builtBy !== null && (await isFounded(node.world, node.quorumFolder, agreement))) {
+      await node.checkFoundedFiles();
+      this.#end = { kind: "founded", agreementId: agreement.id };
+      await this.#inform().finally(() => this.#close());
+    } else {
+      const [near, far] = Line.pair();
+      this.#accept(near);
+      const own = takePart(node, far, node.setup.nodeId, () => Promise.resolve());
+      own.catch((error: unknown) => (error instanceof TakeoverRefused ? undefined : this.#close()));
+      const gathered = this.#gather().finally(() => this.#close());
+      await Promise.allSettled([own, gathered]);
+      await own; // this node's own error comes first
+      await gathered;
+    }
+    if (this.#end?.kind === "refused") throw new TakeoverRefused(this.#end.refusals);
+    if (this.#end !== null) await node.complete();
+  }
+
+  async #gather(): Promise<void> {
+    while (this.#end === null) {
+      if (this.#isClosed || this.lookout.found !== null) return;
+      const changes = this.#changes;
+      const refusals = await refusalsOf(this.#step());
+      if (refusals.length > 0) this.#refuse(refusals);
+      if (changes === this.#changes) await this.#changed.wait(LOOK_MS);
+    }
+    await this.#inform();
+  }
+
+  async #step(): Promise<void> {
+    const own = this.#seats.get(this.node.setup.nodeId);
+    if (own === undefined) return;
+    const seats = [...this.#seats.values()].sort((a, b) => a.survey.nodeId - b.survey.nodeId);
+    const missing = this.#awaited();
+    if (missing.length > 0) return this.#waitFor(`waiting for the takeover on ${named("node", missing)}`);
+    if (awaitsFirstBroker(seats.map(({ survey }) => survey)))
+      return this.#waitFor("waiting for the takeover on a broker that has Kafka's files");
+    const agreement = this.#agreement;
+    const present = seats.map(({ survey, digest }) => ({ id: survey.nodeId, digest }));
+    if (agreement === null || !isDecidedOn(agreement, present)) return this.#decide(seats, present);
+
+    // The others get the plan only when it is durable here.
+    for (const seat of own.stored === agreement.id ? seats : [own]) {
+      if (seat.sent !== agreement.id) seat.line.send({ kind: "plan", agreement });
+      seat.sent = agreement.id;
+    }
+    const building = seats.filter(({ built }) => built?.by !== agreement.id).map(({ survey }) => survey.nodeId);
+    if (building.length > 0) return this.#say(`waiting for ${named("node", building)} to build`, building);
+
+    // A node may have built long ago, and its line may be dead without a sign. So each is asked once more.
+    if (!this.#round.isValid) {
+      this.#round = { number: this.#round.number + 1, isValid: true };
+      for (const { line } of seats) line.send({ kind: "confirm", round: this.#round.number });
+    }
+    if (seats.some(({ confirmed }) => confirmed !== this.#round.number)) return;
+    await this.#found(agreement, seats);
+  }
+
+  async #decide(seats: readonly Seat[], nodes: Agreement["nodes"]): Promise<void> {
+    const { world, setup, options } = this.node;
+    const changes = this.#changes;
+    await this.lookout.look(); // a voter that is left out may be running after all
+    if (changes !== this.#changes || this.lookout.found !== null) return;
+
+    const surveys = seats.map(({ survey }) => survey);
+    if (surveys.every(({ cluster }) => cluster === null)) refuseIfAny([noData(setup)]);
+    refuseIfAny(emptyBrokers(surveys));
+    const { plan, refusals } = decidePlan(surveys, { without: options.without, nowMs: world.clock.wallMs() });
+    if (plan === null) throw new TakeoverRefused(refusals);
+    this.#agreement = {
+      id: world.random.uuid(),
+      attempt: 1 + Math.max(this.#agreement?.attempt ?? 0, ...seats.map(({ attempt }) => attempt)),
+      founder: setup.nodeId,
+      voters: setup.voters,
+      nodes,
+      plan: { ...plan, kept: withSaltSecret(plan.kept, world.random) },
+    };
+    this.#round.isValid = false;
+    this.#onChange();
+  }
+
+  /** From here on no refusal counts any more: the cluster may be founded whatever happens next. */
+  async #found(agreement: Agreement, seats: readonly Seat[]): Promise<void> {
+    const built = seats.flatMap((seat) => seat.built?.report ?? []);
+    this.#isFounding = true;
+    await foundQuorum(this.node.world, this.node.quorumFolder, agreement, built);
+    this.#endWith({ kind: "founded", agreementId: agreement.id });
+  }
+
+  #awaited(): readonly NodeId[] {
+    const { setup, options } = this.node;
+    const surveys = [...this.#seats.values()].map(({ survey }) => survey);
+    return awaitedNodes(surveys, { voters: setup.voters, without: options.without, agreement: this.#agreement });
+  }
+
+  async #waitFor(text: string): Promise<void> {
+    const { world } = this.node;
+    await this.#listen();
+    this.#say(text, []);
+    if (world.clock.nowMs() - this.#lookedMs < LOOK_MS) return;
+    this.#lookedMs = world.clock.nowMs();
+    world.own(this.lookout.look(), "looking for a running cluster");
+  }
+
+  #say(text: string, except: readonly NodeId[]): void {
+    for (const [id, seat] of this.#seats) {
+      if (seat.waiting !== text && !except.includes(id)) seat.line.send({ kind: "waiting", text });
+      seat.waiting = text;
+    }
+  }
+
+  #refuse(refusals: readonly Refusal[]): void {
+    if (this.#end !== null || this.#isFounding) return;
+    for (const id of this.#awaited()) this.#seen.add(id);
+    this.#endWith({ kind: "refused", nodeId: this.node.setup.nodeId, refusals });
+  }
+
+  #endWith(end: End): void {
+    this.#end = end;
+    for (const line of this.#lines) line.send(end);
+    this.#onChange();
+  }
+
+  /** Stays until every node knows the end, but not for long: one that has missed it learns it by its next run. */
+  async #inform(): Promise<void> {
+    const { world, setup, notes } = this.node;
+    const hasFounded = this.#end?.kind === "founded";
+    const all = hasFounded ? (this.#agreement?.nodes ?? []).map(({ id }) => id) : [...this.#seen];
+    const uninformed = () => all.filter((id) => id !== setup.nodeId && !this.#informed.has(id));
+    // While Kafka runs, the listener's port may be its own.
+    const mayListen = this.#end?.kind !== "refused" || !this.#end.refusals.some(({ code }) => code === "kafka-running");
+    if (uninformed().length > 0 && mayListen) await this.#listen();
+    const untilMs = world.clock.nowMs() + TELL_MS;
+    while (this.#isListening && uninformed().length > 0 && world.clock.nowMs() < untilMs)
+      await this.#changed.wait(untilMs - world.clock.nowMs());
+    if (!hasFounded || uninformed().length === 0) return;
+    notes.push(
+      `${named("node", uninformed())} did not answer at the end. Where the takeover is not done, run it again once this node has started`,
+    );
+  }
+
+  // ---- Lines
+
+  async #listen(): Promise<void> {
+    if (this.#isListening) return;
+    this.#isListening = true;
+    await this.node.options.listen?.();
+    this.node.world.rpc.serve(METHOD, (stream) => this.#accept(Line.over(stream)));
+  }
+
+  #accept(line: Line): void {
+    if (this.#isClosed || this.#lines.size >= LINES_MAX) return line.close();
+    const { world, setup, options, source } = this.node;
+    const { build, without } = options;
+    const founded = this.#end?.kind === "founded" ? this.#end.agreementId : null;
+    this.#lines.add(line);
+    line.send({ kind: "greeting", nodeId: setup.nodeId, build, clusterId: source.clusterId, without, founded });
+    if (this.#end?.kind === "refused") line.send(this.#end);
+    world.own(this.#follow(line), "listening to a node");
+  }
+
+  async #follow(line: Line): Promise<void> {
+    let seat: Seat | null = null;
+    for (let message = await line.next(); message !== null; message = await line.next()) {
+      if (message.kind === "survey") seat ??= this.#seat(line, message);
+      else if (message.kind === "done" || message.kind === "refused") this.#onLast(line, message);
+      else if (seat === null) line.close();
+      else if (message.kind === "stored") seat.stored = message.agreementId;
+      else if (message.kind === "built") seat.built = { by: message.agreementId, report: message.built };
+      else if (message.kind === "confirmed") seat.confirmed = message.round;
+      this.#onChange();
+    }
+    this.#lines.delete(line);
+    if (seat === null || this.#seats.get(seat.survey.nodeId) !== seat) return;
+    this.#seats.delete(seat.survey.nodeId);
+    this.#round.isValid = false;
+    this.#onChange();
+  }
+
+  /** The line that had this seat is most likely that of a process that has died. If not, its node refuses. */
+  #seat(line: Line, surveyed: Surveyed): Seat {
+    const { nodeId } = surveyed.survey;
+    const seat = { ...surveyed, line, waiting: "", sent: null, stored: null, built: null, confirmed: 0 };
+    this.#seats.get(nodeId)?.line.send({ kind: "replaced", by: line.remote });
+    this.#seats.set(nodeId, seat);
+    this.#seen.add(nodeId);
+    this.#round.isValid = false;
+    return seat;
+  }
+
+  #onLast(line: Line, message: Extract<Message, { kind: "done" | "refused" }>): void {
+    this.#informed.add(message.nodeId);
+    line.close();
+    if (message.kind === "refused") this.#refuse(ofNode(message.nodeId, message.refusals));
+  }
+
+  #onChange(): void {
+    this.#changes++;
+    this.#changed.notify();
+  }
+
+  #close(): void {
+    this.#isClosed = true;
+    for (const line of this.#lines) line.close();
+    this.#onChange();
+  }
+}

@@ -1,0 +1,69 @@
+/**
+ * A node that is to be taken over finds the cluster running as Kontiki.
+ *
+ *     it has built by the plan that founded it     it is done
+ *     it is empty                                  it joins, as any new node or replaced disk
+ *     it was left out                              it joins with empty folders, and Kafka's files stay
+ *     it was taken over, and that was undone       it is refused
+ *
+ * A plan leaves a broker out only if others have all its committed records. Its logs are not taken over later: Kafka
+ * may have run on it since, and records of its own in one of our epochs would never be truncated.
+ */
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import type { Hello } from "../../../controller/raft/wire.js";
+import { stillRunning } from "../still-running.js";
+import { writeEnds } from "../stored.js";
+import type { Voter } from "../types.js";
+import { directoryIdOf, type Agreement } from "./agreement.js";
+import { homeOf, type LocalNode } from "./local-node.js";
+import { refuse, refuseIfAny, refuseOtherCluster } from "./refusals.js";
+import { imageOf } from "./running-cluster.js";
+
+const ASK_MS = 2_000;
+
+/** @param voters without this node. @throws TakeoverRefused */
+export async function joinRunning(
+  node: LocalNode,
+  hello: Hello,
+  voters: readonly Voter[],
+): Promise<"taken-over" | "joined"> {
+  const { world, setup, source, builtBy } = node;
+  if (source.clusterId !== null && source.clusterId !== hello.clusterId)
+    refuseOtherCluster(source.clusterId, hello.nodeId, hello.clusterId);
+  const isItsVoter = builtBy !== null && hello.directoryId === directoryIdOf(builtBy.id, hello.nodeId, "quorum");
+  const image = isItsVoter || (builtBy === null && source.kind === "empty") ? null : await awaitImage(node, voters);
+  if (isItsVoter || (builtBy !== null && image !== null && isFoundedBy(image, builtBy))) {
+    await node.complete();
+    return "taken-over";
+  }
+
+  if (source.kind === "empty") {
+    await node.begin(hello.clusterId, null);
+    await node.finish("finished"); // there is nothing of Kafka's to free
+    return "joined";
+  }
+  if ((image?.broker(setup.nodeId)?.directories.length ?? 0) > 0) {
+    const message = `cluster ${hello.clusterId} runs as Kontiki, and knows broker ${setup.nodeId} with other folders, so Kafka's files here are out of date. To go back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To go on with Kontiki, give this node an empty volume`;
+    refuse("already-running", message);
+  }
+  refuseIfAny([...source.refusals, ...(await stillRunning(world, setup)).refusals]);
+  await node.begin(hello.clusterId, null);
+  await writeEnds(world.disk, homeOf(setup), []);
+  await node.finish("done");
+  node.notes.push(
+    'the cluster was taken over without this node. It starts empty, and fetches what it needs from the others; "kontiki takeover finish" frees the room of Kafka\'s files',
+  );
+  return "joined";
+}
+
+function isFoundedBy(image: MetadataImage, agreement: Agreement): boolean {
+  return image.brokers().some(({ id, directories }) => directories.includes(directoryIdOf(agreement.id, id, 0)));
+}
+
+async function awaitImage(node: LocalNode, voters: readonly Voter[]): Promise<MetadataImage> {
+  for (;;) {
+    const image = await imageOf(node.world, voters, ASK_MS);
+    if (image !== null) return image;
+    node.sayWaiting("the cluster runs as Kontiki: waiting for its metadata, for which most of its voters have to run");
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * The steps that a takeover stores on one node. After a crash anywhere, they can be taken again from the first.
+ *
+ *     begin    our folders with their locks, takeover.json, the fences, the plan; what was built before is removed
+ *     build    the logs, and the quorum's folder of a voter that is not the founder
+ *     finish   takeover.json says that the node may start
+ *
+ * Nothing is written before `begin`, which comes only with a plan.
+ */
+import { listOf } from "../../../controller/metadata/setting-value.js";
+import { readIdentity } from "../../../controller/raft/store/identity.js";
+import { ourFolderIn, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { assert } from "../../../platform/base/assert.js";
+import type { Uuid } from "../../../platform/base/ids.js";
+import { makeDirectoryDurably } from "../../../platform/world/atomic-file.js";
+import type { DiskLock } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { buildFolder } from "../logs/build-folder.js";
+import { allFolders, newRecord, writeRecord } from "../record.js";
+import { filesStamp, stillRunning } from "../still-running.js";
+import { PLAN_FILE, readPlan, removePlan, writeEnds, writePlan, type StoredPlan } from "../stored.js";
+import type { NodeBuilt, Refusal, TakeoverSetup } from "../types.js";
+import { directoryIdOf, type Agreement } from "./agreement.js";
+import { joinQuorum } from "./found-quorum.js";
+import type { TakeoverOptions } from "./options.js";
+import { refuse, refuseIfAny } from "./refusals.js";
+import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
+
+export class LocalNode {
+  stored: StoredPlan | null = null;
+  readonly notes: string[] = [];
+  readonly #locks = new Map<string, DiskLock>();
+  #survey: Promise<LocalSurvey> | null = null;
+  #waiting = "";
+
+  /** @param record of a takeover that is not done; null if none has begun */
+  constructor(
+    readonly world: World,
+    readonly setup: TakeoverSetup,
+    readonly options: TakeoverOptions,
+    readonly source: Source,
+    private record: TakenOver | null,
+  ) {}
+
+  get quorumFolder(): string {
+    return `${this.setup.metadata.into}/quorum`;
+  }
+
+  /** The agreement by which this node has built. */
+  get builtBy(): Agreement | null {
+    return this.stored?.built == null ? null : this.stored.agreement;
+  }
+
+  get isDone(): boolean {
+    return this.record?.state === "done";
+  }
+
+  /** Takes up what an earlier run has left. */
+  async resume(): Promise<void> {
+    if (this.record === null) return;
+    await this.#lock();
+    // What was renamed just before a kill is visible now, but may not be durable.
+    for (const folder of this.#locks.keys()) await this.world.disk.syncDirectory(folder);
+    this.stored = await readPlan(this.world.disk, homeOf(this.setup));
+  }
+
+  /** It is made once, when it is first needed. @throws TakeoverRefused for what concerns this node alone */
+  async survey(): Promise<LocalSurvey> {
+    const { world, setup, options, source } = this;
+    const local = await (this.#survey ??= surveyNode(world, setup, { ...options, source }));
+    refuseIfAny([...local.survey.refusals, ...(await occupiedFolders(world, setup, this.record))]);
+    return local;
+  }
+
+  async store(agreement: Agreement): Promise<void> {
+    if (this.builtBy?.id === agreement.id) return;
+    const { stamp } = await this.survey();
+    await this.checkUnchanged(stamp);
+    await this.begin(agreement.plan.clusterId, { kind: "stored-plan", agreement, stamp, built: null });
+  }
+
+  async build(): Promise<NodeBuilt> {
+    const { world, setup, stored } = this;
+    assert(stored !== null && this.record !== null, "a plan is stored before anything is built by it");
+    if (stored.built !== null) return stored.built;
+    const { nodeId, roles } = setup;
+    const { agreement } = stored;
+    const directories = await this.#buildLogs(agreement);
+    if (roles.controller && nodeId !== agreement.founder) await joinQuorum(world, this.quorumFolder, agreement, nodeId);
+    const quorumDirectory = roles.controller ? directoryIdOf(agreement.id, nodeId, "quorum") : null;
+    const built = { nodeId, directories, quorumDirectory };
+    await writeRecord(world.disk, { ...this.record, state: "built" });
+    await this.#keep({ ...stored, built });
+    return built;
+  }
+
+  /** The last look before the cluster is founded. */
+  async confirm(): Promise<void> {
+    const { world, setup, source } = this;
+    if (source.kind === "kafka") refuseIfAny((await stillRunning(world, withoutControllerListeners(setup))).refusals);
+    await this.checkUnchanged((await this.survey()).stamp);
+  }
+
+  async checkUnchanged(stamp: string): Promise<void> {
+    if ((await filesStamp(this.world.disk, this.setup)) === stamp) return;
+    const message =
+      "Kafka's files have changed since they were read: keep Kafka from being started, and run the takeover again on every node";
+    refuse("kafka-ran", message);
+  }
+
+  /** Once the cluster is founded by the plan that this node has built by. */
+  async complete(): Promise<void> {
+    await this.checkFoundedFiles();
+    await this.finish("done");
+  }
+
+  async checkFoundedFiles(): Promise<void> {
+    assert(this.stored?.built != null, "the cluster is founded only when this node has built");
+    if ((await filesStamp(this.world.disk, this.setup)) === this.stored.stamp) return;
+    const message =
+      'Kafka\'s files have changed since the cluster was founded from them, so it may lack records: stop all nodes, run "kontiki takeover undo" on each, and begin again';
+    refuse("kafka-ran", message);
+  }
+
+  /** Leaves our folders locked, fenced and empty. @param stored null for a node that joins without a plan */
+  async begin(clusterId: string, stored: StoredPlan | null): Promise<void> {
+    const { world, setup } = this;
+    const { disk } = world;
+    refuseIfAny(await occupiedFolders(world, setup, this.record));
+    await this.#lock();
+    this.record = await newRecord(world, setup, clusterId);
+    await writeRecord(disk, this.record);
+    for (const { from } of this.source.kind === "kafka" ? allFolders(setup) : [])
+      await makeDirectoryDurably(disk, ourFolderIn(from));
+    await this.#keep(stored); // before the folders are emptied, so that no earlier plan counts as built
+
+    this.notes.length = 0;
+    for (const { into } of allFolders(setup)) {
+      for (const { name, kind } of await disk.list(into, (name) => !isOwnFile(name)))
+        await (kind === "directory" ? disk.removeTree(`${into}/${name}`) : disk.unlink(`${into}/${name}`));
+      await disk.syncDirectory(into);
+    }
+  }
+
+  /** @returns the ids of the new folders */
+  async #buildLogs({ id, plan }: Agreement): Promise<readonly Uuid[]> {
+    const { world, setup, options } = this;
+    const { nodeId } = setup;
+    const { onProgress = () => undefined } = options;
+    const { folders } = await this.survey();
+    const directories = [];
+    for (const [index, { found, into }] of folders.entries()) {
+      const directoryId = directoryIdOf(id, nodeId, index);
+      const { notes } = await buildFolder(world, found, { into, nodeId, directoryId, plan, onProgress });
+      directories.push(directoryId);
+      this.notes.push(...notes);
+    }
+    const topics = new Map(plan.topics.map((topic) => [topic.name, topic]));
+    const logs = folders.flatMap(({ found }) => found.survey.logs);
+    const ends = logs.flatMap(({ topic, topicId, partition, start, end, bytes }) => {
+      const planned = topics.get(topic);
+      const isTaken = planned?.partitions[partition]?.replicas.includes(nodeId) === true;
+      if (!isTaken || (topicId !== null && topicId !== planned.id)) return [];
+      return [{ topic, topicId: planned.id, partition, start, end, bytes }];
+    });
+    await writeEnds(world.disk, homeOf(setup), ends);
+    return directories;
+  }
+
+  async finish(state: "done" | "finished"): Promise<void> {
+    assert(this.record !== null, "a takeover has begun");
+    this.record = { ...this.record, state };
+    await writeRecord(this.world.disk, this.record);
+    await removePlan(this.world.disk, homeOf(this.setup));
+  }
+
+  sayWaiting(text: string): void {
+    if (text !== this.#waiting) this.options.onWaiting?.((this.#waiting = text));
+  }
+
+  async release(): Promise<void> {
+    for (const lock of this.#locks.values()) await lock.release();
+    this.#locks.clear();
+  }
+
+  async #keep(stored: StoredPlan | null): Promise<void> {
+    const { disk } = this.world;
+    await (stored === null ? removePlan(disk, homeOf(this.setup)) : writePlan(disk, homeOf(this.setup), stored));
+    this.stored = stored;
+  }
+
+  /** The locks of a running broker. */
+  async #lock(): Promise<void> {
+    const { disk } = this.world;
+    for (const { into } of allFolders(this.setup).filter(({ into }) => !this.#locks.has(into))) {
+      await makeDirectoryDurably(disk, into);
+      const lock = await disk.lock(`${into}/.lock`);
+      if (lock === null)
+        refuse("in-use", `${into} is in use by another takeover, or by a node: let it end, or stop it`);
+      this.#locks.set(into, lock);
+    }
+  }
+}
+
+/** The folder that has the plan. */
+export function homeOf(setup: TakeoverSetup): string {
+  return (setup.folders[0] ?? setup.metadata).into;
+}
+
+function isOwnFile(name: string): boolean {
+  return [".lock", TAKEOVER_FILE, PLAN_FILE, "lost+found"].some((own) => name === own || name.startsWith(`${own}.`));
+}
+
+/** Our folders are emptied before they are built, so they may have nothing but what a takeover has put there. */
+export async function occupiedFolders(
+  world: World,
+  setup: TakeoverSetup,
+  record: TakenOver | null,
+): Promise<readonly Refusal[]> {
+  const refusals = [];
+  for (const { into } of allFolders(setup)) {
+    const names = (await world.disk.list(into, (name) => !isOwnFile(name))).map(({ name }) => name);
+    const isBegun = record !== null && (await world.disk.exists(`${into}/${TAKEOVER_FILE}`));
+    const hasRun = names.includes("boot-id") || ((await readIdentity(world, `${into}/quorum`))?.starts ?? 0) > 0;
+    if (names.length === 0 || (isBegun && !hasRun)) continue;
+    const message = `${into} is not empty, and may have the data of a node that ran there: move it away if it is not needed`;
+    refusals.push({ code: "folder-not-empty", message });
+  }
+  return refusals;
+}
+
+/** By now the takeover itself may listen there. */
+function withoutControllerListeners(setup: TakeoverSetup): TakeoverSetup {
+  const { listeners, "controller.listener.names": names = "" } = setup.kafkaSettings;
+  if (listeners === undefined) return setup;
+  const controllers = listOf(names.toUpperCase());
+  const others = listOf(listeners).filter((entry) => !controllers.includes(entry.toUpperCase().split(":")[0] ?? ""));
+  return { ...setup, kafkaSettings: { ...setup.kafkaSettings, listeners: others.join(",") } };
+}

@@ -1,0 +1,126 @@
+/** The part of each node in a takeover, the founder's own included: it does what the founder says. See line.ts. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { missingNodesText } from "../../../platform/world/missing-nodes.js";
+import { within } from "../../../platform/world/within.js";
+import { TakeoverRefused, type Refusal, type Voter } from "../types.js";
+import { Line, METHOD, TELL_MS, type Greeting, type Message } from "./line.js";
+import type { LocalNode } from "./local-node.js";
+import { refusalsOf, refuse, refuseIfAny, refuseOtherCluster } from "./refusals.js";
+import type { Lookout } from "./running-cluster.js";
+
+const RETRY_MS = 200;
+const GREETING_MAX_MS = 10_000;
+
+/** How a line has ended: the node is done, is to wait for the running cluster, or has to dial again. */
+type Ending = "founded" | "late" | "broken";
+
+/** Dials until the node is done, or the cluster is found running. @throws TakeoverRefused */
+export async function followFounder(node: LocalNode, founder: Voter, lookout: Lookout): Promise<void> {
+  const { clock, rpc } = node.world;
+  const refusals = node.builtBy === null ? await refusalsOf(node.survey()) : [];
+  const tellUntilMs = clock.nowMs() + TELL_MS;
+  while (lookout.found === null) {
+    if (clock.nowMs() > tellUntilMs) refuseIfAny(refusals);
+    const line = Line.over(rpc.open(founder, METHOD));
+    const ending = await takePart(node, line, founder.id, () => node.complete());
+    if (ending === "founded") return;
+    node.world.own(lookout.look(), "looking for a running cluster");
+    const absent = missingNodesText([{ id: founder.id, address: founder, end: line.end }]);
+    if (ending === "late")
+      node.sayWaiting('the cluster is founded without this node: waiting until its voters run, by "kontiki node"');
+    else if (node.builtBy !== null)
+      node.sayWaiting(`waiting for ${absent}: run the takeover there, or start that node if it is done`);
+    else if (refusals.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}`);
+    await clock.sleep(RETRY_MS);
+  }
+}
+
+/**
+ * One conversation with the founder. The line is closed afterwards.
+ * @param onFounded runs before the founder hears that this node is done
+ * @throws TakeoverRefused
+ */
+export async function takePart(
+  node: LocalNode,
+  line: Line,
+  founder: NodeId,
+  onFounded: () => Promise<void>,
+): Promise<Ending> {
+  const { clock } = node.world;
+  const { nodeId } = node.setup;
+  const sayLast = async (message: Message) => {
+    line.send(message);
+    await within(clock, TELL_MS, line.ended(), null); // or this process might end before the message has left
+  };
+  try {
+    const greeting = await within(clock, GREETING_MAX_MS, line.next(), null);
+    if (greeting?.kind !== "greeting") return "broken";
+    const ending = await converse(node, line, greeting, founder).catch(async (error: unknown) => {
+      if (error instanceof TakeoverRefused) await sayLast({ kind: "refused", nodeId, refusals: error.refusals });
+      throw error;
+    });
+    if (ending === "late" || ending === "broken") return ending;
+    if (ending === "founded") await onFounded();
+    await sayLast({ kind: "done", nodeId });
+    if (ending === "founded") return ending;
+    throw new TakeoverRefused(ending);
+  } finally {
+    line.close();
+  }
+}
+
+/** @returns the founder's refusals, if it has any. @throws TakeoverRefused with this node's own */
+async function converse(
+  node: LocalNode,
+  line: Line,
+  greeting: Greeting,
+  founder: NodeId,
+): Promise<Ending | readonly Refusal[]> {
+  checkFounder(node, greeting, founder);
+  if (greeting.founded !== null) return greeting.founded === node.builtBy?.id ? "founded" : "late";
+  if (greeting.without.includes(node.setup.nodeId)) return "late";
+  const { survey, digest } = await node.survey();
+  line.send({ kind: "survey", survey, digest, attempt: node.stored?.agreement.attempt ?? 0 });
+
+  for (let message = await line.next(); message !== null; message = await line.next()) {
+    switch (message.kind) {
+      case "waiting":
+        node.sayWaiting(message.text);
+        break;
+      case "plan":
+        await node.store(message.agreement);
+        line.send({ kind: "stored", agreementId: message.agreement.id });
+        line.send({ kind: "built", agreementId: message.agreement.id, built: await node.build() });
+        break;
+      case "confirm":
+        await node.confirm();
+        line.send({ kind: "confirmed", round: message.round });
+        break;
+      case "founded":
+        return message.agreementId === node.builtBy?.id ? "founded" : "late";
+      case "replaced":
+        return refuse(
+          "duplicate-node",
+          `another node with the id ${node.setup.nodeId} has come, from ${message.by}: run one takeover for each node, with the settings that Kafka had there`,
+        );
+      case "refused":
+        return message.refusals;
+      default:
+        return "broken";
+    }
+  }
+  return "broken";
+}
+
+function checkFounder({ setup, options, source }: LocalNode, greeting: Greeting, founder: NodeId): void {
+  if (greeting.nodeId !== founder) {
+    const message = `node ${greeting.nodeId} answers at the address of node ${founder}: give every node the same voters`;
+    refuse("other-founder", message);
+  }
+  if (greeting.build !== options.build) {
+    const message = `node ${founder} runs Kontiki ${greeting.build}, and node ${setup.nodeId} ${options.build}: use one version for the takeover`;
+    refuse("other-version", message);
+  }
+  if (greeting.clusterId !== null && source.clusterId !== null && greeting.clusterId !== source.clusterId)
+    refuseOtherCluster(source.clusterId, founder, greeting.clusterId);
+}

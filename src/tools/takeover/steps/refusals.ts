@@ -1,0 +1,40 @@
+/** The refusals that several steps share. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { TakeoverRefused, type Refusal, type TakeoverSetup } from "../types.js";
+
+export function refuse(code: string, message: string): never {
+  throw new TakeoverRefused([{ code, message }]);
+}
+
+export function refuseIfAny(refusals: readonly Refusal[]): void {
+  if (refusals.length > 0) throw new TakeoverRefused(refusals);
+}
+
+/** Those with which the work fails; none if it succeeds. */
+export async function refusalsOf(work: Promise<unknown>): Promise<readonly Refusal[]> {
+  try {
+    await work;
+    return [];
+  } catch (error) {
+    if (error instanceof TakeoverRefused) return error.refusals;
+    throw error;
+  }
+}
+
+export function refuseOtherCluster(own: string, voter: NodeId, theirs: string): never {
+  const message = `this node's folders belong to cluster ${own}, and node ${voter} to cluster ${theirs}: check the voters' addresses, and the volumes of both`;
+  return refuse("other-cluster", message);
+}
+
+/** As another node shows them. */
+export function ofNode(id: NodeId, refusals: readonly Refusal[]): readonly Refusal[] {
+  return refusals.map(({ code, message }) => ({ code, message: `node ${id}: ${message}` }));
+}
+
+export function noData({ folders, metadata }: TakeoverSetup): Refusal {
+  const paths = (folders.length > 0 ? folders : [metadata]).map(({ from }) => from).join(", ");
+  return {
+    code: "no-kafka-data",
+    message: `there is nothing to take over in ${paths}: check that Kafka's volume is mounted, and that log.dirs or kontiki.takeover.from leads to its meta.properties. For a new cluster, ask for no takeover`,
+  };
+}

@@ -1,0 +1,65 @@
+/** Finds out whether the voters run as Kontiki's nodes already. It only asks, and tells them nothing. */
+import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
+import { FeedClient } from "../../../controller/quorum/feed-client.js";
+import { decodeEnvelope, METHOD, WireError, type Hello } from "../../../controller/raft/wire.js";
+import { within } from "../../../platform/world/within.js";
+import type { World } from "../../../platform/world/world.js";
+import type { Voter } from "../types.js";
+
+const HELLO_MAX_MS = 5_000;
+
+export class Lookout {
+  /** Of a voter that runs, and belongs to a cluster. */
+  found: Hello | null = null;
+  #round: Promise<void> | null = null;
+
+  /** @param voters without this node */
+  constructor(
+    readonly world: World,
+    readonly voters: readonly Voter[],
+  ) {}
+
+  /** Asks each voter once, unless that is under way. */
+  look(): Promise<void> {
+    const ask = async (voter: Voter) => {
+      const hello = await helloOf(this.world, voter);
+      if (hello?.nodeId === voter.id && hello.clusterId !== "") this.found ??= hello;
+    };
+    return (this.#round ??= Promise.all(this.voters.map(ask)).then(() => void (this.#round = null)));
+  }
+}
+
+/** A running voter greets whoever opens a stream of Raft. */
+async function helloOf({ rpc, clock }: World, voter: Voter): Promise<Hello | null> {
+  const stream = rpc.open(voter, METHOD);
+  const greeted = new Promise<Hello | null>((resolve) => {
+    stream.onMessage((bytes) => resolve(helloIn(bytes)));
+    stream.onDrain(() => undefined);
+    stream.onEnd(() => resolve(null));
+  });
+  const hello = await within(clock, HELLO_MAX_MS, greeted, null);
+  stream.close();
+  return hello;
+}
+
+function helloIn(bytes: Uint8Array): Hello | null {
+  try {
+    const envelope = decodeEnvelope(bytes);
+    return "hello" in envelope ? envelope.hello : null;
+  } catch (error) {
+    if (error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+/** The metadata of the running cluster, from the first of these that has any. @returns null after `maxMs` */
+export async function imageOf(world: World, voters: readonly Voter[], maxMs: number): Promise<ClusterImage | null> {
+  let resolve: (image: ClusterImage) => void = () => undefined;
+  const arrived = new Promise<ClusterImage>((given) => (resolve = given));
+  const onImage = (image: ClusterImage) => (image.clusterId === "" ? undefined : resolve(image));
+  const feeds = voters.map((voter) => new FeedClient(world, () => [voter], onImage));
+  for (const feed of feeds) feed.start();
+  const image = await within(world.clock, maxMs, arrived, null);
+  for (const feed of feeds) feed.close();
+  return image;
+}

@@ -1,0 +1,167 @@
+/** Reads all that one node has of Kafka: its folders and its copy of the metadata. It writes nothing. */
+import { createHash } from "node:crypto";
+import { isKafkas } from "../../../broker/log/directory/folder-owner.js";
+import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { commaList, named } from "../../../platform/format/lists.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { readKraft } from "../kraft/read-kraft.js";
+import { roomRefusals } from "../logs/room.js";
+import { refusalsAcross, surveyFolder, type SurveyedFolder } from "../logs/survey-folder.js";
+import { brokersWithReplicas } from "../plan/metadata-copy.js";
+import { surveySettings } from "../plan/survey-settings.js";
+import { allFolders, readRecord, readText } from "../record.js";
+import { filesStamp, stillRunning } from "../still-running.js";
+import { TakeoverRefused, type KafkaCluster, type NodeSurvey, type Refusal, type TakeoverSetup } from "../types.js";
+import { kontikiFolderRefusals } from "../zookeeper/kontiki-folder.js";
+import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
+import { pack } from "./line.js";
+import type { TakeoverOptions } from "./options.js";
+
+/** What a look at the top of Kafka's folders shows. */
+export interface Source {
+  /** "ours": a node of Kontiki that needs no takeover has run there. */
+  readonly kind: "kafka" | "empty" | "ours";
+  readonly clusterId: string | null;
+  readonly refusals: readonly Refusal[];
+}
+
+export interface LocalSurvey {
+  readonly survey: NodeSurvey;
+  /** `filesStamp` before anything was read. */
+  readonly stamp: string;
+  /** Of all that a plan takes from this node. */
+  readonly digest: string;
+  readonly folders: readonly SurveyedInto[];
+}
+
+interface SurveyedInto {
+  readonly found: SurveyedFolder;
+  readonly into: string;
+}
+
+export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<Source> {
+  const folders = [];
+  for (const { from: path } of allFolders(setup)) {
+    const names = (await disk.list(path)).map(({ name }) => name);
+    const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
+    const values = metaValues(meta ?? "");
+    const owner = values.get("node.id") ?? values.get("broker.id");
+    folders.push({ path, names, meta, owner, clusterId: values.get("cluster.id") ?? null });
+  }
+  const formatted = folders.filter(({ meta }) => meta !== null);
+  const clusterId = formatted.find((folder) => folder.clusterId !== null)?.clusterId ?? null;
+  const hasQuorum = folders.some(({ names }) => names.includes("quorum"));
+  const isOurs = hasQuorum || (formatted.length > 0 && setup.origin !== "kontiki-zookeeper");
+  if (isOurs && !folders.some(isKafkas)) return { kind: "ours", clusterId, refusals: [] };
+  const hasLogs = folders.some(({ names }) => names.some((name) => /-\d+$/.test(name)));
+  if (formatted.length === 0 && !hasLogs) return { kind: "empty", clusterId, refusals: [] };
+
+  const refusals = folders.flatMap(({ path, meta, owner, clusterId: its }): Refusal[] => {
+    if (meta === null) {
+      const message = `${path} has no ${META_PROPERTIES}: mount its disk, or put that file back. If the disk is lost or Kafka never used it, take it out of the settings`;
+      return [{ code: "folder-missing", message }];
+    }
+    if (owner !== String(setup.nodeId)) {
+      const message = `${path} belongs to node ${owner ?? "unknown"}, and this is node ${setup.nodeId}: use the settings that Kafka had with this folder`;
+      return [{ code: "other-node", message }];
+    }
+    if (its === null || its === clusterId) return [];
+    const message = `${path} belongs to cluster ${its}, and another folder of this node to ${String(clusterId)}: use the settings that Kafka had with these folders`;
+    return [{ code: "other-cluster", message }];
+  });
+  return { kind: "kafka", clusterId, refusals };
+}
+
+/** Stops at the first refusals of the node as a whole, except in a dry run, which reports all that it can. */
+export async function surveyNode(
+  world: World,
+  setup: TakeoverSetup,
+  options: TakeoverOptions & { readonly source: Source; readonly isDryRun?: boolean },
+): Promise<LocalSurvey> {
+  const { source, isDryRun = false } = options;
+  const hasData = source.kind === "kafka";
+  const running = hasData ? await stillRunning(world, setup) : { refusals: [], notes: [] };
+  const refusals = [...running.refusals, ...source.refusals];
+  const goesOn = () => hasData && (isDryRun || refusals.length === 0);
+  const attempt = async <T>(read: () => Promise<T>): Promise<T | null> => {
+    try {
+      return goesOn() ? await read() : null;
+    } catch (error) {
+      if (!(error instanceof TakeoverRefused)) throw error;
+      refusals.push(...error.refusals);
+      return null;
+    }
+  };
+
+  const stamp = await filesStamp(world.disk, setup);
+  const cluster = await attempt(() => readCluster(world, setup, isDryRun));
+  if (cluster !== null) refusals.push(...unnamedVoters(setup, cluster, options.without));
+  const folders = (await attempt(() => surveyFolders(world, setup, options))) ?? [];
+  refusals.push(...(await folderRefusals(world, setup, folders)));
+  const survey: NodeSurvey = {
+    nodeId: setup.nodeId,
+    roles: setup.roles,
+    voters: setup.voters.map(({ id }) => id),
+    wasVoter: hasData && setup.origin === "kraft" && setup.roles.controller,
+    clusterId: source.clusterId,
+    cluster,
+    settings: surveySettings(setup.kafkaSettings, options.nodeSettings),
+    folders: folders.map(({ found }) => found.survey),
+    refusals,
+    notes: running.notes,
+  };
+  return { survey, stamp, digest: digestOf(setup, survey, stamp), folders };
+}
+
+function readCluster(world: World, setup: TakeoverSetup, isDryRun: boolean): Promise<KafkaCluster> {
+  const { origin, kafkaSettings: settings, zookeeperData: data } = setup;
+  const [listener] = commaList(settings["controller.listener.names"] ?? "");
+  if (origin === "kraft") return readKraft(world, setup.metadata.from, listener);
+  return readZooKeeper(world, { origin, settings, waitsForSessions: !isDryRun, ...(data && { data }) });
+}
+
+/** Each broker would found a quorum of its own, and wait for the others. */
+function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: readonly NodeId[]): readonly Refusal[] {
+  const brokers = brokersWithReplicas(cluster).filter((id) => !without.includes(id));
+  if (setup.isQuorumAssumed !== true || brokers.every((id) => id === setup.nodeId)) return [];
+  const message = `the cluster has ${named("broker", brokers)}, so its new controllers have to be named: give every node --voters id@host:port,... with three of the brokers and a free port on each (in a container: KAFKA_CONTROLLER_QUORUM_VOTERS)`;
+  return [{ code: "no-voters", message }];
+}
+
+async function surveyFolders(
+  world: World,
+  setup: TakeoverSetup,
+  { onProgress }: Pick<TakeoverOptions, "onProgress">,
+): Promise<readonly SurveyedInto[]> {
+  const folders = [];
+  for (const { from, into } of setup.roles.broker ? setup.folders : []) {
+    if (await world.disk.exists(`${from}/${META_PROPERTIES}`))
+      folders.push({ found: await surveyFolder(world, from, onProgress), into });
+  }
+  return folders;
+}
+
+async function folderRefusals(
+  world: World,
+  setup: TakeoverSetup,
+  folders: readonly SurveyedInto[],
+): Promise<readonly Refusal[]> {
+  const refusals = [...refusalsAcross(folders.map(({ found }) => found))];
+  // What an earlier run has built takes room, and is removed before the build looks for itself.
+  const isBegun = (await readRecord(world.disk, setup)) !== null;
+  for (const { found, into } of folders) {
+    if (!isBegun) refusals.push(...(await roomRefusals(world, found, into)));
+    if (setup.origin === "kontiki-zookeeper") refusals.push(...(await kontikiFolderRefusals(world, found.survey.path)));
+  }
+  return refusals;
+}
+
+/** The stamp stands for the logs. The rank is left out, since each reading of a running ZooKeeper raises it. */
+function digestOf(setup: TakeoverSetup, { settings, cluster }: NodeSurvey, stamp: string): string {
+  const { roles, voters, overlay } = setup;
+  const metadata = cluster && { ...cluster, rank: null, notes: null };
+  const facts = { kind: "digest", roles, voters, overlay, folders: allFolders(setup), settings, metadata, stamp };
+  return createHash("sha256").update(pack(facts)).digest("hex");
+}

@@ -1,0 +1,67 @@
+/**
+ * What a takeover keeps in the node's first folder, beside `takeover.json`:
+ *
+ *     takeover-plan         until the node is done; it has the users' credentials, as the metadata log has
+ *     takeover-ends.json    where Kafka's logs ended, by which an undo says what was written since
+ */
+import type { Uuid } from "../../platform/base/ids.js";
+import { unlinkDurably, writeFileAtomically } from "../../platform/world/atomic-file.js";
+import type { Disk } from "../../platform/world/disk.js";
+import { readText } from "./record.js";
+import type { Agreement } from "./steps/agreement.js";
+import { pack, unpack } from "./steps/line.js";
+import { refuse } from "./steps/refusals.js";
+import type { NodeBuilt } from "./types.js";
+
+export const PLAN_FILE = "takeover-plan";
+export const ENDS_FILE = "takeover-ends.json";
+
+export interface StoredPlan {
+  readonly kind: "stored-plan";
+  readonly agreement: Agreement;
+  /** `filesStamp` of Kafka's files when this node was surveyed. */
+  readonly stamp: string;
+  /** Null until all that this node builds by the plan is durable. */
+  readonly built: NodeBuilt | null;
+}
+
+export interface LogEnd {
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly start: number;
+  readonly end: number;
+  readonly bytes: number;
+}
+
+/** @throws TakeoverRefused if it is damaged */
+export async function readPlan(disk: Disk, folder: string): Promise<StoredPlan | null> {
+  const path = `${folder}/${PLAN_FILE}`;
+  const bytes = await disk.readFile(path);
+  if (bytes === null) return null;
+  const advice = 'run "kontiki takeover undo" on every node, and begin again';
+  return unpack<StoredPlan>(bytes) ?? refuse("plan-damaged", `${path} is damaged: ${advice}`);
+}
+
+export function writePlan(disk: Disk, folder: string, stored: StoredPlan): Promise<void> {
+  return writeFileAtomically(disk, `${folder}/${PLAN_FILE}`, pack(stored));
+}
+
+export async function removePlan(disk: Disk, folder: string): Promise<void> {
+  if (await disk.exists(`${folder}/${PLAN_FILE}`)) await unlinkDurably(disk, `${folder}/${PLAN_FILE}`);
+}
+
+/** Of the logs that this node has taken over. @returns null if it has not built, or the file is damaged */
+export async function readEnds(disk: Disk, folder: string): Promise<readonly LogEnd[] | null> {
+  const text = await readText(disk, `${folder}/${ENDS_FILE}`);
+  try {
+    const ends: unknown = JSON.parse(text ?? "");
+    return Array.isArray(ends) ? (ends as LogEnd[]) : null;
+  } catch {
+    return null;
+  }
+}
+
+export function writeEnds(disk: Disk, folder: string, ends: readonly LogEnd[]): Promise<void> {
+  return writeFileAtomically(disk, `${folder}/${ENDS_FILE}`, Buffer.from(`${JSON.stringify(ends)}\n`));
+}
