@@ -14,7 +14,9 @@ import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
 import { OF_LISTENERS } from "./survey-settings.js";
 
-const TOPIC_DEFAULTS = new Map(TOPIC_SETTINGS.map((setting) => [setting.name, setting.default]));
+const TOPIC_DEFAULTS: ReadonlyMap<string, string | null> = new Map(
+  TOPIC_SETTINGS.map((setting) => [setting.name, setting.default]),
+);
 const TIERED: readonly string[] = ["remote.storage.enable", "confluent.tier.enable"];
 const TIMESTAMP_DIFFERENCE = "message.timestamp.difference.max.ms";
 

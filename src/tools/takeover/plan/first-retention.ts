@@ -13,7 +13,7 @@ import type { PlannedSettings } from "./plan-settings.js";
 
 /** What has expired within this time, and one of Kafka's checks, may have done so since Kafka stopped. */
 const STOPPED_FOR_MS = 3_600_000;
-const NAMES = ["cleanup.policy", "retention.bytes", "retention.ms"];
+const NAMES: readonly string[] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 
 interface Rule {
   /** Infinity: no limit. */
