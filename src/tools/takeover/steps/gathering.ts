@@ -39,6 +39,8 @@ type End = Extract<Message, { kind: "founded" | "refused" }>;
 export class Gathering {
   readonly #lines = new Set<Line>();
   readonly #seats = new Map<NodeId, Seat>();
+  /** Open lines whose seat another has taken, with its node. Nothing is decided until they end. */
+  readonly #replaced = new Map<Line, NodeId>();
   /** The nodes that have been seen, and those of them that know the end. */
   readonly #seen = new Set<NodeId>();
   readonly #informed = new Set<NodeId>();
@@ -103,6 +105,10 @@ export class Gathering {
     if (missing.length > 0) return this.#waitFor(`waiting for the takeover on ${named("node", missing)}`);
     if (awaitsFirstBroker(seats.map(({ survey }) => survey)))
       return this.#waitFor("waiting for the takeover on a broker that has Kafka's files");
+    if (this.#replaced.size > 0)
+      return this.#waitFor(
+        `waiting for the end of an earlier takeover on ${named("node", [...this.#replaced.values()])}`,
+      );
     const agreement = this.#agreement;
     const present = seats.map(({ survey, digest }) => ({ id: survey.nodeId, digest }));
     if (agreement === null || !isDecidedOn(agreement, present)) return this.#decide(seats, present);
@@ -239,8 +245,8 @@ export class Gathering {
       this.#onChange();
     }
     this.#lines.delete(line);
-    if (seat === null || this.#seats.get(seat.survey.nodeId) !== seat) return;
-    this.#seats.delete(seat.survey.nodeId);
+    if (seat === null) return;
+    if (!this.#replaced.delete(line)) this.#seats.delete(seat.survey.nodeId);
     this.#round.isValid = false;
     this.#onChange();
   }
@@ -249,7 +255,9 @@ export class Gathering {
   #seat(line: Line, surveyed: Surveyed): Seat {
     const { nodeId } = surveyed.survey;
     const seat = { ...surveyed, line, waiting: "", sent: null, stored: null, built: null, confirmed: 0 };
-    this.#seats.get(nodeId)?.line.send({ kind: "replaced", by: line.remote });
+    const before = this.#seats.get(nodeId)?.line;
+    before?.send({ kind: "replaced", by: line.remote });
+    if (before !== undefined) this.#replaced.set(before, nodeId);
     this.#seats.set(nodeId, seat);
     this.#seen.add(nodeId);
     this.#round.isValid = false;

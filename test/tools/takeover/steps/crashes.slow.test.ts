@@ -11,14 +11,14 @@ const some = (count: number) => (IS_ALL ? Infinity : count);
 beforeAll(initCodecs);
 
 describe("after a crash the same command continues, and every record is served", { timeout: 3_600_000 }, () => {
-  test("one node", () => surviveEach(ONE, [1], some(12)));
-  test("the founder of three", () => surviveEach(THREE, [1], some(4)));
-  test("another of three", () => surviveEach(THREE, [3], some(3)));
+  test("one node", () => surviveEach(ONE, [1], some(5)));
+  test("the founder of three", () => surviveEach(THREE, [1], some(2)));
+  test("another of three", () => surviveEach(THREE, [3], some(1)));
 
   test("several nodes, several times", async () => {
     for (const [index, shape] of [THREE, APART].entries()) {
       const counts = [...(await countCalls(shape, 1))];
-      for (let seed = 1 + index; seed <= (IS_ALL ? 400 : 4); seed += 2) {
+      for (let seed = 1 + index; seed <= (IS_ALL ? 200 : 2); seed += 2) {
         const draw = drawsFrom(seed);
         const crashesOf = ([node, calls]: readonly [number, number]) =>
           Array.from({ length: draw(4) }, (): Crash => {

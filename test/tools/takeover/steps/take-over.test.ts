@@ -1,8 +1,10 @@
 import { beforeAll, describe, expect, test } from "vitest";
+import { nodeId } from "../../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
-import { dryRun } from "../../../../src/tools/takeover/take-over.js";
+import { Line, METHOD, type Greeting } from "../../../../src/tools/takeover/steps/line.js";
+import { dryRun, takeOver } from "../../../../src/tools/takeover/take-over.js";
 import { readEnds } from "../../../../src/tools/takeover/stored.js";
-import { TOPIC, TOPIC_ID } from "./stopped-kafka.js";
+import { CLUSTER_ID, TOPIC, TOPIC_ID } from "./stopped-kafka.js";
 import { APART, ONE, onStage, THREE, type Run, type TakeoverStage } from "./takeover-stage.js";
 
 beforeAll(initCodecs);
@@ -76,6 +78,33 @@ describe("a takeover", () => {
       expect([1, 4].flatMap((id) => stage.ownPaths(id))).toEqual([]);
     }));
 
+  test("sends no survey to whatever else has the founder's address", () =>
+    onStage(THREE, async (stage) => {
+      const heard: string[] = [];
+      const listen = async (line: Line, greeting: Partial<Greeting>) => {
+        const own = { nodeId: nodeId(1), build: "1.0.0", clusterId: CLUSTER_ID, without: [], founded: null };
+        line.send({ kind: "greeting", ...own, ...greeting });
+        heard.push((await line.next())?.kind ?? "nothing");
+        line.close();
+      };
+      const greetings = [{ kind: "waiting" as never }, { nodeId: nodeId(3) }, { clusterId: OTHER_CLUSTER }, {}];
+      const { rpc, own } = stage.machine(1).start({ rpcPort: 9093 }).world({ role: "other" });
+      rpc.serve(METHOD, (stream) => own(listen(Line.over(stream), greetings.shift() ?? {}), "listening"));
+      expect([await stage.takeOver([2]), await stage.takeOver([2])]).toEqual([
+        [["other-founder"]],
+        [["other-cluster"]],
+      ]);
+      stage.run(2);
+      await stage.until("a true greeting is answered", () => heard.length === 4);
+      expect(heard).toEqual(["nothing", "refused", "refused", "survey"]);
+    }));
+
+  test("asks for voters where a broker has assumed that it is alone", () =>
+    onStage(THREE, async (stage) => {
+      const setup = { ...stage.setup(1), voters: stage.setup(1).voters.slice(0, 1), isQuorumAssumed: true } as const;
+      await expect(takeOver(stage.sim.world("n1"), setup, stage.options(1))).rejects.toThrow("--voters id@host:port");
+    }));
+
   test("has a dry run that writes nothing", () =>
     onStage(THREE, async (stage) => {
       const codes = async (id: number) =>
@@ -107,6 +136,18 @@ describe("one refusal stops all nodes before anything is written", () => {
       stage.writeKafka(2, {}, stage.sim.machine("double"));
       const runs = [stage.run(1), stage.run(2), stage.run(2, { machine: "double" })];
       expect(await stage.results(...runs)).toEqual(Array(3).fill(["duplicate-node"]));
+      expect(stage.ownPaths(1)).toEqual([]);
+    }));
+
+  test("two nodes with one id, of which the first is slow to answer", () =>
+    onStage(THREE, async (stage) => {
+      const early = [stage.run(1), stage.run(2)];
+      await stage.until("both are surveyed", () => early.every(({ said }) => said.endsWith("on node 3")));
+      stage.machine(2).busy(3_000);
+      stage.writeKafka(2, {}, stage.sim.machine("double"));
+      const double = stage.run(2, { machine: "double" });
+      await stage.until("the double is surveyed", () => double.said !== "");
+      expect(await stage.results(...early, double, stage.run(3))).toEqual(Array(4).fill(["duplicate-node"]));
       expect(stage.ownPaths(1)).toEqual([]);
     }));
 
