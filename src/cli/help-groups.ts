@@ -3,7 +3,7 @@ import { groupBy } from "../platform/base/group-by.js";
 import { type Command, Option } from "./command-line.js";
 
 const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])[] = [
-  ["Run nodes:", ["dev", "revive", "node", "stop", "zookeeper"]],
+  ["Run nodes:", ["dev", "revive", "node", "stop", "takeover", "zookeeper"]],
   [
     "Topics and records:",
     ["topics", "produce", "consume", "schemas", "groups", "dead-letters", "transactions", "copy"],

@@ -30,6 +30,7 @@ import { schemasCommands } from "./commands/schemas.js";
 import { simulateCommand } from "./commands/simulate.js";
 import { statusCommand } from "./commands/status.js";
 import { stopCommand } from "./commands/stop.js";
+import { takeoverCommands } from "./commands/takeover.js";
 import { topCommand } from "./commands/top.js";
 import { topicsCommands } from "./commands/topics.js";
 import { traceCommands } from "./commands/trace.js";
@@ -58,6 +59,7 @@ const COMMANDS = [
   consumeCommand,
   schemasCommands,
   copyCommand,
+  takeoverCommands,
   backupCommands,
   restoreCommand,
   groupsCommands,

@@ -15,10 +15,13 @@ export function nodeCommand(program: Command): void {
     .option("--config <file>", "File with name=value lines; repeatable, later files override earlier ones", repeatable)
     .examples("kontiki node --config server.properties")
     .action(async ({ config }: { config?: readonly string[] }) => {
-      const { loadSettings } = await import("../../node/load-settings.js");
+      const { loadSettings, settingsSource } = await import("../../node/load-settings.js");
       const { runNode } = await import("../../node/run-node.js");
-      const { settings, warnings } = loadSettings(config ?? null, environment());
+      const { takeOverFirst } = await import("../takeover/before-start.js");
+      const files = config ?? null;
       checkLogFormat();
+      await takeOverFirst(settingsSource(files, environment()), { files }, logLevel());
+      const { settings, warnings } = loadSettings(files, environment());
       await runNode(settings, logLevel(), warnings);
     });
 }

@@ -1,5 +1,5 @@
 /** Stand-ins for the scripts that prepare and start Kafka and ZooKeeper in other images. */
-import { imageSettings } from "../../node/image/image-settings.js";
+import { imageSettings, imageSource } from "../../node/image/image-settings.js";
 import { createInitialState } from "../../node/image/initial-state.js";
 import type { InitialUser } from "../../node/image/initial-users.js";
 import { readProperties } from "../../node/properties.js";
@@ -9,6 +9,7 @@ import { environment, print, readTextFile } from "../../platform/host/process/pr
 import { isScram } from "../../protocol/security/scram.js";
 import { checkLogFormat, logLevel } from "../commands/node.js";
 import { UsageError } from "../../client/cluster/errors.js";
+import { takeOverFirst } from "../takeover/before-start.js";
 import { ToolArguments } from "./tool-arguments.js";
 
 /** Users of `kafka-storage format --add-scram`, a line each, until the node starts. */
@@ -22,12 +23,12 @@ const ALSO = (id: number) =>
 export async function startServer(given: readonly string[]): Promise<void> {
   const line = new ToolArguments(given, { valued: ["override"], instead: "kontiki node" });
   const [file] = line.words;
-  const { settings, warnings, topics, users } = imageSettings(
-    { environment: environment(), mounts: mountPoints(), exists },
-    { ...(file === undefined ? {} : { file }), overrides: new Map(line.pairs("override")) },
-  );
-  const formatted = takePrivateFile(USERS_FILE).split("\n").filter(Boolean).map(readScramUser);
+  const container = { environment: environment(), mounts: mountPoints(), exists };
+  const image = { ...(file === undefined ? {} : { file }), overrides: new Map(line.pairs("override")) };
   checkLogFormat();
+  await takeOverFirst(imageSource(container, image), { image }, logLevel());
+  const { settings, warnings, topics, users } = imageSettings(container, image);
+  const formatted = takePrivateFile(USERS_FILE).split("\n").filter(Boolean).map(readScramUser);
   await runNode(settings, logLevel(), warnings, async (broker) => {
     await createInitialState(broker, { topics, users: [...users, ...formatted] });
     const { nodeId, world } = broker.services;

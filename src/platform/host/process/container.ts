@@ -30,3 +30,15 @@ export function takePrivateFile(path: string): string {
   fs.rmSync(path);
   return text;
 }
+
+/** Its owner as `uid:gid`, if the folder exists and this user may not write to it; else null. */
+export function ownerIfReadOnly(folder: string): string | null {
+  try {
+    fs.accessSync(folder, fs.constants.W_OK);
+    return null;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "EACCES") return null;
+    const { uid, gid } = fs.statSync(folder);
+    return `${uid}:${gid}`;
+  }
+}

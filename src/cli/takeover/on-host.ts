@@ -1,0 +1,108 @@
+/** Runs a takeover on this machine's disks and network: for the command, and for a start. */
+import { VERSION } from "../../client/connection/version.js";
+import type { NodeConfig } from "../../node/config.js";
+import { nodeId } from "../../platform/base/ids.js";
+import { openLog } from "../../platform/host/logging/logger.js";
+import { ownerIfReadOnly } from "../../platform/host/process/container.js";
+import { RpcHub } from "../../platform/host/rpc/hub.js";
+import { NO_RPC } from "../../platform/host/rpc/none.js";
+import { makeWorld } from "../../platform/host/world.js";
+import type { Carrier } from "../../platform/world/rpc-carrier.js";
+import type { World } from "../../platform/world/world.js";
+import type { TakeoverReport } from "../../tools/takeover/plan/report.js";
+import { allFolders } from "../../tools/takeover/record.js";
+import { prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
+import { dryRun, takeOver, type TakeoverOutcome } from "../../tools/takeover/take-over.js";
+import { TakeoverRefused, type OnProgress, type Refusal } from "../../tools/takeover/types.js";
+import { type From, sourceOf } from "./source.js";
+
+export interface HostOptions extends SetupOptions {
+  readonly without?: readonly number[] | undefined;
+  readonly isStart?: boolean;
+  readonly onPrepared?: (config: NodeConfig) => Promise<void>;
+  readonly onProgress: OnProgress;
+  readonly onWaiting: (text: string) => void;
+}
+
+/** @throws TakeoverRefused, SettingsError */
+export function takeOverHere(from: From, options: HostOptions): Promise<TakeoverOutcome> {
+  return prepared(from, options, async (world, { setup, refusals, notes }, steps) => {
+    if (refusals.length > 0) throw new TakeoverRefused(refusals);
+    const outcome = await takeOver(world, setup, steps);
+    return outcome.did === "taken-over" ? { ...outcome, notes: [...notes, ...outcome.notes] } : outcome;
+  });
+}
+
+/** @throws TakeoverRefused, SettingsError where there is nothing to report on */
+export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverReport> {
+  return prepared(from, options, async (world, { setup, refusals, notes }, steps) => {
+    const report = await dryRun(world, setup, steps);
+    return { ...report, refusals: [...refusals, ...report.refusals], notes: [...notes, ...report.notes] };
+  });
+}
+
+async function prepared<T>(
+  from: From,
+  options: HostOptions,
+  run: (world: World, prepared: Prepared, steps: Parameters<typeof takeOver>[2]) => Promise<T>,
+): Promise<T> {
+  const line = new NodeLine();
+  const { promise: halted, reject } = Promise.withResolvers<never>();
+  const world = makeWorld({
+    root: ".",
+    syncClass: "data",
+    rpc: line,
+    log: openLog({ level: "silent" }),
+    onHalt: ({ cause }) => (cause === undefined ? undefined : reject(cause)), // pending promises would never settle
+  });
+  const work = async () => {
+    const found = await prepareTakeover(world, sourceOf(from), options);
+    const { config, setup, nodeSettings } = found;
+    await options.onPrepared?.(config);
+    await line.start(config, null);
+    return run(
+      world,
+      { ...found, refusals: [...readOnlyFolders(found), ...found.refusals] },
+      {
+        without: (options.without ?? []).map(nodeId),
+        build: VERSION,
+        nodeSettings,
+        isStart: options.isStart ?? false,
+        listen: () => line.start(config, setup.roles.controller ? config.controllerListener : null),
+        onProgress: options.onProgress,
+        onWaiting: options.onWaiting,
+      },
+    );
+  };
+  try {
+    return await Promise.race([work(), halted]);
+  } finally {
+    world.halt("done");
+    line.close();
+  }
+}
+
+/** In a container this is the usual obstacle: each image has a user of its own. */
+function readOnlyFolders({ setup }: Prepared): readonly Refusal[] {
+  return [...new Set(allFolders(setup).map(({ from }) => from))].flatMap((from) => {
+    const owner = ownerIfReadOnly(from);
+    const message = `this user cannot write to ${from}: run the takeover and the node as its owner, ${owner}. In a compose file that is user: "${owner}"`;
+    return owner === null ? [] : [{ code: "read-only-folder", message }];
+  });
+}
+
+/** Dials other nodes from the beginning, and listens only once Kafka is known to have left the controller's port. */
+class NodeLine implements Carrier {
+  readonly #hubs: RpcHub[] = [];
+
+  async start(config: NodeConfig, listen: NodeConfig["controllerListener"]): Promise<void> {
+    this.#hubs.unshift(await RpcHub.start({ listen, security: config.nodeSecurity }));
+  }
+
+  serve: Carrier["serve"] = (method, onStream) => (this.#hubs[0] ?? NO_RPC).serve(method, onStream);
+  open: Carrier["open"] = (to, method) => (this.#hubs[0] ?? NO_RPC).open(to, method);
+
+  close(): void {
+    for (const hub of this.#hubs) hub.close();
+  }
+}

@@ -1,0 +1,70 @@
+/** Connects `kontiki takeover` to the terminal and Ctrl-C. */
+import { UsageError } from "../../client/cluster/errors.js";
+import { SettingsError } from "../../node/settings.js";
+import { exit, onStopSignal } from "../../platform/host/process/process.js";
+import type { CommandResult } from "../../tools/common/result.js";
+import { reportLines } from "../../tools/takeover/plan/report.js";
+import { readVoters } from "../../tools/takeover/setup.js";
+import { TakeoverRefused, type Refusal, type Voter } from "../../tools/takeover/types.js";
+import type { TakeoverFlags } from "../commands/takeover.js";
+import { withProgress } from "../output/live-line.js";
+import { show } from "../run-command.js";
+import { dryRunHere, type HostOptions, takeOverHere } from "./on-host.js";
+import { commandWith, type From, fromOption } from "./source.js";
+import { DID, progressText } from "./words.js";
+
+export async function runTakeover(given: TakeoverFlags): Promise<void> {
+  const from = fromOption(given.config);
+  const voters = given.voters === undefined ? undefined : votersOption(given.voters);
+  const result = await withProgress(async (line) => {
+    // It is the same as a crash, after which each step can be continued.
+    onStopSignal(() => {
+      if (!given.dryRun)
+        line.warn(`stopped. The same command continues, and "${commandWith(from, "takeover undo")}" goes back`);
+      exit(1);
+    });
+    const options: HostOptions = {
+      voters,
+      without: given.without,
+      zookeeperData: given.zookeeperData,
+      onProgress: (progress) => line.show(() => progressText(progress)),
+      onWaiting: line.warn,
+    };
+    try {
+      return await (given.dryRun ? looked(from, options) : done(from, options));
+    } catch (error) {
+      if (!(error instanceof TakeoverRefused) || !given.json) throw error;
+      return { text: "", data: { refusals: error.refusals }, exitCode: 1 };
+    }
+  });
+  await show({ json: given.json ?? false }, result);
+}
+
+function votersOption(text: string): readonly Voter[] {
+  try {
+    const voters = readVoters(text, "--voters");
+    if (voters.length === 0) throw new UsageError("--voters is empty: name each as id@host:port");
+    return voters;
+  } catch (error) {
+    throw error instanceof SettingsError ? new UsageError(error.message) : error;
+  }
+}
+
+const refusalLines = (refusals: readonly Refusal[]) => refusals.map(({ message }) => `refused: ${message}`);
+
+async function looked(from: From, options: HostOptions): Promise<CommandResult> {
+  const report = await dryRunHere(from, options);
+  const isRefused = report.refusals.length > 0;
+  const last = isRefused
+    ? "nothing was changed"
+    : "nothing was changed. To take over, run the same command without --dry-run, on every node at the same time";
+  const text = [...reportLines(report), ...refusalLines(report.refusals), last].join("\n");
+  return { text, data: report, exitCode: isRefused ? 1 : 0 };
+}
+
+async function done(from: From, options: HostOptions): Promise<CommandResult> {
+  const outcome = await takeOverHere(from, options);
+  const next = "files" in from ? `Start the node: ${commandWith(from, "node")}` : "Start the container as usual";
+  const lines = [...(outcome.report === null ? [] : reportLines(outcome.report)), ...outcome.notes];
+  return { text: [...lines, `${DID[outcome.did]}. ${next}`].join("\n"), data: { ...outcome, refusals: [] } };
+}

@@ -1,0 +1,58 @@
+/** The takeover before a start. Its thread ends, so that the node runs without any of its code or memory. */
+import { readHttp, type NodeConfig } from "../../node/config.js";
+import { serveHttp, type HttpServer } from "../../platform/host/http/http.js";
+import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
+import { uptimeMs } from "../../platform/host/process/process.js";
+import { threadSide } from "../../platform/host/threads/thread.js";
+import { reportLines } from "../../tools/takeover/plan/report.js";
+import { takeOverHere } from "./on-host.js";
+import type { From } from "./source.js";
+import { DID, progressText } from "./words.js";
+
+export interface ThreadData {
+  readonly from: From;
+  readonly level: LogLevel;
+}
+
+const PROGRESS_EVERY_MS = 10_000;
+
+async function run({ from, level }: ThreadData): Promise<void> {
+  const log = openLog({ level });
+  let lines = log.logger({}, null);
+  let doing = "reading the settings";
+  let loggedMs = uptimeMs();
+  const servers: HttpServer[] = [];
+  try {
+    const { did, report, notes } = await takeOverHere(from, {
+      isStart: true,
+      async onPrepared(config) {
+        lines = log.logger({ node: config.nodeId }, null);
+        servers.push(...(await serveProbes(config, () => doing)));
+      },
+      onProgress(progress) {
+        doing = progressText(progress);
+        if (uptimeMs() - loggedMs < PROGRESS_EVERY_MS) return;
+        loggedMs = uptimeMs();
+        lines.info({ detail: doing }, "taking over");
+      },
+      onWaiting: (text) => lines.info({ detail: (doing = text) }, "taking over"),
+    });
+    for (const detail of [...(report === null ? [] : reportLines(report)), ...notes]) lines.info({ detail }, "takeover");
+    lines.info({}, DID[did]);
+  } finally {
+    for (const server of servers) await server.close();
+    log.flush();
+  }
+}
+
+/** Without an answer, probes would restart a node that has much to check, or that waits for the others. */
+async function serveProbes({ settings }: NodeConfig, doing: () => string): Promise<readonly HttpServer[]> {
+  const at = readHttp(settings);
+  if (at === null) return [];
+  const text = (status: number, body: string) => ({ status, contentType: "text/plain; charset=utf-8", body });
+  const busy = () => text(503, `the node takes over Kafka's folders: ${doing()}\n`);
+  return [await serveHttp({ ...at, routes: { "/live": () => text(200, "live\n"), "/startup": busy, "/ready": busy } })];
+}
+
+const side = threadSide();
+if (side !== null) run(side.data as ThreadData).then(side.ready, side.failed); // what before-start.ts passes
