@@ -1,7 +1,10 @@
 /** Runs a takeover on this machine's disks and network: for the command, and for a start. */
 import { VERSION } from "../../client/connection/version.js";
 import type { NodeConfig } from "../../node/config.js";
+import { SettingsError } from "../../node/settings.js";
+import { ourFolderIn } from "../../node/taken-over.js";
 import { nodeId } from "../../platform/base/ids.js";
+import { numberRanges } from "../../platform/format/lists.js";
 import { openLog } from "../../platform/host/logging/logger.js";
 import { ownerIfReadOnly } from "../../platform/host/process/container.js";
 import { RpcHub } from "../../platform/host/rpc/hub.js";
@@ -11,10 +14,12 @@ import type { Carrier } from "../../platform/world/rpc-carrier.js";
 import type { World } from "../../platform/world/world.js";
 import type { TakeoverReport } from "../../tools/takeover/plan/report.js";
 import { allFolders } from "../../tools/takeover/record.js";
-import { prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
+import { cameLater, prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
 import { dryRun, takeOver, type TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import { TakeoverRefused, type OnProgress, type Refusal } from "../../tools/takeover/types.js";
 import { type From, sourceOf } from "./source.js";
+
+const WITHOUT = "kontiki.takeover.without";
 
 export interface HostOptions extends SetupOptions {
   readonly without?: readonly number[] | undefined;
@@ -26,7 +31,8 @@ export interface HostOptions extends SetupOptions {
 
 /** @throws TakeoverRefused, SettingsError */
 export function takeOverHere(from: From, options: HostOptions): Promise<TakeoverOutcome> {
-  return prepared(from, options, async (world, { setup, refusals, notes }, steps) => {
+  return prepared(from, options, async (world, { setup, notes, ...found }, steps) => {
+    const refusals = [...readOnlyFolders(allFolders(setup)), ...found.refusals];
     if (refusals.length > 0) throw new TakeoverRefused(refusals);
     const outcome = await takeOver(world, setup, steps);
     return outcome.did === "taken-over" ? { ...outcome, notes: [...notes, ...outcome.notes] } : outcome;
@@ -37,34 +43,48 @@ export function takeOverHere(from: From, options: HostOptions): Promise<Takeover
 export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverReport> {
   return prepared(from, options, async (world, { setup, refusals, notes }, steps) => {
     const report = await dryRun(world, setup, steps);
-    return { ...report, refusals: [...refusals, ...report.refusals], notes: [...notes, ...report.notes] };
+    // A folder beside ours may be mounted read-only for a dry run.
+    const closed = readOnlyFolders(allFolders(setup).filter(({ from, into }) => into === ourFolderIn(from)));
+    return { ...report, refusals: [...closed, ...refusals, ...report.refusals], notes: [...notes, ...report.notes] };
   });
 }
 
-async function prepared<T>(
+export const cameLaterHere = (from: From): Promise<boolean> =>
+  inHostWorld(NO_RPC, (world) => cameLater(world, sourceOf(from)));
+
+async function inHostWorld<T>(rpc: Carrier, run: (world: World) => Promise<T>): Promise<T> {
+  let reject: (cause: unknown) => void = () => undefined;
+  const halted = new Promise<never>((_, given) => (reject = given));
+  const world = makeWorld({
+    root: ".",
+    syncClass: "data",
+    rpc,
+    log: openLog({ level: "silent" }),
+    onHalt: ({ cause }) => (cause === undefined ? undefined : reject(cause)), // pending promises would never settle
+  });
+  try {
+    return await Promise.race([run(world), halted]);
+  } finally {
+    world.halt("done");
+  }
+}
+
+function prepared<T>(
   from: From,
   options: HostOptions,
   run: (world: World, prepared: Prepared, steps: Parameters<typeof takeOver>[2]) => Promise<T>,
 ): Promise<T> {
   const line = new NodeLine();
-  const { promise: halted, reject } = Promise.withResolvers<never>();
-  const world = makeWorld({
-    root: ".",
-    syncClass: "data",
-    rpc: line,
-    log: openLog({ level: "silent" }),
-    onHalt: ({ cause }) => (cause === undefined ? undefined : reject(cause)), // pending promises would never settle
-  });
-  const work = async () => {
+  const work = async (world: World) => {
     const found = await prepareTakeover(world, sourceOf(from), options);
     const { config, setup, nodeSettings } = found;
     await options.onPrepared?.(config);
     await line.start(config, null);
     return run(
       world,
-      { ...found, refusals: [...readOnlyFolders(found), ...found.refusals] },
+      found,
       {
-        without: (options.without ?? []).map(nodeId),
+        without: (options.without ?? withoutIn(config)).map(nodeId),
         build: VERSION,
         nodeSettings,
         isStart: options.isStart ?? false,
@@ -74,17 +94,20 @@ async function prepared<T>(
       },
     );
   };
-  try {
-    return await Promise.race([work(), halted]);
-  } finally {
-    world.halt("done");
-    line.close();
-  }
+  return inHostWorld(line, work).finally(() => line.close());
+}
+
+/** @throws SettingsError */
+function withoutIn({ settings }: NodeConfig): readonly number[] {
+  const text = settings.text(WITHOUT) ?? "";
+  const ids = text === "" ? [] : numberRanges(text);
+  if (ids === null) throw new SettingsError(`${WITHOUT}=${text}: must be ids of nodes, separated by commas`);
+  return ids;
 }
 
 /** In a container this is the usual obstacle: each image has a user of its own. */
-function readOnlyFolders({ setup }: Prepared): readonly Refusal[] {
-  return [...new Set(allFolders(setup).map(({ from }) => from))].flatMap((from) => {
+function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusal[] {
+  return [...new Set(folders.map(({ from }) => from))].flatMap((from) => {
     const owner = ownerIfReadOnly(from);
     const message = `this user cannot write to ${from}: run the takeover and the node as its owner, ${owner}. In a compose file that is user: "${owner}"`;
     return owner === null ? [] : [{ code: "read-only-folder", message }];

@@ -5,7 +5,7 @@ import { openLog, type LogLevel } from "../../platform/host/logging/logger.js";
 import { uptimeMs } from "../../platform/host/process/process.js";
 import { threadSide } from "../../platform/host/threads/thread.js";
 import { reportLines } from "../../tools/takeover/plan/report.js";
-import { takeOverHere } from "./on-host.js";
+import { cameLaterHere, takeOverHere } from "./on-host.js";
 import type { From } from "./source.js";
 import { DID, progressText } from "./words.js";
 
@@ -17,6 +17,7 @@ export interface ThreadData {
 const PROGRESS_EVERY_MS = 10_000;
 
 async function run({ from, level }: ThreadData): Promise<void> {
+  if (await cameLaterHere(from)) return;
   const log = openLog({ level });
   let lines = log.logger({}, null);
   let doing = "reading the settings";

@@ -2,6 +2,7 @@
  * From Kafka's settings to those of a takeover. The node's settings are made and validated here as its start will make
  * them, so that nothing is taken over on which it would not start.
  */
+import { META_PROPERTIES } from "../../broker/log/directory/meta-properties.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
 import { readAddress } from "../../node/addresses.js";
 import { nodeConfig, type NodeConfig } from "../../node/config.js";
@@ -102,6 +103,20 @@ export async function prepareTakeover(
       ...listeners.notes,
     ],
   };
+}
+
+/**
+ * For a start that is asked to take over: this node came after Kafka, and starts as any other. Kafka has no folder here,
+ * and the node has data of its own or cannot found a cluster. New controllers for a Kafka on ZooKeeper do take part.
+ */
+export async function cameLater({ disk }: SetupWorld, source: SettingsSource): Promise<boolean> {
+  const own = resolved(source.read().values, source.environment);
+  const places = await placesOf(disk, own, source.environment, null);
+  if ((await ownerOf(disk, places)) !== null || (await readRecord(disk, places)) !== null) return false;
+  const ours = [...places.folders.map(({ into }) => into), `${places.metadata.into}/quorum`];
+  for (const path of ours) if (await disk.exists(`${path}/${META_PROPERTIES}`)) return true;
+  if (own.get("kontiki.quorum.found")?.trim().toLowerCase() !== "false") return false;
+  return !/controller/.test(own.get("process.roles") ?? "") || originOf(null, kafkaFile(own) ?? own) === "kraft";
 }
 
 /** With the values of config providers and placeholders. What is wrong with those is said when the settings are validated. */
