@@ -41,7 +41,7 @@ export class LiveLine {
   }
 }
 
-export async function withProgress<T>(run: (line: ProgressLine) => Promise<T>): Promise<T> {
+export async function withProgress<T>(run: (line: ProgressLine & { end(): void }) => Promise<T>): Promise<T> {
   const line = new LiveLine(errorColumns(), "stderr");
   const warn = (text: string) => {
     line.end();
@@ -49,7 +49,8 @@ export async function withProgress<T>(run: (line: ProgressLine) => Promise<T>): 
   };
   try {
     const everyMs = line.columns === null ? 15_000 : 1_000;
-    return await run({ everyMs, note: (text) => line.showNow(text), show: (text) => line.show(text), warn });
+    const end = () => line.end();
+    return await run({ everyMs, note: (text) => line.showNow(text), show: (text) => line.show(text), warn, end });
   } finally {
     line.end();
   }

@@ -42,9 +42,9 @@ export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | 
 }
 
 /** Into each of our folders, which must exist. The first is written last, and the new state counts from then on. */
-export async function writeRecord(disk: Disk, record: TakenOver): Promise<void> {
+export async function writeRecord(disk: Disk, record: TakenOver, folders = record.folders): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify(record, null, 2)}\n`);
-  for (const { into } of record.folders.toReversed())
+  for (const { into } of folders.toReversed())
     await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
 }
 

@@ -1,0 +1,67 @@
+/** Connects `kontiki takeover undo` and `finish` to the terminal. */
+import { counted } from "../../platform/base/counted.js";
+import { someNames } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
+import { exit, onStopSignal } from "../../platform/host/process/process.js";
+import type { CommandResult } from "../../tools/common/result.js";
+import { type Finished, finishTakeover, removalLines } from "../../tools/takeover/ending/finish.js";
+import { lossLines } from "../../tools/takeover/ending/loss-lines.js";
+import { type Undone, undoTakeover } from "../../tools/takeover/ending/undo.js";
+import type { FolderOptions } from "../commands/takeover.js";
+import { typedYes } from "../output/confirm.js";
+import { withProgress } from "../output/live-line.js";
+import { printLine } from "../output/note.js";
+import { inWorld, show } from "../run-command.js";
+import { fromOption, sourceOf } from "./source.js";
+import { progressText } from "./words.js";
+
+const NAMES_SHOWN = 20;
+
+export async function runEnding(which: "undo" | "finish", given: FolderOptions): Promise<void> {
+  const source = sourceOf(fromOption(given.config));
+  const result = await withProgress((line) => {
+    let hasBegun = false;
+    onStopSignal(() => {
+      line.warn(hasBegun ? "stopped. The same command continues" : "stopped");
+      exit(1);
+    });
+    const ask = async (text: string) => {
+      line.end();
+      if (given.yes) printLine(`${text}\n`);
+      return (hasBegun = given.yes === true || (await typedYes(text)));
+    };
+    const options = {
+      ask: given.dryRun ? null : ask,
+      onProgress: (progress: Parameters<typeof progressText>[0]) => line.show(() => progressText(progress)),
+    };
+    return inWorld(async (world) =>
+      which === "undo"
+        ? undoneResult(await undoTakeover(world, source, options))
+        : finishedResult(await finishTakeover(world, source, options)),
+    );
+  });
+  await show({ json: given.json ?? false }, result);
+}
+
+function undoneResult(data: Undone): CommandResult {
+  const { folders, loss, origin, changed } = data;
+  if (folders.length === 0) return { text: "nothing is taken over in this node's folders", data };
+  const found = loss === null ? [`${folders.join(", ")} would be given back`] : lossLines(loss);
+  if (!changed) return { text: [...found, "nothing was changed"].join("\n"), data };
+  const before = origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
+  const first = origin === null || origin === "kraft" ? "" : "ZooKeeper with the data that it had, and ";
+  const text = `gave back ${folders.join(", ")}. Once that is done on every node, start ${first}${before}, without kontiki.takeover`;
+  return { text, data };
+}
+
+function finishedResult(data: Finished): CommandResult {
+  const { files, freedBytes, sharedBytes, unknown, changed } = data;
+  const stay = unknown.length === 0 ? [] : [`not known as Kafka's, and left: ${someNames(unknown, NAMES_SHOWN)}`];
+  const shared = sharedBytes === 0 ? "" : `; ${sizeText(sharedBytes)} are the node's segments too, which retention frees`;
+  const lines = changed
+    ? [...stay, `removed ${counted(files, "file")} of Kafka's, which freed ${sizeText(freedBytes)}${shared}`]
+    : files === 0
+      ? ["Kafka has no files here any more"]
+      : [...removalLines(data), ...stay, `nothing was changed. It would free ${sizeText(freedBytes)}${shared}`];
+  return { text: lines.join("\n"), data };
+}

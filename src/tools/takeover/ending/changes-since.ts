@@ -1,0 +1,114 @@
+/** What a stopped node has that Kafka's files have not. It reads, and writes nothing. */
+import { decodeCheckpoint, HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
+import {
+  CLEAN_SHUTDOWN,
+  decodePartitionMetadata,
+  JOURNAL,
+  parseFolderName,
+  PARTITION_METADATA,
+} from "../../../broker/log/files/file-names.js";
+import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
+import type { KeptType, MetadataImage } from "../../../controller/metadata/image.js";
+import { decodeBatch } from "../../../controller/metadata/records.js";
+import { replay } from "../../../controller/metadata/replay.js";
+import { SnapshotLoader } from "../../../controller/metadata/snapshot.js";
+import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
+import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/store-format.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { listLog } from "../logs/kafka-folder.js";
+import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";
+import { filesOf } from "../logs/segment-files.js";
+import type { LogEnd } from "../stored.js";
+
+export interface Written {
+  /** By topic: how many offsets its logs on this node have grown by. */
+  readonly topics: Readonly<Record<string, number>>;
+  /** False after a crash, when the journal may have more. */
+  readonly isExact: boolean;
+}
+
+export async function writtenSince(disk: Disk, folders: readonly string[], ends: readonly LogEnd[]): Promise<Written> {
+  const before = new Map(ends.map(({ topicId, partition, end }) => [`${topicId}/${partition}`, end]));
+  const reading = readingOf(disk);
+  const topics = new Map<string, number>();
+  let isExact = true;
+  for (const folder of folders) {
+    const entries = await disk.list(folder);
+    const has = (wanted: string) => entries.some(({ name }) => name === wanted);
+    isExact &&= has(CLEAN_SHUTDOWN) || !has(JOURNAL);
+    const committed = decodeCheckpoint(await disk.readFile(`${folder}/${HIGH_WATERMARKS}`));
+    for (const { name, kind } of entries) {
+      const log = kind === "directory" ? parseFolderName(name) : null;
+      if (log === null) continue;
+      const id = decodePartitionMetadata((await disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of());
+      const end = Math.max(await endOf(reading, `${folder}/${name}`), committed?.get(name) ?? 0);
+      const grown = end - (before.get(`${id}/${log.partition}`) ?? 0);
+      if (grown > 0) topics.set(log.topic, (topics.get(log.topic) ?? 0) + grown);
+    }
+  }
+  return { topics: Object.fromEntries(topics), isExact };
+}
+
+async function endOf(reading: Reading, folder: string): Promise<number> {
+  const last = filesOf(folder, await listLog(reading.disk, folder), "log").at(-1);
+  let end = last?.base ?? 0;
+  const visit = ({ lastOffset }: { readonly lastOffset: number }) => ((end = lastOffset + 1), true);
+  if (last !== undefined) await readBatches(reading, last, { checksums: false, visit });
+  return end;
+}
+
+export interface MetadataChanges {
+  readonly created: readonly string[];
+  readonly deleted: readonly string[];
+  /** Those that got more partitions. */
+  readonly grown: readonly string[];
+  /** Names of what was added, changed or removed. */
+  readonly kept: Readonly<Partial<Record<KeptType, readonly string[]>>>;
+  /** False if the quorum's log no longer begins at the takeover. */
+  readonly isExact: boolean;
+}
+
+const KEPT: readonly KeptType[] = ["topic", "broker", "group", "client-metrics", "acl", "user", "client", "user-client", "ip"];
+/** Only the snapshot of a takeover has it: the first election raises the term. */
+const FIRST_TERM = 1;
+
+/** @returns null for a node without a quorum's log: a broker, or a voter that has not received anything */
+export async function metadataSince(world: World, quorum: string): Promise<MetadataChanges | null> {
+  const folder = `${quorum}/log`;
+  const snapshots = new SnapshotFiles(world, folder);
+  const snapshot = await snapshots.newest();
+  if (snapshot === null) return null;
+  const loader = new SnapshotLoader();
+  for await (const block of snapshots.blocks(snapshot)) loader.add(block);
+  const first = loader.finish();
+  let image: ClusterImage = first;
+  let index = snapshot.index;
+  for (const { name } of await world.disk.list(folder, (one) => /^\d{20}\.log$/.test(one))) {
+    const bytes = Buffer.from((await world.disk.readFile(`${folder}/${name}`)) ?? []);
+    const head = decodeSegmentHead(bytes);
+    for (const { entry } of head === null ? [] : recordsOf(bytes, head)) {
+      if (entry.index !== index + 1) continue;
+      index = entry.index;
+      if (entry.kind === "data") image = replay(image, decodeBatch(entry.payload), BigInt(index));
+    }
+  }
+  return { ...differences(first, image), isExact: snapshot.term === FIRST_TERM };
+}
+
+export function differences(before: MetadataImage, after: MetadataImage): Omit<MetadataChanges, "isExact"> {
+  const only = (image: MetadataImage, other: MetadataImage) =>
+    [...image.topics()].filter(({ id }) => other.topicById(id) === null).map(({ name }) => name);
+  const [created, deleted] = [only(after, before), only(before, after)];
+  const grown = [...after.topics()].filter(({ id, partitionCount }) => (before.topicById(id)?.partitionCount ?? Infinity) < partitionCount);
+  const text = (image: MetadataImage, type: KeptType, name: string) => JSON.stringify([...image.config(type, name)].sort());
+  const kept = KEPT.map((type) => {
+    const names = [...new Set([...before.configured(type), ...after.configured(type)])]
+      .filter((name) => text(before, type, name) !== text(after, type, name))
+      .filter((name) => type !== "topic" || ![...created, ...deleted].includes(name))
+      .filter((name) => type !== "user" || name !== ""); // a node keeps secrets of its own there
+    return [type, names] as const;
+  });
+  const changed = Object.fromEntries(kept.filter(([, names]) => names.length > 0));
+  return { created, deleted, grown: grown.map(({ name }) => name), kept: changed };
+}

@@ -1,0 +1,147 @@
+/**
+ * `kontiki takeover finish`: removes Kafka's files by their names, and no others. Our segments are links or copies, so
+ * the node may run meanwhile. The state `finishing` comes first: from then on there is no undo, and a crash is continued.
+ */
+import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
+import { folderName, isDeleted, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { readSurvivor } from "../../../controller/raft/unsafe-recovery.js";
+import { OUR_FOLDER, ourFolderIn, type TakenOver } from "../../../node/taken-over.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { sizeText } from "../../../platform/format/sizes.js";
+import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { METADATA_FOLDER, readKafkaOwner } from "../logs/kafka-folder.js";
+import { markOf, writeRecord } from "../record.js";
+import { refuse } from "../steps/refusals.js";
+import { readEnds } from "../stored.js";
+import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
+import { removeFence } from "./undo.js";
+
+export interface Finished {
+  readonly folders: readonly string[];
+  readonly files: number;
+  readonly freedBytes: number;
+  /** Of segments that the node has too. They are freed when it deletes them. */
+  readonly sharedBytes: number;
+  /** Paths of what is not known as Kafka's, and stays. */
+  readonly unknown: readonly string[];
+  /** What is in Kafka's files alone. */
+  readonly warnings: readonly string[];
+  readonly changed: boolean;
+}
+
+/** With those of a Kontiki on ZooKeeper. */
+const AT_TOP =
+  /^(meta\.properties|bootstrap\.checkpoint|(recovery-point|log-start|replication|cleaner|compacted)-offset-checkpoint|\.kafka_cleanshutdown|\.lock|\.ballast|boot-id|kontiki-(directories|journal(-2|-room)?))(\.tmp)?$/;
+const IN_LOG =
+  /^(\d{20}\.(log|index|timeindex|txnindex|txnsum|snapshot|producers)|\d{20}-\d{10}\.checkpoint|leader-epoch-checkpoint|partition\.metadata|quorum-state|remote_log_snapshot|compacted|suspect|lost)(\.(deleted|cleaned|swap|part|tmp))*$/;
+
+/** A `-stray` folder stays: Kafka had set it aside for a person to look at. */
+const isLog = (name: string) => parseFolderName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
+
+interface Listing {
+  readonly path: string;
+  readonly files: readonly DiskEntry[];
+  readonly unknown: readonly string[];
+}
+
+/** @throws TakeoverRefused, SettingsError */
+export function finishTakeover(world: World, source: Source, options: EndingOptions): Promise<Finished> {
+  const { disk } = world;
+  return withNode(disk, source, async (node) => {
+    if (node === null) refuse("no-takeover", "nothing was taken over in this node's folders: check --config and log.dirs");
+    const { record } = node;
+    await checkComplete(world, node);
+    const folders = [...new Set(record.folders.map(({ from }) => from))];
+    const listings: Listing[] = [];
+    for (const from of record.state === "finished" ? [] : folders) listings.push(...(await listKafkas(disk, record, from)));
+    const files = listings.flatMap((listing) => listing.files);
+    const bytes = (isLinked: boolean) =>
+      files.reduce((sum, file) => sum + ((file.isLinked ?? false) === isLinked ? file.bytes : 0), 0);
+    const found: Finished = {
+      folders,
+      files: files.length,
+      freedBytes: bytes(false),
+      sharedBytes: bytes(true),
+      unknown: listings.flatMap(({ path, unknown }) => unknown.map((name) => `${path}/${name}`)),
+      warnings: record.state === "done" ? await onlyInKafkas(disk, node, listings) : [],
+      changed: false,
+    };
+    if (options.ask === null || record.state === "finished") return found;
+    if (record.state === "done") await confirm(options.ask, removalLines(found));
+
+    await writeRecord(disk, { ...record, state: "finishing" });
+    for (const [done, { path, files, unknown }] of listings.entries()) {
+      options.onProgress?.({ step: "removing Kafka's files", done, all: listings.length });
+      for (const { name } of files) await disk.unlink(`${path}/${name}`);
+      if (folders.includes(path) || unknown.length > 0) await disk.syncDirectory(path);
+      else await disk.removeTree(path);
+    }
+    for (const { from, into } of record.folders) if (into !== ourFolderIn(from)) await removeFence(disk, from);
+    await writeRecord(disk, { ...record, state: "finished" });
+    return { ...found, changed: true };
+  });
+}
+
+export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Finished): readonly string[] {
+  return [
+    `Kafka's files in ${folders.join(", ")} have ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again`,
+    ...warnings,
+  ];
+}
+
+/** The cluster must have worked, and not just been written. */
+async function checkComplete(world: World, { record }: TakenNode): Promise<void> {
+  const { state, folders } = record;
+  if (state === "undoing") refuse("undoing", 'an undo has begun: run "kontiki takeover undo" again');
+  if (state === "begun" || state === "built")
+    refuse("not-complete", 'the takeover is not complete: run "kontiki takeover" again on every node');
+  if (state !== "done") return;
+  let hasRun = false;
+  for (const { into } of folders) hasRun ||= await world.disk.exists(`${into}/boot-id`);
+  for (const { into } of folders) {
+    const quorum = await readSurvivor(world, `${into}/quorum`);
+    // The term of a takeover is 1, and the first leader's is higher.
+    if (quorum !== null) hasRun = quorum.last.term > 1;
+  }
+  if (!hasRun)
+    refuse("not-started", "this node has not run in its cluster yet: start all nodes, and see that clients work, before Kafka's files are removed");
+}
+
+/** The folders of its logs, and last Kafka's folder itself. */
+async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<readonly Listing[]> {
+  const owner = await readKafkaOwner(disk, from);
+  if (owner !== null && (owner.nodeId !== record.nodeId || (owner.clusterId ?? record.clusterId) !== record.clusterId))
+    refuse("other-folder", `${from}/${META_PROPERTIES} is not that of the Kafka that was taken over: nothing was removed`);
+  if ((await disk.isLocked?.(`${from}/.lock`)) === true)
+    refuse("kafka-running", `a process holds the lock ${from}/.lock: stop Kafka first`);
+  const listing = (path: string, entries: readonly DiskEntry[], known: RegExp): Listing => {
+    const isKnown = ({ name, kind }: DiskEntry) => kind === "file" && known.test(name);
+    return { path, files: entries.filter(isKnown), unknown: entries.filter((one) => !isKnown(one)).map(({ name }) => name) };
+  };
+  const entries = await disk.list(from, (name) => name !== OUR_FOLDER && name !== "lost+found");
+  const logs = entries.filter(({ name, kind }) => kind === "directory" && isLog(name));
+  const listings = [];
+  for (const { name } of logs) listings.push(listing(`${from}/${name}`, await disk.list(`${from}/${name}`), IN_LOG));
+  return [...listings, listing(from, entries.filter((entry) => !logs.includes(entry)), AT_TOP)];
+}
+
+async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly Listing[]): Promise<readonly string[]> {
+  const { record, home, added } = node;
+  const warnings = [];
+  for (const { from, mark } of record.folders)
+    if ((await disk.exists(`${from}/${META_PROPERTIES}`)) && (await markOf(disk, from)) !== mark)
+      warnings.push(`Kafka has run on ${from} since the takeover: all that it was sent since then is lost`);
+  const ours = new Set<string>();
+  for (const folder of [...record.folders.map(({ into }) => into), ...added])
+    for (const { name } of await disk.list(folder)) ours.add(name);
+  const taken = new Set((await readEnds(disk, home))?.map(({ topic, partition }) => folderName(topic, partition)));
+  const alone = listings
+    .filter(({ files }) => files.some(({ name, bytes }) => name.endsWith(".log") && bytes > 0))
+    .map(({ path }) => path.slice(path.lastIndexOf("/") + 1))
+    .filter((name) => parseFolderName(name) !== null && name !== METADATA_FOLDER && !ours.has(name));
+  const [gone, left] = [alone.filter((name) => taken.has(name)), alone.filter((name) => !taken.has(name))];
+  if (gone.length > 0) warnings.push(`no longer on this node, since they were deleted or moved: ${someNames(gone)}`);
+  if (left.length > 0) warnings.push(`not taken over, since Kafka had no such replicas here: ${someNames(left)}`);
+  return warnings;
+}

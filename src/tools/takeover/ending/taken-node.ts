@@ -1,0 +1,69 @@
+/** What `undo` and `finish` both begin with: the node's record by its settings, which need not be valid, and a lock. */
+import type { SettingsSource } from "../../../node/load-settings.js";
+import { foldersIn, ourFolderIn, parseTakenOver, relocated, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import type { Disk, DiskLock } from "../../../platform/world/disk.js";
+import type { Ask } from "../../common/operator.js";
+import { readText } from "../record.js";
+import { refuse } from "../steps/refusals.js";
+
+export type Source = Pick<SettingsSource, "read" | "environment">;
+
+export interface EndingOptions {
+  /** Null: a dry run. */
+  readonly ask: Ask | null;
+  readonly onProgress?: (progress: { readonly step: string; readonly done: number; readonly all: number }) => void;
+}
+
+export interface TakenNode {
+  /** With the paths that its folders have now. */
+  readonly record: TakenOver;
+  /** Our folder that has the record which counts. */
+  readonly home: string;
+  /** Folders of the settings that were added after the takeover. */
+  readonly added: readonly string[];
+}
+
+/** @returns null if no folder has a record. @throws TakeoverRefused if the settings leave out one of its folders */
+export async function findNode(disk: Disk, source: Source): Promise<TakenNode | null> {
+  const { data, metadata } = foldersIn(source.read().values, source.environment);
+  const paths = [...new Set(metadata === null ? data : [...data, metadata])];
+  const present = new Set<string>();
+  for (const path of paths.flatMap((one) => [one, ourFolderIn(one)])) if (await disk.exists(path)) present.add(path);
+  for (const folder of present) {
+    const text = await readText(disk, `${folder}/${TAKEOVER_FILE}`);
+    if (text === null) continue;
+    const stored = parseTakenOver(text, `${folder}/${TAKEOVER_FILE}`);
+    const record = relocated(stored, paths, (path) => present.has(path));
+    if (record.folders.length === 0 || (record.folders.length < stored.folders.length && stored.state !== "undoing")) {
+      const all = stored.folders.map(({ from, into }) => (into === ourFolderIn(from) ? from : into)).join(", ");
+      refuse("folder-missing", `the settings do not lead to all folders of the takeover: name ${all} in log.dirs again`);
+    }
+    const added = paths.filter((path) => !record.folders.some(({ from, into }) => path === from || path === into));
+    return { record, home: record.folders[0]?.into ?? folder, added };
+  }
+  return null;
+}
+
+/** A running node does not take it. It keeps an undo and a finish apart, which together would leave no copy. */
+export const ENDING_LOCK = ".lock.takeover";
+
+/** Runs with the record as it is once the lock is held. @param work gets null if there is no record */
+export async function withNode<T>(disk: Disk, source: Source, work: (node: TakenNode | null) => Promise<T>): Promise<T> {
+  const before = await findNode(disk, source);
+  if (before === null) return work(null);
+  const locks: DiskLock[] = [];
+  try {
+    for (const into of new Set(before.record.folders.map((folder) => folder.into))) {
+      if (!(await disk.exists(into))) continue;
+      const lock = await disk.lock(`${into}/${ENDING_LOCK}`);
+      locks.push(lock ?? refuse("in-use", `another undo or finish works on ${into}: let it end first`));
+    }
+    return await work(await findNode(disk, source));
+  } finally {
+    for (const lock of locks) await lock.release();
+  }
+}
+
+export async function confirm(ask: Ask, lines: readonly string[]): Promise<void> {
+  if (!(await ask(lines.join("\n")))) refuse("declined", "nothing was changed");
+}

@@ -1,0 +1,174 @@
+/**
+ * `kontiki takeover undo`: removes our folders, so that Kafka starts as it was stopped. In this order, so that it can be
+ * continued after a crash anywhere:
+ *
+ *   the state `undoing` ─▶ all in our folders ─▶ the fences ─▶ the records, the first one last ─▶ the empty folders
+ */
+import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
+import { folderName } from "../../../broker/log/files/file-names.js";
+import { kafkaMark, ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { parentFolder, unlinkDurably } from "../../../platform/world/atomic-file.js";
+import type { Disk, DiskLock } from "../../../platform/world/disk.js";
+import type { World } from "../../../platform/world/world.js";
+import { readKraft } from "../kraft/read-kraft.js";
+import { METADATA_FOLDER } from "../logs/kafka-folder.js";
+import { surveyFolder } from "../logs/survey-folder.js";
+import { allFolders, markOf, readText, writeRecord } from "../record.js";
+import { placesOf } from "../settings/places.js";
+import { refuse } from "../steps/refusals.js";
+import { readEnds, type LogEnd } from "../stored.js";
+import type { LogSurvey } from "../types.js";
+import { metadataSince, writtenSince } from "./changes-since.js";
+import { type Loss, lossLines } from "./loss-lines.js";
+import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
+
+export interface Undone {
+  /** Kafka's; none if nothing was taken over. */
+  readonly folders: readonly string[];
+  /** Null where an earlier run has shown it, or there is none. */
+  readonly loss: Loss | null;
+  readonly origin: TakenOver["origin"] | null;
+  readonly changed: boolean;
+}
+
+/** @throws TakeoverRefused, SettingsError */
+export async function undoTakeover(world: World, source: Source, options: EndingOptions): Promise<Undone> {
+  const { disk } = world;
+  const undone = await withNode(disk, source, async (node) => {
+    if (node === null) return null;
+    const { state, origin, folders } = node.record;
+    if (state === "finishing" || state === "finished")
+      refuse("finished", "there is no way back: Kafka's files were removed by \"kontiki takeover finish\", or this node never had any");
+    const locks = await lockFolders(disk, node);
+    try {
+      const loss = state === "undoing" ? null : await lossOf(world, node, options);
+      const result = { folders: folders.map(({ from }) => from), loss, origin, changed: options.ask !== null };
+      if (options.ask === null) return { result, emptied: [] };
+      if (loss !== null) await confirm(options.ask, lossLines(loss));
+      await removeOurs(disk, node.record);
+      return { result, emptied: folders };
+    } finally {
+      for (const lock of locks) await lock.release();
+    }
+  });
+  if (undone === null) return withoutRecord(disk, source, options);
+  for (const { from } of undone.emptied) await removeFence(disk, from);
+  return undone.result;
+}
+
+/** Those that a node or a takeover holds while it runs. */
+async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<readonly DiskLock[]> {
+  const locks: DiskLock[] = [];
+  const ours = [...new Set([...record.folders.map(({ into }) => into), ...added])];
+  for (const folder of ours.flatMap((path) => [path, `${path}/quorum`])) {
+    if (!(await disk.exists(folder))) continue;
+    const lock = await disk.lock(`${folder}/.lock`);
+    if (lock !== null) locks.push(lock);
+    else {
+      for (const held of locks) await held.release();
+      refuse("in-use", `a node or a takeover is running on ${folder}: stop it first. Nothing was changed`);
+    }
+  }
+  return locks;
+}
+
+async function lossOf(world: World, { record, home, added }: TakenNode, options: EndingOptions): Promise<Loss> {
+  const { disk } = world;
+  const ours = [...new Set(record.folders.map(({ into }) => into))];
+  for (const into of ours) {
+    const text = await readText(disk, `${into}/${TAKEOVER_FILE}`);
+    const own = text === null ? null : parseTakenOver(text, `${into}/${TAKEOVER_FILE}`);
+    const isOwn = own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
+    if (!isOwn) refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
+  }
+  const ends = await readEnds(disk, home);
+  const fault = await faultInKafkas(world, record, ends ?? [], options);
+  if (fault !== null)
+    refuse(
+      "kafka-incomplete",
+      `Kafka's files are not as they were: ${fault}. This node may have the only copy, so nothing was removed: put Kafka's files back first`,
+    );
+  const hasRun = record.state === "done";
+  let metadata = null;
+  for (const folder of hasRun ? [...ours, ...added] : []) metadata ??= await metadataSince(world, `${folder}/quorum`);
+  const used = [];
+  for (const folder of added) if (await disk.exists(`${folder}/${META_PROPERTIES}`)) used.push(folder);
+  const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends ?? []) : { topics: {}, isExact: true };
+  return { nodeId: record.nodeId, atMs: record.atMs, hasRun, written, metadata, added: used };
+}
+
+/** Reads all of Kafka's logs once more. @returns what is missing; null if they have all that was taken over */
+async function faultInKafkas(
+  world: World,
+  { folders, origin }: TakenOver,
+  ends: readonly LogEnd[],
+  { onProgress }: EndingOptions,
+): Promise<string | null> {
+  const { disk } = world;
+  const logs = new Map<string, LogSurvey>();
+  let hasRunSince = false;
+  let hasMetadata = origin !== "kraft";
+  for (const { from, mark } of folders) {
+    if (!(await disk.exists(`${from}/${META_PROPERTIES}`))) {
+      // A new controller for a cluster on ZooKeeper has had no folder of Kafka's.
+      if (origin === "kraft" || mark !== kafkaMark(null)) return `${from}/${META_PROPERTIES} is missing`;
+      continue;
+    }
+    hasRunSince ||= (await markOf(disk, from)) !== mark;
+    const { survey } = await surveyFolder(world, from, onProgress);
+    for (const log of survey.logs) logs.set(folderName(log.topic, log.partition), log);
+    if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_FOLDER}`)))
+      hasMetadata = (await readKraft(world, from)).rank[0] >= 0;
+  }
+  if (!hasMetadata) return `${METADATA_FOLDER} is missing or damaged`;
+  const isWhole = ({ topic, partition, end, bytes = 0 }: LogEnd) => {
+    const log = logs.get(folderName(topic, partition));
+    // A Kafka that has run has deleted by its own rules.
+    return hasRunSince || (log !== undefined && log.end >= end && log.bytes >= bytes);
+  };
+  const broken = ends.filter((log) => !isWhole(log)).map(({ topic, partition }) => folderName(topic, partition));
+  return broken.length === 0 ? null : `records are missing in ${someNames(broken)}`;
+}
+
+/** What a folder of ours has before anything is built in it, and after all is removed. */
+const isFrame = (name: string) => /^(\.lock(\..*)?|takeover\.json(\.tmp)?|lost\+found)$/.test(name);
+
+const isEmpty = async (disk: Disk, folder: string) => (await disk.list(folder, (name) => !isFrame(name))).length === 0;
+
+async function removeOurs(disk: Disk, record: TakenOver): Promise<void> {
+  const folders = [];
+  for (const folder of record.folders) if (await disk.exists(`${folder.into}/${TAKEOVER_FILE}`)) folders.push(folder);
+  await writeRecord(disk, { ...record, state: "undoing" }, folders);
+  for (const { into } of folders.toReversed()) {
+    for (const { name, kind } of await disk.list(into, (name) => !isFrame(name)))
+      await (kind === "directory" ? disk.removeTree(`${into}/${name}`) : disk.unlink(`${into}/${name}`));
+    await disk.syncDirectory(into);
+  }
+  for (const { from, into } of record.folders) if (into !== ourFolderIn(from)) await removeFence(disk, from);
+  for (const { into } of folders.toReversed()) await unlinkDurably(disk, `${into}/${TAKEOVER_FILE}`);
+}
+
+/** Only an empty one. */
+export async function removeFence(disk: Disk, from: string): Promise<void> {
+  const fence = ourFolderIn(from);
+  if (!(await disk.exists(fence)) || !(await isEmpty(disk, fence))) return;
+  await disk.removeTree(fence);
+  await disk.syncDirectory(parentFolder(fence));
+}
+
+/** A takeover that ended before its first record, or an undo behind its last, leaves empty folders that stop Kafka. */
+async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
+  const folders = [];
+  for (const { from } of allFolders(await placesOf(disk, source.read().values, source.environment, null))) {
+    const fence = ourFolderIn(from);
+    if (!(await disk.exists(fence))) continue;
+    if (!(await isEmpty(disk, fence)))
+      refuse("no-record", `${fence} has no ${TAKEOVER_FILE}, so it is unknown what it holds: move it away if it is not needed`);
+    const lock = await disk.lock(`${fence}/.lock`);
+    await (lock ?? refuse("in-use", `a takeover is running on ${fence}: stop it first`)).release();
+    folders.push(from);
+  }
+  for (const from of ask === null ? [] : folders) await removeFence(disk, from);
+  return { folders, loss: null, origin: null, changed: ask !== null && folders.length > 0 };
+}
