@@ -13,7 +13,6 @@ import type { World } from "../../../platform/world/world.js";
 import { METADATA_FOLDER, readKafkaOwner } from "../logs/kafka-folder.js";
 import { markOf, writeRecord } from "../record.js";
 import { refuse } from "../steps/refusals.js";
-import { readEnds } from "../stored.js";
 import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 import { removeFence } from "./undo.js";
 
@@ -127,7 +126,7 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
 }
 
 async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly Listing[]): Promise<readonly string[]> {
-  const { record, home, added } = node;
+  const { record, ends, added } = node;
   const warnings = [];
   for (const { from, mark } of record.folders)
     if ((await disk.exists(`${from}/${META_PROPERTIES}`)) && (await markOf(disk, from)) !== mark)
@@ -135,7 +134,7 @@ async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly List
   const ours = new Set<string>();
   for (const folder of [...record.folders.map(({ into }) => into), ...added])
     for (const { name } of await disk.list(folder)) ours.add(name);
-  const taken = new Set((await readEnds(disk, home))?.map(({ topic, partition }) => folderName(topic, partition)));
+  const taken = new Set(ends.map(({ topic, partition }) => folderName(topic, partition)));
   const alone = listings
     .filter(({ files }) => files.some(({ name, bytes }) => name.endsWith(".log") && bytes > 0))
     .map(({ path }) => path.slice(path.lastIndexOf("/") + 1))

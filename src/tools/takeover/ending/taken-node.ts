@@ -5,20 +5,22 @@ import type { Disk, DiskLock } from "../../../platform/world/disk.js";
 import type { Ask } from "../../common/operator.js";
 import { readText } from "../record.js";
 import { refuse } from "../steps/refusals.js";
+import { readEnds, type LogEnd } from "../stored.js";
+import type { OnProgress } from "../types.js";
 
 export type Source = Pick<SettingsSource, "read" | "environment">;
 
 export interface EndingOptions {
   /** Null: a dry run. */
   readonly ask: Ask | null;
-  readonly onProgress?: (progress: { readonly step: string; readonly done: number; readonly all: number }) => void;
+  readonly onProgress?: OnProgress;
 }
 
 export interface TakenNode {
   /** With the paths that its folders have now. */
   readonly record: TakenOver;
-  /** Our folder that has the record which counts. */
-  readonly home: string;
+  /** Of the logs that were taken over; none if the node has not built. */
+  readonly ends: readonly LogEnd[];
   /** Folders of the settings that were added after the takeover. */
   readonly added: readonly string[];
 }
@@ -39,7 +41,9 @@ export async function findNode(disk: Disk, source: Source): Promise<TakenNode | 
       refuse("folder-missing", `the settings do not lead to all folders of the takeover: name ${all} in log.dirs again`);
     }
     const added = paths.filter((path) => !record.folders.some(({ from, into }) => path === from || path === into));
-    return { record, home: record.folders[0]?.into ?? folder, added };
+    let ends = null;
+    for (const { into } of record.folders) ends ??= await readEnds(disk, into);
+    return { record, ends: ends ?? [], added };
   }
   return null;
 }

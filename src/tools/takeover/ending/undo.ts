@@ -17,7 +17,7 @@ import { surveyFolder } from "../logs/survey-folder.js";
 import { allFolders, markOf, readText, writeRecord } from "../record.js";
 import { placesOf } from "../settings/places.js";
 import { refuse } from "../steps/refusals.js";
-import { readEnds, type LogEnd } from "../stored.js";
+import type { LogEnd } from "../stored.js";
 import type { LogSurvey } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since.js";
 import { type Loss, lossLines } from "./loss-lines.js";
@@ -73,7 +73,7 @@ async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<re
   return locks;
 }
 
-async function lossOf(world: World, { record, home, added }: TakenNode, options: EndingOptions): Promise<Loss> {
+async function lossOf(world: World, { record, ends, added }: TakenNode, options: EndingOptions): Promise<Loss> {
   const { disk } = world;
   const ours = [...new Set(record.folders.map(({ into }) => into))];
   for (const into of ours) {
@@ -82,8 +82,7 @@ async function lossOf(world: World, { record, home, added }: TakenNode, options:
     const isOwn = own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
     if (!isOwn) refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
   }
-  const ends = await readEnds(disk, home);
-  const fault = await faultInKafkas(world, record, ends ?? [], options);
+  const fault = await faultInKafkas(world, record, ends, options);
   if (fault !== null)
     refuse(
       "kafka-incomplete",
@@ -94,7 +93,7 @@ async function lossOf(world: World, { record, home, added }: TakenNode, options:
   for (const folder of hasRun ? [...ours, ...added] : []) metadata ??= await metadataSince(world, `${folder}/quorum`);
   const used = [];
   for (const folder of added) if (await disk.exists(`${folder}/${META_PROPERTIES}`)) used.push(folder);
-  const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends ?? []) : { topics: {}, isExact: true };
+  const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends) : { topics: {}, isExact: true };
   return { nodeId: record.nodeId, atMs: record.atMs, hasRun, written, metadata, added: used };
 }
 
@@ -122,7 +121,7 @@ async function faultInKafkas(
       hasMetadata = (await readKraft(world, from)).rank[0] >= 0;
   }
   if (!hasMetadata) return `${METADATA_FOLDER} is missing or damaged`;
-  const isWhole = ({ topic, partition, end, bytes = 0 }: LogEnd) => {
+  const isWhole = ({ topic, partition, end, bytes }: LogEnd) => {
     const log = logs.get(folderName(topic, partition));
     // A Kafka that has run has deleted by its own rules.
     return hasRunSince || (log !== undefined && log.end >= end && log.bytes >= bytes);
