@@ -64,7 +64,8 @@ export function fail(error: unknown, usage = USAGE): never {
 }
 
 /** Names of errors that a user can solve. */
-const KNOWN = /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|TakeoverRefused|NetworkFault|DiskFault)$/;
+const KNOWN =
+  /^(UserError|UsageError|SettingsError|IdentityError|LogDirectoryRefused|TakeoverRefused|NetworkFault|DiskFault)$/;
 
 /** An error code does not say what to do. This is for a missing right that the error does not name. */
 function generalAdvice(error: Error): string {

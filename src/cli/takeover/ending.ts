@@ -57,7 +57,8 @@ function undoneResult(data: Undone): CommandResult {
 function finishedResult(data: Finished): CommandResult {
   const { files, freedBytes, sharedBytes, unknown, changed } = data;
   const stay = unknown.length === 0 ? [] : [`not known as Kafka's, and left: ${someNames(unknown, NAMES_SHOWN)}`];
-  const shared = sharedBytes === 0 ? "" : `; ${sizeText(sharedBytes)} are the node's segments too, which retention frees`;
+  const shared =
+    sharedBytes === 0 ? "" : `; ${sizeText(sharedBytes)} are the node's segments too, which retention frees`;
   const lines = changed
     ? [...stay, `removed ${counted(files, "file")} of Kafka's, which freed ${sizeText(freedBytes)}${shared}`]
     : files === 0

@@ -9,6 +9,7 @@ import { openLog } from "../../platform/host/logging/logger.js";
 import { ownerIfReadOnly } from "../../platform/host/process/container.js";
 import { RpcHub } from "../../platform/host/rpc/hub.js";
 import { NO_RPC } from "../../platform/host/rpc/none.js";
+import type { Untrusted } from "../../platform/host/rpc/security.js";
 import { makeWorld } from "../../platform/host/world.js";
 import type { Carrier } from "../../platform/world/rpc-carrier.js";
 import type { World } from "../../platform/world/world.js";
@@ -23,7 +24,6 @@ const WITHOUT = "kontiki.takeover.without";
 
 export interface HostOptions extends SetupOptions {
   readonly without?: readonly number[] | undefined;
-  readonly isStart?: boolean;
   readonly onPrepared?: (config: NodeConfig) => Promise<void>;
   readonly onProgress: OnProgress;
   readonly onWaiting: (text: string) => void;
@@ -74,25 +74,20 @@ function prepared<T>(
   options: HostOptions,
   run: (world: World, prepared: Prepared, steps: Parameters<typeof takeOver>[2]) => Promise<T>,
 ): Promise<T> {
-  const line = new NodeLine();
+  const line = new NodeLine(options.onWaiting);
   const work = async (world: World) => {
     const found = await prepareTakeover(world, sourceOf(from), options);
     const { config, setup, nodeSettings } = found;
     await options.onPrepared?.(config);
     await line.start(config, null);
-    return run(
-      world,
-      found,
-      {
-        without: (options.without ?? withoutIn(config)).map(nodeId),
-        build: VERSION,
-        nodeSettings,
-        isStart: options.isStart ?? false,
-        listen: () => line.start(config, setup.roles.controller ? config.controllerListener : null),
-        onProgress: options.onProgress,
-        onWaiting: options.onWaiting,
-      },
-    );
+    return run(world, found, {
+      without: (options.without ?? withoutIn(config)).map(nodeId),
+      build: VERSION,
+      nodeSettings,
+      listen: () => line.start(config, setup.roles.controller ? config.controllerListener : null),
+      onProgress: options.onProgress,
+      onWaiting: options.onWaiting,
+    });
   };
   return inHostWorld(line, work).finally(() => line.close());
 }
@@ -117,9 +112,17 @@ function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusa
 /** Dials other nodes from the beginning, and listens only once Kafka is known to have left the controller's port. */
 class NodeLine implements Carrier {
   readonly #hubs: RpcHub[] = [];
+  readonly #said = new Set<string>();
 
-  async start(config: NodeConfig, listen: NodeConfig["controllerListener"]): Promise<void> {
-    this.#hubs.unshift(await RpcHub.start({ listen, security: config.nodeSecurity }));
+  constructor(private readonly say: (text: string) => void) {}
+
+  async start({ nodeSecurity }: NodeConfig, listen: NodeConfig["controllerListener"]): Promise<void> {
+    const onUntrusted = ({ peer, why }: Untrusted) => {
+      const text = `the connection with ${peer.host} failed because of a certificate: ${why}`;
+      if (!this.#said.has(text)) this.say(text);
+      this.#said.add(text);
+    };
+    this.#hubs.unshift(await RpcHub.start({ listen, security: nodeSecurity && { ...nodeSecurity, onUntrusted } }));
   }
 
   serve: Carrier["serve"] = (method, onStream) => (this.#hubs[0] ?? NO_RPC).serve(method, onStream);

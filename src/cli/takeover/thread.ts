@@ -25,7 +25,6 @@ async function run({ from, level }: ThreadData): Promise<void> {
   const servers: HttpServer[] = [];
   try {
     const { did, report, notes } = await takeOverHere(from, {
-      isStart: true,
       async onPrepared(config) {
         lines = log.logger({ node: config.nodeId }, null);
         servers.push(...(await serveProbes(config, () => doing)));
@@ -38,7 +37,8 @@ async function run({ from, level }: ThreadData): Promise<void> {
       },
       onWaiting: (text) => lines.info({ detail: (doing = text) }, "taking over"),
     });
-    for (const detail of [...(report === null ? [] : reportLines(report)), ...notes]) lines.info({ detail }, "takeover");
+    for (const detail of [...(report === null ? [] : reportLines(report)), ...notes])
+      lines.info({ detail }, "takeover");
     lines.info({}, DID[did]);
   } finally {
     for (const server of servers) await server.close();

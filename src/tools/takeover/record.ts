@@ -44,8 +44,7 @@ export async function readRecord(disk: Disk, where: Where): Promise<TakenOver | 
 /** Into each of our folders, which must exist. The first is written last, and the new state counts from then on. */
 export async function writeRecord(disk: Disk, record: TakenOver, folders = record.folders): Promise<void> {
   const bytes = Buffer.from(`${JSON.stringify(record, null, 2)}\n`);
-  for (const { into } of folders.toReversed())
-    await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
+  for (const { into } of folders.toReversed()) await writeFileAtomically(disk, `${into}/${TAKEOVER_FILE}`, bytes);
 }
 
 export async function readText(disk: Disk, path: string): Promise<string | null> {

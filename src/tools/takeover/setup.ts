@@ -212,7 +212,7 @@ export function readVoters(text: string, where: string): readonly Voter[] {
 async function freePort(network: Network, own: Given): Promise<number> {
   for (const port of lonePorts(own)) {
     try {
-      await (await network.listen({ host: LOOPBACK, port }, (connection) => connection.close())).close();
+      await (await network.listen({ host: LOOPBACK, port }, (connection) => connection.destroy())).close();
       return port;
     } catch (error) {
       if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;

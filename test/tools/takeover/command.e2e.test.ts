@@ -79,7 +79,9 @@ test("a start takes over without loading any of it, and an undo says what was wr
   const shown = await said(0, ["takeover", "undo", ...config, "--yes"]);
   expect(shown).toMatch(/\n {2}orders: 2 records\n {2}topics that were created: fresh\n {2}passwords .*: alice\n/);
   expect(existsSync(join(data, "kontiki"))).toBe(false);
-  expect(await said(0, ["takeover", ...config])).toMatch(/Start the node: kontiki node --config .*one\.properties'?\n$/);
+  expect(await said(0, ["takeover", ...config])).toMatch(
+    /Start the node: kontiki node --config .*one\.properties'?\n$/,
+  );
 });
 
 test("while it waits for another node, probes are answered and a signal ends it", async () => {

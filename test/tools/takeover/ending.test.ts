@@ -29,7 +29,9 @@ async function run(stage: TakeoverStage, ending: Ending, { answer = true, crash,
   const paths = (which: "from" | "into") => folders.map((folder) => folder[which]).join(",");
   const values = new Map(
     Object.entries(
-      stage.shape.isBeside ? { "log.dirs": paths("into"), "kontiki.takeover.from": paths("from") } : { "log.dirs": paths("from") },
+      stage.shape.isBeside
+        ? { "log.dirs": paths("into"), "kontiki.takeover.from": paths("from") }
+        : { "log.dirs": paths("from") },
     ),
   );
   const machine = stage.machine(1);
@@ -86,7 +88,10 @@ async function atEachCall(stage: TakeoverStage, ending: Ending, check: (before: 
       await run(stage, ending, { crash: { call, how } });
       const state = stateOf(stage);
       // Nothing is removed while a node would start, or an undo be allowed.
-      if (state === "done") expect(filesOf(stage).map(({ path }) => path)).toEqual(expect.arrayContaining(image.files.map(({ path }) => path)));
+      if (state === "done")
+        expect(filesOf(stage).map(({ path }) => path)).toEqual(
+          expect.arrayContaining(image.files.map(({ path }) => path)),
+        );
       expect((await run(stage, ending)).result, `${how} at ${call}`).toHaveProperty("changed");
       machine.powerLoss();
       check(state);
@@ -197,13 +202,16 @@ describe("finish", () => {
     served(ONE, async (stage) => {
       const stray = `${FIRST}/old-0.${"a".repeat(32)}-stray`;
       const unknown = [`${FIRST}/backup-1/notes`, `${SEGMENT}.bak`, `${FIRST}/server.log`];
-      for (const path of [...unknown, `${stray}/${SEGMENT.slice(-24)}`]) stage.machine(1).disk.replaceFile(path, Buffer.from("x"));
+      for (const path of [...unknown, `${stray}/${SEGMENT.slice(-24)}`])
+        stage.machine(1).disk.replaceFile(path, Buffer.from("x"));
       const before = kafkaPaths(stage);
       await run(stage, finishTakeover, { answer: null });
       await run(stage, finishTakeover, { answer: false });
       expect(kafkaPaths(stage)).toEqual(before);
 
-      const closedBytes = filesOf(stage).filter(({ path }) => /kafka\d\/orders-\d\/0+\.log$/.test(path)).map(({ bytes }) => bytes.length);
+      const closedBytes = filesOf(stage)
+        .filter(({ path }) => /kafka\d\/orders-\d\/0+\.log$/.test(path))
+        .map(({ bytes }) => bytes.length);
       expect((await run(stage, finishTakeover)).result).toMatchObject({
         changed: true,
         unknown: expect.arrayContaining([...unknown, stray]) as unknown,

@@ -155,10 +155,13 @@ listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n`;
 });
 
 describe("a node of KRaft", () => {
-  test.each([VOTER, "controller.quorum.bootstrap.servers=localhost:9093\n"])("needs no overlay with %j", async (line) => {
-    const { setup } = await takenOver(onKraft(1), KRAFT + line);
-    expect(setup).toMatchObject({ origin: "kraft", overlay: {}, voters: [{ id: 1, port: 9093 }] });
-  });
+  test.each([VOTER, "controller.quorum.bootstrap.servers=localhost:9093\n"])(
+    "needs no overlay with %j",
+    async (line) => {
+      const { setup } = await takenOver(onKraft(1), KRAFT + line);
+      expect(setup).toMatchObject({ origin: "kraft", overlay: {}, voters: [{ id: 1, port: 9093 }] });
+    },
+  );
 
   test("has a folder of ours in each of Kafka's", async () => {
     const more = "log.dirs=@/data,@/more\nmetadata.log.dir=@/meta\ncordoned.log.dirs=@/more\n";
@@ -172,12 +175,24 @@ describe("what is refused before anything is written", () => {
   test.each([
     ["another node's folder", onZooKeeper(2), `${ZOOKEEPER}broker.id=1`, "", /belongs to node 2/],
     ["an empty folder", null, SHIPPED_2_8, "", /nothing to take over in .*data/],
-    ["an authorizer of Java", onZooKeeper(1), `${ZOOKEEPER}authorizer.class.name=x.Ranger`, "", /would not start.*Ranger/],
+    [
+      "an authorizer of Java",
+      onZooKeeper(1),
+      `${ZOOKEEPER}authorizer.class.name=x.Ranger`,
+      "",
+      /would not start.*Ranger/,
+    ],
     ["a policy of Java", onZooKeeper(1), `${ZOOKEEPER}create.topic.policy.class.name=x.P`, "", /less secure/],
     ["Kerberos", onZooKeeper(1), `${ZOOKEEPER}${SASL}sasl.enabled.mechanisms=GSSAPI`, "", /Kerberos/],
     ["an open controller beside logins", onZooKeeper(1), ZOOKEEPER + SASL, THREE, /accepts=PLAINTEXT if only/],
     ["two lists of voters", onKraft(1), KRAFT + VOTER, THREE, /--voters differs/],
-    ["a folder inside Kafka's", onKraft(1), `${KRAFT + VOTER}log.dirs=@/data/x\nkontiki.takeover.from=@/data`, "", /overlap/],
+    [
+      "a folder inside Kafka's",
+      onKraft(1),
+      `${KRAFT + VOTER}log.dirs=@/data/x\nkontiki.takeover.from=@/data`,
+      "",
+      /overlap/,
+    ],
   ])("%s", async (_, meta, settings, voters, message) => {
     await expect(prepare(site(meta, settings).source, voters)).rejects.toThrow(message);
   });
@@ -188,7 +203,9 @@ describe("what is refused before anything is written", () => {
 
   test("a JAAS file that cannot be read, since its users would be locked out", async () => {
     const jaas = `${root}/jaas.conf`;
-    const { source } = site(onZooKeeper(1), ZOOKEEPER + SASL, { KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}` });
+    const { source } = site(onZooKeeper(1), ZOOKEEPER + SASL, {
+      KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}`,
+    });
     expect((await prepare(source)).refusals).toMatchObject([{ code: "jaas-file" }]);
     write(jaas, 'KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="a"; };');
     const { refusals, config } = await prepare(source);
@@ -230,11 +247,7 @@ log.dir=/bitnami/kafka/data\nlog.retention.hours=-1\n`;
 });
 
 test.each([
-  [
-    "apache/kafka without variables",
-    onKraft(1),
-    {},
-  ],
+  ["apache/kafka without variables", onKraft(1), {}],
   [
     "cp-kafka on ZooKeeper",
     onZooKeeper(1),

@@ -41,7 +41,9 @@ export async function writtenSince(disk: Disk, folders: readonly string[], ends:
     for (const { name, kind } of entries) {
       const log = kind === "directory" ? parseFolderName(name) : null;
       if (log === null) continue;
-      const id = decodePartitionMetadata((await disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of());
+      const id = decodePartitionMetadata(
+        (await disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of(),
+      );
       const end = Math.max(await endOf(reading, `${folder}/${name}`), committed?.get(name) ?? 0);
       const grown = end - (before.get(`${id}/${log.partition}`) ?? 0);
       if (grown > 0) topics.set(log.topic, (topics.get(log.topic) ?? 0) + grown);
@@ -69,7 +71,17 @@ export interface MetadataChanges {
   readonly isExact: boolean;
 }
 
-const KEPT: readonly KeptType[] = ["topic", "broker", "group", "client-metrics", "acl", "user", "client", "user-client", "ip"];
+const KEPT: readonly KeptType[] = [
+  "topic",
+  "broker",
+  "group",
+  "client-metrics",
+  "acl",
+  "user",
+  "client",
+  "user-client",
+  "ip",
+];
 /** Only the snapshot of a takeover has it: the first election raises the term. */
 const FIRST_TERM = 1;
 
@@ -100,8 +112,11 @@ export function differences(before: MetadataImage, after: MetadataImage): Omit<M
   const only = (image: MetadataImage, other: MetadataImage) =>
     [...image.topics()].filter(({ id }) => other.topicById(id) === null).map(({ name }) => name);
   const [created, deleted] = [only(after, before), only(before, after)];
-  const grown = [...after.topics()].filter(({ id, partitionCount }) => (before.topicById(id)?.partitionCount ?? Infinity) < partitionCount);
-  const text = (image: MetadataImage, type: KeptType, name: string) => JSON.stringify([...image.config(type, name)].sort());
+  const grown = [...after.topics()].filter(
+    ({ id, partitionCount }) => (before.topicById(id)?.partitionCount ?? Infinity) < partitionCount,
+  );
+  const text = (image: MetadataImage, type: KeptType, name: string) =>
+    JSON.stringify([...image.config(type, name)].sort());
   const kept = KEPT.map((type) => {
     const names = [...new Set([...before.configured(type), ...after.configured(type)])]
       .filter((name) => text(before, type, name) !== text(after, type, name))

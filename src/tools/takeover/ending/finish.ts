@@ -36,7 +36,8 @@ const IN_LOG =
   /^(\d{20}\.(log|index|timeindex|txnindex|txnsum|snapshot|producers)|\d{20}-\d{10}\.checkpoint|leader-epoch-checkpoint|partition\.metadata|quorum-state|remote_log_snapshot|compacted|suspect|lost)(\.(deleted|cleaned|swap|part|tmp))*$/;
 
 /** A `-stray` folder stays: Kafka had set it aside for a person to look at. */
-const isLog = (name: string) => parseFolderName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
+const isLog = (name: string) =>
+  parseFolderName(name) !== null || isDeleted(name) || /\.[0-9a-f]{32}-future$/.test(name);
 
 interface Listing {
   readonly path: string;
@@ -48,12 +49,14 @@ interface Listing {
 export function finishTakeover(world: World, source: Source, options: EndingOptions): Promise<Finished> {
   const { disk } = world;
   return withNode(disk, source, async (node) => {
-    if (node === null) refuse("no-takeover", "nothing was taken over in this node's folders: check --config and log.dirs");
+    if (node === null)
+      refuse("no-takeover", "nothing was taken over in this node's folders: check --config and log.dirs");
     const { record } = node;
     await checkComplete(world, node);
     const folders = [...new Set(record.folders.map(({ from }) => from))];
     const listings: Listing[] = [];
-    for (const from of record.state === "finished" ? [] : folders) listings.push(...(await listKafkas(disk, record, from)));
+    for (const from of record.state === "finished" ? [] : folders)
+      listings.push(...(await listKafkas(disk, record, from)));
     const files = listings.flatMap((listing) => listing.files);
     const bytes = (isLinked: boolean) =>
       files.reduce((sum, file) => sum + ((file.isLinked ?? false) === isLinked ? file.bytes : 0), 0);
@@ -104,25 +107,42 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
     if (quorum !== null) hasRun = quorum.last.term > 1;
   }
   if (!hasRun)
-    refuse("not-started", "this node has not run in its cluster yet: start all nodes, and see that clients work, before Kafka's files are removed");
+    refuse(
+      "not-started",
+      "this node has not run in its cluster yet: start all nodes, and see that clients work, before Kafka's files are removed",
+    );
 }
 
 /** The folders of its logs, and last Kafka's folder itself. */
 async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<readonly Listing[]> {
   const owner = await readKafkaOwner(disk, from);
   if (owner !== null && (owner.nodeId !== record.nodeId || (owner.clusterId ?? record.clusterId) !== record.clusterId))
-    refuse("other-folder", `${from}/${META_PROPERTIES} is not that of the Kafka that was taken over: nothing was removed`);
+    refuse(
+      "other-folder",
+      `${from}/${META_PROPERTIES} is not that of the Kafka that was taken over: nothing was removed`,
+    );
   if ((await disk.isLocked?.(`${from}/.lock`)) === true)
     refuse("kafka-running", `a process holds the lock ${from}/.lock: stop Kafka first`);
   const listing = (path: string, entries: readonly DiskEntry[], known: RegExp): Listing => {
     const isKnown = ({ name, kind }: DiskEntry) => kind === "file" && known.test(name);
-    return { path, files: entries.filter(isKnown), unknown: entries.filter((one) => !isKnown(one)).map(({ name }) => name) };
+    return {
+      path,
+      files: entries.filter(isKnown),
+      unknown: entries.filter((one) => !isKnown(one)).map(({ name }) => name),
+    };
   };
   const entries = await disk.list(from, (name) => name !== OUR_FOLDER && name !== "lost+found");
   const logs = entries.filter(({ name, kind }) => kind === "directory" && isLog(name));
   const listings = [];
   for (const { name } of logs) listings.push(listing(`${from}/${name}`, await disk.list(`${from}/${name}`), IN_LOG));
-  return [...listings, listing(from, entries.filter((entry) => !logs.includes(entry)), AT_TOP)];
+  return [
+    ...listings,
+    listing(
+      from,
+      entries.filter((entry) => !logs.includes(entry)),
+      AT_TOP,
+    ),
+  ];
 }
 
 async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly Listing[]): Promise<readonly string[]> {

@@ -40,11 +40,20 @@ const KINDS: readonly (readonly [KeptType, string])[] = [
 export function lossLines({ nodeId, atMs, hasRun, written, metadata, added }: Loss): readonly string[] {
   if (!hasRun) return [`the takeover of node ${nodeId} is not complete, so nothing was written here that Kafka lacks`];
   const names = (what: string, all: readonly string[] = []) =>
-    all.length === 0 ? [] : [`${what}: ${someNames(all.map((name) => name || "the default"), NAMES_SHOWN)}`];
+    all.length === 0
+      ? []
+      : [
+          `${what}: ${someNames(
+            all.map((name) => name || "the default"),
+            NAMES_SHOWN,
+          )}`,
+        ];
   const lost = [
     ...Object.entries(written.topics).map(([topic, count]) => {
       const internal = INTERNAL.get(topic);
-      return internal === undefined ? `${topic}: ${counted(count, "record")}` : `${internal}: ${counted(count, "change")}`;
+      return internal === undefined
+        ? `${topic}: ${counted(count, "record")}`
+        : `${internal}: ${counted(count, "change")}`;
     }),
     ...names("topics that were created", metadata?.created),
     ...names("topics that were deleted, and come back", metadata?.deleted),
@@ -53,12 +62,16 @@ export function lossLines({ nodeId, atMs, hasRun, written, metadata, added }: Lo
   ];
   const since = `since the takeover at ${dateTimeText(atMs)}`;
   return [
-    lost.length === 0 ? `node ${nodeId} has found nothing that was written ${since}` : `lost on node ${nodeId}, written ${since}:`,
+    lost.length === 0
+      ? `node ${nodeId} has found nothing that was written ${since}`
+      : `lost on node ${nodeId}, written ${since}:`,
     ...lost.map((line) => `  ${line}`),
     ...(written.isExact ? [] : ["the node has not stopped in order, so its journal may have more records"]),
     ...(metadata?.isExact === true
       ? []
-      : [`changes of topics, settings, users and ACLs are lost too, and this node ${metadata === null ? "has no list of them" : "knows only the latest"}`]),
+      : [
+          `changes of topics, settings, users and ACLs are lost too, and this node ${metadata === null ? "has no list of them" : "knows only the latest"}`,
+        ]),
     ...added.map((path) => `${path} was not Kafka's, and stays: take it out of the settings before Kafka starts`),
   ];
 }

@@ -1,6 +1,13 @@
 /** What `undo` and `finish` both begin with: the node's record by its settings, which need not be valid, and a lock. */
 import type { SettingsSource } from "../../../node/load-settings.js";
-import { foldersIn, ourFolderIn, parseTakenOver, relocated, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import {
+  foldersIn,
+  ourFolderIn,
+  parseTakenOver,
+  relocated,
+  TAKEOVER_FILE,
+  type TakenOver,
+} from "../../../node/taken-over.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
 import type { Ask } from "../../common/operator.js";
 import { readText } from "../record.js";
@@ -38,7 +45,10 @@ export async function findNode(disk: Disk, source: Source): Promise<TakenNode | 
     const record = relocated(stored, paths, (path) => present.has(path));
     if (record.folders.length === 0 || (record.folders.length < stored.folders.length && stored.state !== "undoing")) {
       const all = stored.folders.map(({ from, into }) => (into === ourFolderIn(from) ? from : into)).join(", ");
-      refuse("folder-missing", `the settings do not lead to all folders of the takeover: name ${all} in log.dirs again`);
+      refuse(
+        "folder-missing",
+        `the settings do not lead to all folders of the takeover: name ${all} in log.dirs again`,
+      );
     }
     const added = paths.filter((path) => !record.folders.some(({ from, into }) => path === from || path === into));
     let ends = null;
@@ -52,7 +62,11 @@ export async function findNode(disk: Disk, source: Source): Promise<TakenNode | 
 export const ENDING_LOCK = ".lock.takeover";
 
 /** Runs with the record as it is once the lock is held. @param work gets null if there is no record */
-export async function withNode<T>(disk: Disk, source: Source, work: (node: TakenNode | null) => Promise<T>): Promise<T> {
+export async function withNode<T>(
+  disk: Disk,
+  source: Source,
+  work: (node: TakenNode | null) => Promise<T>,
+): Promise<T> {
   const before = await findNode(disk, source);
   if (before === null) return work(null);
   const locks: DiskLock[] = [];

@@ -39,7 +39,10 @@ export async function undoTakeover(world: World, source: Source, options: Ending
     if (node === null) return null;
     const { state, origin, folders } = node.record;
     if (state === "finishing" || state === "finished")
-      refuse("finished", "there is no way back: Kafka's files were removed by \"kontiki takeover finish\", or this node never had any");
+      refuse(
+        "finished",
+        'there is no way back: Kafka\'s files were removed by "kontiki takeover finish", or this node never had any',
+      );
     const locks = await lockFolders(disk, node);
     try {
       const loss = state === "undoing" ? null : await lossOf(world, node, options);
@@ -79,8 +82,10 @@ async function lossOf(world: World, { record, ends, added }: TakenNode, options:
   for (const into of ours) {
     const text = await readText(disk, `${into}/${TAKEOVER_FILE}`);
     const own = text === null ? null : parseTakenOver(text, `${into}/${TAKEOVER_FILE}`);
-    const isOwn = own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
-    if (!isOwn) refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
+    const isOwn =
+      own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
+    if (!isOwn)
+      refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
   }
   const fault = await faultInKafkas(world, record, ends, options);
   if (fault !== null)
@@ -163,7 +168,10 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
     const fence = ourFolderIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
-      refuse("no-record", `${fence} has no ${TAKEOVER_FILE}, so it is unknown what it holds: move it away if it is not needed`);
+      refuse(
+        "no-record",
+        `${fence} has no ${TAKEOVER_FILE}, so it is unknown what it holds: move it away if it is not needed`,
+      );
     const lock = await disk.lock(`${fence}/.lock`);
     await (lock ?? refuse("in-use", `a takeover is running on ${fence}: stop it first`)).release();
     folders.push(from);
