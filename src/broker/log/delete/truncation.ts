@@ -8,6 +8,7 @@ import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import type { LogWriter } from "../append/log-writer.js";
 import { segmentName, SUSPECT } from "../files/file-names.js";
+import { replaceByCopy } from "../files/linked-file.js";
 import { markFolder } from "../files/small-files.js";
 import { scanStart, segmentOf } from "../read/place.js";
 import { scanIntact } from "../recover/intact-scan.js";
@@ -97,6 +98,8 @@ export class Truncation {
     const { to } = point;
     const { indexes, disk } = this.services;
     const quarantined = this.#damagedFrom(to);
+    // Even if none of it is cut: it takes the next batch.
+    if (point.segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, point.segment.file));
     await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, point.segment.base));
     // In memory within one turn, so that no reader sees a part of the change.
     const { segment, gone } = this.#cutMemory(point);

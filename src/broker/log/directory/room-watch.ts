@@ -27,7 +27,7 @@ const STALE_MS = 1000;
 const STRIDE_MIN_BYTES = 64 * 1024;
 const STRIDE_MAX_BYTES = 64 * 1024 * 1024;
 /** Segments and copies of them. */
-const BULK = /(\.log|-journal(-2)?|\.cleaned|\.damaged[.\w]*)$/;
+const BULK = /(\.log(\.tmp)?|-journal(-2)?|\.cleaned|\.damaged[.\w]*)$/;
 
 export class RoomWatch implements Room {
   level: RoomLevel = "ample";

@@ -100,6 +100,8 @@ export class PooledFile implements DiskFile {
   dirty = false;
   /** Bytes below the size change only after a truncation. */
   truncations = 0;
+  /** The start found that it has a second name: linked-file.ts. */
+  isLinked = false;
 
   constructor(
     pool: FilePool,
@@ -201,6 +203,7 @@ export class PooledFile implements DiskFile {
 
   truncate(bytes: number): void {
     assert(this.#held === null, "held bytes are written before a truncation");
+    assert(!this.isLinked, "a linked file is copied before it is cut");
     assert(bytes <= this.#bytes, `truncation to ${bytes} would grow ${this.path} from ${this.#bytes} bytes`);
     this.dirty = true;
     this.truncations++;
@@ -222,6 +225,7 @@ export class PooledFile implements DiskFile {
     this.close();
     this.#pool = pool;
     this.path = path;
+    this.isLinked = false;
     this.dirty = false;
   }
 

@@ -17,6 +17,7 @@ export interface SegmentFile {
   readonly base: number;
   readonly bytes: number;
   readonly modifiedMs: number;
+  readonly isLinked: boolean;
 }
 
 export class LogFolder {
@@ -33,7 +34,7 @@ export class LogFolder {
   /** Removes what a crash left half written, and segments below the log start. @returns the other segments, oldest first */
   async load(entries: readonly DiskEntry[], start: number): Promise<readonly SegmentFile[]> {
     const segments: SegmentFile[] = [];
-    for (const { kind, name, bytes, modifiedMs } of entries) {
+    for (const { kind, name, bytes, modifiedMs, isLinked = false } of entries) {
       if (kind !== "file") continue;
       if (/\.(tmp|deleted|cleaned|swap)$/.test(name)) {
         await this.disk.unlink(this.file(name));
@@ -41,7 +42,7 @@ export class LogFolder {
       }
       this.files.set(name, bytes);
       const parsed = parseSegmentName(name);
-      if (parsed?.suffix === "log") segments.push({ base: parsed.base, bytes, modifiedMs });
+      if (parsed?.suffix === "log") segments.push({ base: parsed.base, bytes, modifiedMs, isLinked });
     }
     segments.sort((a, b) => a.base - b.base);
     const first = segments.findLastIndex(({ base }) => base <= start);

@@ -20,6 +20,7 @@ import { Producers } from "../producers/producer-state.js";
 import { damagedIndex, loadAborted, loadSnapshot, saveRecovered, trustedIndex } from "./rebuild.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
+import { replaceByCopy } from "../files/linked-file.js";
 import { markFolder } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
@@ -116,8 +117,9 @@ class Recovery {
     const found = await folder.disk.list(folder.path);
     folder.changed = await finishSwaps(this.services, folder.path, found);
     const entries = folder.changed ? await folder.disk.list(folder.path) : found;
-    for (const { base, bytes, modifiedMs } of await folder.load(entries, this.options.start ?? 0)) {
+    for (const { base, bytes, modifiedMs, isLinked } of await folder.load(entries, this.options.start ?? 0)) {
       const file = this.services.files.existing(folder.file(segmentName(base, "log")), bytes);
+      file.isLinked = isLinked;
       const segment = new Segment(base, file, { next: base, bytes });
       segment.lastAppendMs = modifiedMs;
       this.#segments.push(segment);
@@ -193,7 +195,10 @@ class Recovery {
     if (cut === null) return;
     const { segment, size, gone } = cut;
     await this.#remove(gone);
-    if (size > segment.bytes) segment.file.truncate(segment.bytes);
+    if (size > segment.bytes) {
+      await replaceByCopy(this.services, segment.file);
+      segment.file.truncate(segment.bytes);
+    }
     this.#folder.changed = true;
     this.#aborted = this.#aborted.filter((entry) => entry.lastOffset < this.#end);
   }
@@ -231,10 +236,14 @@ class Recovery {
   async #sync(scanned: Scanned, rewrite: boolean): Promise<void> {
     const { disk, indexes } = this.services;
     const folder = this.#folder;
+    await this.#leaveLinked();
     const all = folder.changed || !this.options.clean || rewrite;
     if (all) await this.#syncCompactedMark(rewrite || folder.markers.has(SYNC_FAILED));
     for (const segment of this.#segments.slice(scanned.first)) {
-      if ((all && segment.written > 0) || segment.file.dirty) await syncRecovered(this.services, segment.file, rewrite);
+      const { file, next, written } = segment;
+      // A linked file is not rewritten in place. Below the recovery point it was synced before the failure.
+      if (rewrite && next > (this.options.recoveryPoint ?? 0)) await replaceByCopy(this.services, file);
+      if ((all && written > 0) || file.dirty) await syncRecovered(this.services, file, rewrite && !file.isLinked);
       if (!segment.sealed) continue;
       indexes.write(segment);
       await saveRecovered(folder, segment, this.#aborted);
@@ -251,6 +260,15 @@ class Recovery {
     }
     await saveRecovered(folder, active, this.#aborted);
     await disk.syncDirectory(folder.path);
+  }
+
+  /** No append goes to a linked file. One is the newest if a crash has interrupted a truncation. */
+  async #leaveLinked(): Promise<void> {
+    const newest = this.#segments.at(-1);
+    if (newest?.file.isLinked !== true) return;
+    if (newest.bytes === 0) return replaceByCopy(this.services, newest.file);
+    newest.seal();
+    this.#addEmpty(this.#end);
   }
 
   /** A kill or a failed sync may have left it in the page cache only. Without it, the start after a power loss takes the first gap for a torn tail. */
