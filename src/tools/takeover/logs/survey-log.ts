@@ -15,6 +15,7 @@ import { readSmallFile } from "../../../broker/log/files/small-files.js";
 import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import { NO_UUID, uuid } from "../../../platform/base/ids.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
+import { initCodecs } from "../../../protocol/records/codecs.js";
 import type { Findings, LogSurvey, Refusal } from "../types.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
@@ -63,6 +64,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   const snapshots = filesOf(folder, entries, "snapshot");
   const producers = new ProducerReplay(walking.disk, { snapshots, first, highWatermark });
   const records = CoordinatorRecords.of(topic);
+  if (records !== null) await initCodecs();
   const walk = new LogWalk(
     walking,
     { topic, folder, stoppedCleanly, recoveryPoint, highWatermark, producers, records },

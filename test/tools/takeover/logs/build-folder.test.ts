@@ -1,0 +1,94 @@
+import { expect, test } from "vitest";
+import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
+import { buildFolder } from "../../../../src/tools/takeover/logs/build-folder.js";
+import { roomRefusals } from "../../../../src/tools/takeover/logs/room.js";
+import { readAll } from "../../../broker/log/world.js";
+import { batchAt, batches, checkpoint, DIRECTORY_ID, KAFKA, logName, OURS, Stage, stoppedAt } from "./stage.js";
+
+const FILES = {
+  "replication-offset-checkpoint": checkpoint(6),
+  [logName(0)]: batches(0, 2),
+  [logName(4)]: batches(4, 6),
+};
+
+test("segments below the high watermark are linked, the others are copied with their time", async () => {
+  const stage = new Stage(FILES);
+  await stage.run(async () => stage.world.disk.setModified(`${KAFKA}/${logName(4)}`, 1234));
+  expect(await stage.takeOver()).toMatchObject({
+    linkedBytes: batches(0, 2).length,
+    copiedBytes: batches(4, 6).length,
+  });
+  const entries = await stage.run(() => stage.world.disk.list(`${OURS}/t-0`, (name) => name.endsWith(".log")));
+  expect(entries.map(({ isLinked }) => isLinked)).toEqual([true, undefined, undefined]);
+  expect(entries[1]?.modifiedMs).toBe(1234);
+});
+
+test("on another file system all is copied, and without room for that nothing is", async () => {
+  const large = batchAt(0, {}, 100_000);
+  const files = { ...stoppedAt(2), [logName(0)]: large };
+  const ample = new Stage(files, { volumes: { "/ours": 1_000_000 } });
+  expect(await ample.takeOver()).toMatchObject({ linkedBytes: 0, copiedBytes: large.length });
+  expect(readAll((await ample.open()).log).equals(large)).toBe(true);
+  const tight = new Stage(files, { volumes: { "/ours": 150_000 } });
+  await expect(tight.takeOver()).rejects.toMatchObject({ refusals: [{ code: "no-room" }] });
+  expect(tight.checksums(OURS)).toEqual([]);
+});
+
+test("the survey already knows if there is no room for what must be copied", async () => {
+  const stage = new Stage({ [logName(0)]: batchAt(0, {}, 100_000) }, { capacityBytes: 350_000 });
+  const found = await stage.survey();
+  expect(await stage.run(() => roomRefusals(stage.world, found, OURS))).toMatchObject([{ code: "no-room" }]);
+});
+
+test("logs of an earlier topic and of no replica are left out with a note", async () => {
+  const other = {
+    "t-0/partition.metadata": encodePartitionMetadata(DIRECTORY_ID),
+    "gone-0/00000000000000000000.log": batches(0),
+  };
+  const stage = new Stage({ ...FILES, ...other });
+  expect((await stage.takeOver()).notes).toEqual([
+    expect.stringContaining("t-0 in"),
+    expect.stringContaining("gone-0 in"),
+  ]);
+  expect(stage.checksums(OURS).join()).not.toMatch(/-0\//);
+});
+
+test.each(["before", "during"])("an append by Kafka %s the build is noticed", async (when) => {
+  const stage = new Stage(FILES);
+  const found = await stage.survey();
+  const append = () => stage.world.disk.open(`${KAFKA}/${logName(4)}`).writeAt(batches(4, 6).length, [batches(8)]);
+  if (when === "before") append();
+  const built = stage.run(() => buildFolder(stage.world, found, { ...stage.options, onProgress: append }));
+  await expect(built).rejects.toMatchObject({ refusals: [{ code: "folder-changed" }] });
+  expect(stage.checksums(OURS).join()).not.toContain("cleanshutdown");
+});
+
+test("neither a folder in which a node has run nor Kafka's own is built in", async () => {
+  const stage = new Stage(FILES);
+  await stage.takeOver();
+  await stage.open();
+  const before = [stage.checksums(), stage.checksums(OURS)];
+  const found = await stage.survey();
+  for (const into of [OURS, KAFKA])
+    await expect(stage.run(() => buildFolder(stage.world, found, { ...stage.options, into }))).rejects.toMatchObject({
+      refusals: [{ code: "folder-in-use" }],
+    });
+  expect([stage.checksums(), stage.checksums(OURS)]).toEqual(before);
+});
+
+test("after a crash at any call the folder is whole or not marked as clean, and the next build completes it", async () => {
+  const reference = new Stage(FILES);
+  await reference.takeOver();
+  const whole = reference.checksums(OURS);
+  for (let count = 1, hasEnded = false; !hasEnded; count++) {
+    const stage = new Stage(FILES, { seed: count });
+    const before = stage.checksums();
+    if (count % 3 === 0) await stage.takeOver();
+    const found = await stage.survey();
+    const build = () => buildFolder(stage.world, found, stage.options);
+    hasEnded = await stage.crashIn(count, count % 4 === 0 ? "kill" : "power", build);
+    if (stage.checksums(OURS).join().includes("cleanshutdown ")) expect(stage.checksums(OURS)).toEqual(whole);
+    await stage.takeOver();
+    expect([stage.checksums(), stage.checksums(OURS)]).toEqual([before, whole]);
+  }
+});
