@@ -141,9 +141,15 @@ function plannedLogs(
   }
   const note = (keys: readonly string[], why: string) =>
     keys.length === 0 ? [] : [`not carried over: ${someNames(keys)} in ${found.survey.path} (${why})`];
+  const holed = logs.filter(({ log, topic }) => log.hasGaps && !topic.isCompacted).map(({ log }) => keyOf(log));
+  const holes = `${someNames(holed)} in ${found.survey.path}: offsets are missing, as they were in Kafka, although the topic is not compacted now`;
   return {
     logs,
-    notes: [...note(ofOthers, "of an earlier topic of that name"), ...note(unassigned, "no replica of this broker")],
+    notes: [
+      ...note(ofOthers, "of an earlier topic of that name"),
+      ...note(unassigned, "no replica of this broker"),
+      ...(holed.length > 0 ? [holes] : []),
+    ],
   };
 }
 

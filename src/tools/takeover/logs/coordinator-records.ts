@@ -18,7 +18,7 @@ import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import type { Findings } from "../types.js";
 
-const SHARE_STATE_DECODERS = [decodeSnapshot, decodeUpdate];
+const SHARE_STATE_DECODERS = [decodeSnapshot, decodeUpdate] as const;
 /** The topics of a share group in Kafka 4.0, and of a streams group in 4.1: a copy of the metadata, which later releases dropped. */
 const DISPENSABLE_TYPES: ReadonlySet<number> = new Set([9, 18]);
 

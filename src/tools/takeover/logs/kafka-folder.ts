@@ -71,7 +71,13 @@ export interface FolderListing {
   readonly fingerprint: string;
 }
 
-const WATCHED = new Set([META_PROPERTIES, CLEAN_SHUTDOWN, RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS]);
+const WATCHED: ReadonlySet<string> = new Set([
+  META_PROPERTIES,
+  CLEAN_SHUTDOWN,
+  RECOVERY_POINTS,
+  LOG_STARTS,
+  HIGH_WATERMARKS,
+]);
 
 export async function listFolder(disk: Disk, path: string): Promise<FolderListing> {
   const entries = await disk.list(path);

@@ -35,10 +35,18 @@ export function shortLog(
   };
 }
 
-export function unreadableFile(path: string): Refusal {
+export function unreadableCheckpoint(path: string): Refusal {
   return {
     code: "unreadable-file",
-    message: `${path} cannot be read. Restore it, or remove it so that the broker writes it anew. ${RESTART}`,
+    message: `${path} cannot be read, and only the broker can write it anew. ${RESTART}`,
+  };
+}
+
+/** It does not advise a start of Kafka without that file: in KRaft mode Kafka takes such a log for a stray. */
+export function unreadableTopicId(path: string): Refusal {
+  return {
+    code: "unreadable-file",
+    message: `${path} cannot be read. Put that of another partition or replica of this topic in its place`,
   };
 }
 

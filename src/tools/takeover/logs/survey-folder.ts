@@ -19,7 +19,7 @@ import type { FolderSurvey, OnProgress, Refusal } from "../types.js";
 import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
 import type { Walking } from "./log-walk.js";
 import { readingOf } from "./read-batches.js";
-import { changedFolder, unreadableFile, unrecovered } from "./refusals.js";
+import { changedFolder, unreadableCheckpoint, unrecovered } from "./refusals.js";
 import { filesOf } from "./segment-files.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
@@ -73,7 +73,7 @@ export async function surveyFolder(
 
   const refusals = [
     ...(listed.size > 0 && (owner?.nodeId ?? null) === null ? [withoutOwner(path)] : []),
-    ...checkpoints.unreadable.map((name) => unreadableFile(`${path}/${name}`)),
+    ...checkpoints.unreadable.map((name) => unreadableCheckpoint(`${path}/${name}`)),
     ...[SYNC_FAILED, UNSYNCED, ...(stoppedCleanly ? [] : [JOURNAL])]
       .filter((name) => names.includes(name))
       .map((name) => unrecovered(`${path}/${name}`)),

@@ -21,7 +21,7 @@ import { CoordinatorRecords } from "./coordinator-records.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
 import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
 import { ProducerReplay } from "./producer-replay.js";
-import { shortLog, unreadableFile, unrecovered } from "./refusals.js";
+import { shortLog, unreadableTopicId, unrecovered } from "./refusals.js";
 import { filesOf, segmentFiles } from "./segment-files.js";
 
 export interface FoundLog extends Findings {
@@ -30,6 +30,7 @@ export interface FoundLog extends Findings {
   readonly segments: readonly FoundSegment[];
   /** By the checkpoint, within the log. */
   readonly highWatermark: number;
+  readonly hasGaps: boolean;
   /** Behind the last gap, or what the cleaner has reached; 0 for a log that shows no compaction. */
   readonly compactedTo: number;
   /** Leader epochs, producer snapshots and markers, as our folder has them. */
@@ -88,7 +89,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   const refusals: Refusal[] = [...stored.refusals];
   if (walk.refusal !== null) refusals.push(walk.refusal);
   else if (end < recoveryPoint) refusals.push(shortLog(folder, { end, recoveryPoint }));
-  if (id === null) refusals.push(unreadableFile(`${folder}/${PARTITION_METADATA}`));
+  if (id === null) refusals.push(unreadableTopicId(`${folder}/${PARTITION_METADATA}`));
   for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) refusals.push(unrecovered(`${folder}/${marker}`));
   return {
     refusals,
@@ -109,6 +110,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
     },
     segments,
     highWatermark: Math.min(highWatermark, end),
+    hasGaps: walk.gapsEnd > start,
     compactedTo: Math.min(end, Math.max(walk.gapsEnd, checkpoints.cleaned.get(key) ?? 0, ownMark)),
     files: [
       { name: EPOCH_CHECKPOINT, bytes: epochs.encode() },

@@ -22,7 +22,7 @@ test("trap 4: a log without a topic id gets that of the plan, and is no stray", 
 test("trap 5: gaps are no damage, even for a start that reads every batch without a recovery point", async () => {
   const segments = { [logName(0)]: "", [logName(10)]: batches(12, 20), [logName(30)]: "", [logName(40)]: batches(44) };
   const stage = new Stage({ ...segments, [logName(50)]: "" });
-  await stage.takeOver();
+  expect((await stage.takeOver()).notes).toEqual([expect.stringContaining("offsets are missing")]);
   for (const name of ["t-0/suspect", "recovery-point-offset-checkpoint"])
     stage.machine.disk.replaceFile(`${OURS}/${name}`, Buffer.from(""));
   const { log } = await stage.open();
