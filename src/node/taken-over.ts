@@ -137,6 +137,7 @@ export function redirect(
   if (cordoned.length > 0) values.set("cordoned.log.dirs", cordoned.map(ours).join(","));
 }
 
+const ACCEPTS = "kontiki.controller.accepts";
 const CONTROLLERS = "controller.listener.names";
 /** A list of the user's gets the entry of the controllers' listener from the overlay, and no other. */
 const BY_LISTENER: readonly string[] = ["listeners", "listener.security.protocol.map"];
@@ -144,7 +145,6 @@ const BY_LISTENER: readonly string[] = ["listeners", "listener.security.protocol
 const INSTEAD: Readonly<Record<string, string>> = {
   "node.id": "broker.id",
   "controller.quorum.voters": "kontiki.quorum.size",
-  "kontiki.controller.accepts": "controller.quorum.voters", // it was meant for a lone controller on loopback
 };
 
 /** What the user has set, then or since, comes first. */
@@ -158,6 +158,8 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
   }
   const nameOf = (entry: string) => entry.split(":")[0]?.trim().toUpperCase();
   const controllers = listOf(values.get(CONTROLLERS) ?? "").map(nameOf);
+  const hasOwnListener = listOf(given.get("listeners") ?? "").some((entry) => nameOf(entry) === controllers[0]);
+  if (hasOwnListener && !isGiven(ACCEPTS)) values.delete(ACCEPTS); // it was meant for the overlay's, on loopback
   for (const name of BY_LISTENER) {
     const own = listOf(values.get(name) ?? "");
     const missing = listOf(overlay[name] ?? "").filter(

@@ -66,7 +66,7 @@ test("a start takes over without loading any of it, and an undo says what was wr
   await Promise.all([
     said(0, ["produce", "orders", ...bootstrap], "a\nb\n"),
     said(0, ["topics", "create", "fresh", "--replicas", "1", ...bootstrap]),
-    said(0, ["users", "remove", "alice", ...bootstrap]),
+    said(0, ["users", "delete", "alice", ...bootstrap]),
   ]);
   node.child.kill("SIGTERM");
   expect(await node.ended).toBe(0);

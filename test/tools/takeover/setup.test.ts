@@ -275,7 +275,7 @@ describe("a start after the takeover", () => {
     const quorum = `${SHIPPED_2_8}listeners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.quorum.voters=0@a:9093,1@b:9093\n`;
     save(quorum);
     expect(node()).toMatchObject({ controllerListener: { host: "", port: 9093 }, voters: [{ id: 0 }, { id: 1 }] });
-    save(`${quorum}authorizer.class.name=kafka.security.authorizer.AclAuthorizer`);
+    save(`${quorum.replace(/controller\.quorum.*/, "")}authorizer.class.name=kafka.security.authorizer.AclAuthorizer`);
     expect(node).toThrow(/every client that reaches the listener CONTROLLER/);
   });
 

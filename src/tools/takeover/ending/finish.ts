@@ -69,7 +69,11 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
       warnings: record.state === "done" ? await onlyInKafkas(disk, node, listings) : [],
       changed: false,
     };
-    if (options.ask === null || record.state === "finished") return found;
+    if (options.ask === null) return found;
+    if (record.state === "finished") {
+      await writeRecord(disk, record); // a process that was killed may not have made it durable
+      return found;
+    }
     if (record.state === "done") await confirm(options.ask, removalLines(found));
 
     await writeRecord(disk, { ...record, state: "finishing" });

@@ -8,7 +8,7 @@ import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.j
 import { folderName } from "../../../broker/log/files/file-names.js";
 import { kafkaMark, ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
 import { someNames } from "../../../platform/format/lists.js";
-import { parentFolder, unlinkDurably } from "../../../platform/world/atomic-file.js";
+import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
@@ -150,21 +150,25 @@ async function removeOurs(disk: Disk, record: TakenOver): Promise<void> {
     await disk.syncDirectory(into);
   }
   for (const { from, into } of record.folders) if (into !== ourFolderIn(from)) await removeFence(disk, from);
-  for (const { into } of folders.toReversed()) await unlinkDurably(disk, `${into}/${TAKEOVER_FILE}`);
+  for (const { into } of record.folders.toReversed())
+    if (await disk.exists(into)) await unlinkDurably(disk, `${into}/${TAKEOVER_FILE}`);
 }
 
-/** Only an empty one. */
+/** Only an empty one. That it is gone is durable on return, also if a process that was killed has removed it. */
 export async function removeFence(disk: Disk, from: string): Promise<void> {
-  const fence = ourFolderIn(from);
-  if (!(await disk.exists(fence)) || !(await isEmpty(disk, fence))) return;
-  await disk.removeTree(fence);
-  await disk.syncDirectory(parentFolder(fence));
+  if (await isEmpty(disk, ourFolderIn(from))) await disk.removeTree(ourFolderIn(from));
+  await syncIfThere(disk, from);
+}
+
+async function syncIfThere(disk: Disk, folder: string): Promise<void> {
+  if (await disk.exists(folder)) await disk.syncDirectory(folder);
 }
 
 /** A takeover that ended before its first record, or an undo behind its last, leaves empty folders that stop Kafka. */
 async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
   const folders = [];
-  for (const { from } of allFolders(await placesOf(disk, source.read().values, source.environment, null))) {
+  const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));
+  for (const { from } of places) {
     const fence = ourFolderIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
@@ -176,6 +180,9 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
     await (lock ?? refuse("in-use", `a takeover is running on ${fence}: stop it first`)).release();
     folders.push(from);
   }
-  for (const from of ask === null ? [] : folders) await removeFence(disk, from);
+  for (const { from, into } of ask === null ? [] : places) {
+    await syncIfThere(disk, into);
+    await removeFence(disk, from);
+  }
   return { folders, loss: null, origin: null, changed: ask !== null && folders.length > 0 };
 }
