@@ -5,7 +5,7 @@ import { type Command, parsed, repeatable } from "../command-line.js";
 
 const HOW = `
 Stop Kafka on every node, and leave ZooKeeper running if it has one. Then run
-this command on every node at the same time, with the settings and variables
+the takeover on every node at the same time, with the settings and variables
 that Kafka had there. Kafka's files are not changed. After an interruption the
 same command continues.`;
 
@@ -31,7 +31,8 @@ export function takeoverCommands(program: Command): void {
     .summary("Start on the disks of a stopped Apache Kafka")
     .description(
       "Take over the folders of a stopped Apache Kafka, with its records, groups, users and ACLs. Without a subcommand: run.",
-    );
+    )
+    .addHelpText("after", `${HOW} "kontiki takeover run --help" lists the options.`);
   withConfig(takeover.command("run", { isDefault: true }))
     .summary("Take over this node's folders")
     .description("Take over this node's folders, so that kontiki node starts on them with the same settings.")

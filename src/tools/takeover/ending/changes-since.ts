@@ -16,13 +16,14 @@ import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js"
 import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/store-format.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { listLog } from "../logs/kafka-folder.js";
 import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";
 import { filesOf } from "../logs/segment-files.js";
 import type { LogEnd } from "../stored.js";
 
 export interface Written {
-  /** By topic: how many offsets its logs on this node have grown by. */
+  /** By topic: how many records its logs on this node have got. */
   readonly topics: Readonly<Record<string, number>>;
   /** False after a crash, when the journal may have more. */
   readonly isExact: boolean;
@@ -44,20 +45,26 @@ export async function writtenSince(disk: Disk, folders: readonly string[], ends:
       const id = decodePartitionMetadata(
         (await disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`)) ?? Buffer.of(),
       );
-      const end = Math.max(await endOf(reading, `${folder}/${name}`), committed?.get(name) ?? 0);
-      const grown = end - (before.get(`${id}/${log.partition}`) ?? 0);
+      const from = before.get(`${id}/${log.partition}`) ?? 0;
+      const grown = await recordsFrom(reading, `${folder}/${name}`, from, committed?.get(name) ?? 0);
       if (grown > 0) topics.set(log.topic, (topics.get(log.topic) ?? 0) + grown);
     }
   }
   return { topics: Object.fromEntries(topics), isExact };
 }
 
-async function endOf(reading: Reading, folder: string): Promise<number> {
+/** Only the last segment is read, so markers of transactions in earlier ones count as records. */
+async function recordsFrom(reading: Reading, folder: string, from: number, committed: number): Promise<number> {
   const last = filesOf(folder, await listLog(reading.disk, folder), "log").at(-1);
   let end = last?.base ?? 0;
-  const visit = ({ lastOffset }: { readonly lastOffset: number }) => ((end = lastOffset + 1), true);
+  let markers = 0;
+  const visit = ({ lastOffset, control }: BatchHeader) => {
+    end = lastOffset + 1;
+    if (control && lastOffset >= from) markers++;
+    return true;
+  };
   if (last !== undefined) await readBatches(reading, last, { checksums: false, visit });
-  return end;
+  return Math.max(end, committed) - from - markers;
 }
 
 export interface MetadataChanges {
