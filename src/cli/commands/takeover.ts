@@ -2,25 +2,13 @@
 import { commaList } from "../../platform/format/lists.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { type Command, parsed, repeatable } from "../command-line.js";
+import type { FolderOptions, TakeoverFlags } from "../takeover/flags.js";
 
 const HOW = `
 Stop Kafka on every node, and leave ZooKeeper running if it has one. Then run
 the takeover on every node at the same time, with the settings and variables
 that Kafka had there. Kafka's files are not changed. After an interruption the
 same command continues.`;
-
-export interface FolderOptions {
-  readonly config?: readonly string[];
-  readonly dryRun?: boolean;
-  readonly yes?: boolean;
-  readonly json?: boolean;
-}
-
-export interface TakeoverFlags extends FolderOptions {
-  readonly voters?: string;
-  readonly without?: readonly number[];
-  readonly zookeeperData?: readonly string[];
-}
 
 const withConfig = (command: Command) =>
   command.option("--config <file>", "Kafka's settings on this node, as for kontiki node; repeatable", repeatable);

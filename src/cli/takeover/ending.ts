@@ -7,7 +7,7 @@ import type { CommandResult } from "../../tools/common/result.js";
 import { type Finished, finishTakeover, removalLines } from "../../tools/takeover/ending/finish.js";
 import { lossLines } from "../../tools/takeover/ending/loss-lines.js";
 import { type Undone, undoTakeover } from "../../tools/takeover/ending/undo.js";
-import type { FolderOptions } from "../commands/takeover.js";
+import type { FolderOptions } from "./flags.js";
 import { typedYes } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { printLine } from "../output/note.js";

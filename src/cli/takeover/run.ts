@@ -6,7 +6,7 @@ import type { CommandResult } from "../../tools/common/result.js";
 import { reportLines } from "../../tools/takeover/plan/report.js";
 import { readVoters } from "../../tools/takeover/setup.js";
 import { TakeoverRefused, type Refusal, type Voter } from "../../tools/takeover/types.js";
-import type { TakeoverFlags } from "../commands/takeover.js";
+import type { TakeoverFlags } from "./flags.js";
 import { withProgress } from "../output/live-line.js";
 import { show } from "../run-command.js";
 import { dryRunHere, type HostOptions, takeOverHere } from "./on-host.js";

@@ -1,0 +1,14 @@
+/** The options of `kontiki takeover`, as the command line gives them. */
+
+export interface FolderOptions {
+  readonly config?: readonly string[];
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly json?: boolean;
+}
+
+export interface TakeoverFlags extends FolderOptions {
+  readonly voters?: string;
+  readonly without?: readonly number[];
+  readonly zookeeperData?: readonly string[];
+}
