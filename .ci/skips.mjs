@@ -25,7 +25,8 @@ const BY_DESIGN = [
   { in: "e2e/clients.e2e.test.ts", name: /zookeeper.* a consumer killed with kill -9/, most: 1, why: "it runs with Raft alone" },
   { in: "e2e/transactions.e2e.test.ts", name: /zookeeper.* a copy job copies each record once/, most: 1, why: "it runs with Raft alone" },
   { in: "e2e/full-disk.e2e.test.ts", name: /^by name /, most: 9, why: "they take minutes, and run with KONTIKI_DISKS=all" },
-  { in: "real-zookeeper.e2e.test.ts", name: /^by name /, most: 2, why: "they take a minute, and run with KONTIKI_TEST_ZOOKEEPER_FILES=1" },
+  { in: "real-zookeeper.e2e.test.ts", name: /^by name /, most: 2, why: "they take a minute, and run with TEST_KONTIKI_ZOOKEEPER=all" },
+  { in: "zookeeper/kontiki.e2e.test.ts", name: /^by name /, most: 1, why: "it takes half a minute, and runs with TEST_KONTIKI_ZOOKEEPER=all" },
 ];
 
 // prettier-ignore

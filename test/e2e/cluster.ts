@@ -17,6 +17,13 @@ interface RunningNode {
 }
 
 type Settings = { readonly [name: string]: string };
+type Ports = Pick<ProcessCluster, "ports" | "controllerPorts">;
+
+interface Ended {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
 
 /** For tests of what clients see: they are to see the same with either. */
 export const COORDINATORS: readonly Coordinator[] = ["raft", "zookeeper"];
@@ -86,13 +93,11 @@ export class ProcessCluster {
     await until(10_000, "ZooKeeper is gone", () => this.zookeeper?.process === null);
   }
 
-  launch(
-    id: number,
-    {
-      ports,
-      controllerPorts,
-    }: { readonly ports: readonly number[]; readonly controllerPorts: readonly number[] } = this,
-  ): void {
+  launch(id: number, places: Ports = this): void {
+    this.nodes.set(id, this.#start(["node"], this.#variablesOf(id, places)));
+  }
+
+  #variablesOf(id: number, { ports, controllerPorts }: Ports): NodeJS.ProcessEnv {
     const settings = new Map([
       ...nodeSettings({
         index: id - 1,
@@ -105,10 +110,9 @@ export class ProcessCluster {
       ...Object.entries(this.more),
       ...Object.entries(this.settingsOf(id, this)),
     ]);
-    const environment = Object.fromEntries(
+    return Object.fromEntries(
       [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
     );
-    this.nodes.set(id, this.#start(["node"], environment));
   }
 
   #start(words: readonly string[], environment: NodeJS.ProcessEnv): RunningNode {
@@ -161,11 +165,18 @@ export class ProcessCluster {
   }
 
   /** The same, to its end. */
-  command(
-    ...words: readonly string[]
-  ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
+  command(...words: readonly string[]): Promise<Ended> {
+    return this.#run(words, this.#environment);
+  }
+
+  /** A command line with the settings of a node. */
+  commandOn(id: number, ...words: readonly string[]): Promise<Ended> {
+    return this.#run(words, { ...process.env, ...this.#variablesOf(id, this) });
+  }
+
+  #run(words: readonly string[], env: NodeJS.ProcessEnv): Promise<Ended> {
     return new Promise((resolve) => {
-      execFile(process.execPath, [MAIN, ...words], { env: this.#environment }, (error, stdout, stderr) =>
+      execFile(process.execPath, [MAIN, ...words], { env }, (error, stdout, stderr) =>
         resolve({ code: error === null ? 0 : Number(error.code), stdout, stderr }),
       );
     });

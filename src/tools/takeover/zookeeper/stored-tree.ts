@@ -12,7 +12,7 @@ import { find, insert, refuse, remove, znode, type ZnodeTree } from "./tree.js";
 
 const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
 /** Where the files are below a folder that is given. Images keep `data` and `log` or `datalog` in one volume. */
-const PLACES = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
+const PLACES: readonly string[] = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
 const SNAPSHOT_MAX_BYTES = 2 ** 31 - 1;
 const COUNTER_BITS = 32n;
 const OTHER_WAY = "give the files of another server of the ensemble, or start ZooKeeper and leave out --zookeeper-data";

@@ -1,7 +1,7 @@
 /**
  * Apache ZooKeeper takes snapshots under load and is killed. Its files give the tree that it restores from them.
  *
- *   KONTIKI_TEST_ZOOKEEPER_FILES=1 npx vitest run --config test/vitest.config.mts takeover/zookeeper/real-zookeeper
+ *   TEST_KONTIKI_ZOOKEEPER=all npx vitest run --config test/vitest.config.mts takeover/zookeeper/real-zookeeper
  */
 import { expect, test } from "vitest";
 import { connectZooKeeper } from "../../../../src/controller/zookeeper/client/client.js";
@@ -27,7 +27,7 @@ function changeOf(n: number): Change {
   return n % 5 === 2 ? { kind: "delete", path, version: -1 } : { kind: "setData", path, data, version: -1 };
 }
 
-test.runIf(process.env.KONTIKI_TEST_ZOOKEEPER_FILES === "1").each([
+test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all").each([
   { servers: 1, method: "snappy" },
   { servers: 3, method: "" },
 ])("by name its files give its tree: %j", async ({ servers, method }) => {

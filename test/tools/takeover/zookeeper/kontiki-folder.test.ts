@@ -1,0 +1,22 @@
+/** A folder of Kontiki is taken over only where its segments have all that was acknowledged. */
+import { expect, test } from "vitest";
+import { kontikiFolderRefusals } from "../../../../src/tools/takeover/zookeeper/kontiki-folder.js";
+import { LiveSimulation } from "../../../testing/sim-host/live-simulation.js";
+
+const CLEAN = ".kafka_cleanshutdown";
+
+test.each([
+  [0, [CLEAN, "kontiki-journal.damaged", "orders-0/lost"]],
+  [1, []],
+  [1, [CLEAN, "kontiki-journal"]],
+  [1, [CLEAN, "kontiki-journal-2"]],
+  [1, [CLEAN, "sync-failed"]],
+  [1, [CLEAN, "orders-0/unsynced"]],
+])("%i refusals with %j", async (count, names) => {
+  const sim = new LiveSimulation();
+  const world = sim.world("broker");
+  await world.disk.makeDirectory("data/orders-0");
+  for (const name of names) world.disk.open(`data/${name}`, { create: true }).close();
+  expect(await kontikiFolderRefusals(world, "data")).toHaveLength(count);
+  await sim.close();
+});
