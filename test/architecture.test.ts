@@ -29,7 +29,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
   "@grpc/grpc-js": ["src/platform/host/rpc/grpc.ts", "src/platform/host/rpc/grpc-port.ts"],
   pino: ["src/platform/host/logging/logger.ts"],
   "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
-  koffi: ["src/platform/host/network/kernel-send.ts"],
+  koffi: ["src/platform/host/system-library.ts"],
   commander: ["src/cli/command-line.ts"],
   ajv: ["src/protocol/schemas/json/meta-schema.ts"],
   msgpackr: [

@@ -6,6 +6,7 @@
  *   2. /proc/locks, which lists only the holders in this container: that it names none proves nothing.
  */
 import * as fs from "node:fs";
+import { withSystemLibrary } from "../system-library.js";
 import { answersAt } from "./lock.js";
 
 const F_GETLK = 5;
@@ -23,16 +24,15 @@ export async function isLockedByOther(file: string): Promise<boolean | null> {
 }
 
 function askKernel(file: string): boolean | null {
-  if (!process.arch.endsWith("64")) return null;
+  const fcntl = withSystemLibrary((system) => system.func("int fcntl(int file, int command, _Inout_ int16_t *lock)"));
+  if (fcntl === null) return null;
+  const lock = new Int16Array(FLOCK_WORDS).fill(F_WRLCK, 0, 1);
   let fd = -1;
   try {
-    const koffi = require("koffi") as typeof import("koffi");
-    const fcntl = koffi.load(null).func("int fcntl(int file, int command, _Inout_ int16_t *lock)");
-    const lock = new Int16Array(FLOCK_WORDS).fill(F_WRLCK, 0, 1);
     fd = fs.openSync(file, "r");
     return fcntl(fd, F_GETLK, lock) === 0 ? lock[0] !== F_UNLCK : null;
   } catch {
-    return null; // the package is not installed, or the file cannot be read
+    return null; // this user may not read the file
   } finally {
     if (fd >= 0) fs.closeSync(fd);
   }

@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import type * as net from "node:net";
+import { withSystemLibrary } from "../system-library.js";
 
 interface SystemCalls {
   send(socket: number, bytes: Uint8Array, length: number, flags: number): number;
@@ -190,16 +191,9 @@ function systemCalls(): SystemCalls | null {
 }
 
 function load(): SystemCalls | null {
-  if (process.platform !== "linux" || !process.arch.endsWith("64")) return null;
-  try {
-    const koffi = require("koffi") as typeof import("koffi");
-    const system = koffi.load(null);
-    return {
-      send: system.func("long send(int socket, const void *bytes, size_t length, int flags)"),
-      sendfile: system.func("long sendfile(int socket, int file, int64_t *position, size_t length)"),
-      ioctl: system.func("int ioctl(int socket, unsigned long request, _Out_ int *value)"),
-    };
-  } catch {
-    return null; // not installed for this platform
-  }
+  return withSystemLibrary((system) => ({
+    send: system.func("long send(int socket, const void *bytes, size_t length, int flags)"),
+    sendfile: system.func("long sendfile(int socket, int file, int64_t *position, size_t length)"),
+    ioctl: system.func("int ioctl(int socket, unsigned long request, _Out_ int *value)"),
+  }));
 }
