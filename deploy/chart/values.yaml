@@ -62,6 +62,13 @@ console:
 schemas:
   enabled: false
 
+# Takes over the claims of Bitnami's Kafka chart, see docs/start/takeover.md. Listeners, logins, ACLs and `config` then follow Kafka's settings.
+takeover:
+  settings: "" # the text of the controllers' server.properties: --set-file takeover.settings=FILE
+  brokerSettings: "" # that of the brokers, if Kafka has separate ones
+  without: [] # the ids of nodes whose disks are lost
+  run: "" # in a release of its own, Jobs in place of nodes: dry-run, undo-dry-run, undo
+
 logLevel: info # debug, info, warn, error
 
 listeners:
@@ -182,6 +189,7 @@ service:
   annotations: {}
   ipFamilyPolicy: "" # SingleStack, PreferDualStack, RequireDualStack; the cluster's default if empty
   ipFamilies: [] # IPv4, IPv6
+  headlessPerPool: false # true: pods have the DNS names of Bitnami's chart, POD.FULLNAME-controller-headless. It cannot be changed later
 
 commonLabels: {} # for all objects; for pods only:
 podAnnotations: {}

@@ -1,6 +1,7 @@
 {{/* Values that are valid alone but not together, or that are not supported. values.schema.json checks the rest. */}}
 {{- define "kontiki.check" -}}
 {{- include "kontiki.checkNames" . -}}
+{{- include "kontiki.applyTakeover" . -}}
 {{- include "kontiki.checkImage" . -}}
 {{- include "kontiki.checkAmounts" . -}}
 {{- include "kontiki.checkSecurity" . -}}

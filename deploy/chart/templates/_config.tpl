@@ -19,13 +19,13 @@ node.id broker.id process.roles listeners advertised.listeners listener.security
 {{- if $serves -}}
   {{- /* Replication has its own port, so that a network policy can restrict it to the nodes. */ -}}
   {{- $listeners = append $listeners "REPLICATION://:9091" -}}
-  {{- $advertised = append $advertised (printf "REPLICATION://{pod}.%s:9091" (include "kontiki.domain" .root)) -}}
+  {{- $advertised = append $advertised (printf "REPLICATION://{pod}.%s:9091" (include "kontiki.poolDomain" .)) -}}
   {{- $protocols = append $protocols (printf "REPLICATION:%s" $between) -}}
   {{- range include "kontiki.insideListeners" .root | splitList "\n" -}}
     {{- $protocol := splitList " " . | first -}}
     {{- $port := splitList " " . | last -}}
     {{- $listeners = append $listeners (printf "%s://:%s" $protocol $port) -}}
-    {{- $advertised = append $advertised (printf "%s://{pod}.%s:%s" $protocol (include "kontiki.domain" $.root) $port) -}}
+    {{- $advertised = append $advertised (printf "%s://{pod}.%s:%s" $protocol (include "kontiki.poolDomain" $) $port) -}}
     {{- $protocols = append $protocols (printf "%s:%s" $protocol $protocol) -}}
   {{- end -}}
   {{- if $external.enabled -}}
@@ -43,7 +43,7 @@ inter.broker.listener.name=REPLICATION
 {{- end }}
 listener.security.protocol.map={{ join "," $protocols }}
 controller.listener.names=CONTROLLER
-kontiki.quorum.address={{ include "kontiki.fullname" .root }}-controller-{id}.{{ include "kontiki.domain" .root }}:9093
+kontiki.quorum.address={{ include "kontiki.fullname" .root }}-controller-{id}.{{ include "kontiki.poolDomain" (dict "root" .root "pool" "controller") }}:9093
 kontiki.http.listener=:8080
 {{- $console := $values.console | default dict }}
 {{- if and $serves $console.enabled (not (hasKey $values.config "kontiki.console.listener")) }}
@@ -54,6 +54,7 @@ kontiki.console.changes=false
 {{- end }}
 {{- if $serves }}{{ include "kontiki.schemasSettings" .root }}{{ end }}
 log.dirs={{ include "kontiki.logDirs" . }}
+{{- include "kontiki.takeoverSettings" . }}
 {{- if eq $values.rack.from "podLabel" }}
 broker.rack={zone}
 {{- else if eq $values.rack.from "value" }}
@@ -67,11 +68,16 @@ min.insync.replicas=2
 {{ $name }}=3
 {{- end }}
 {{- end }}
-{{- include "kontiki.securitySettings" .root }}
+{{- /* A node refuses settings of a listener that it does not have. */}}
+{{- $ofBrokers := "listener\\.name\\.(replication|external|(sasl_)?(plaintext|ssl))\\..*" }}
+{{- $security := include "kontiki.securitySettings" .root }}
+{{- $serves | ternary $security (regexReplaceAll (printf "\n%s" $ofBrokers) $security "") }}
 {{- $own := splitList " " (include "kontiki.ownSettings" .) }}
 {{- range $name, $value := $values.config }}
 {{- if has $name $own }}{{ fail (printf "config: %s is set by the chart: see values.yaml for the value that determines it" $name) }}{{ end }}
+{{- if or $serves (not (regexMatch (printf "^%s" $ofBrokers) $name)) }}
 {{ $name }}={{ include "kontiki.text" (dict "name" (printf "config.%s" $name) "value" $value) | replace "\\" "\\\\" }}
+{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -89,7 +95,7 @@ min.insync.replicas=2
 {{/*
 Settings that depend on the number of nodes. They are not part of the checksum, so changing the number restarts no pod.
 A new cluster may be formed on installation, and on an upgrade if no node has ever been ready. If Helm only renders templates, lookups are empty and this allows it; the nodes
-then form a cluster only if all of them have empty disks.
+then form a cluster only if all of them have empty disks. A takeover brings its own cluster.
 */}}
 {{- define "kontiki.memberProperties" -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace (printf "%s-controller" (include "kontiki.fullname" .)) -}}
@@ -100,6 +106,6 @@ then form a cluster only if all of them have empty disks.
 {{- $up := and (gt $ready 0) (or $known (ge $ready (int (dig "spec" "replicas" .Values.controller.replicas $live)))) -}}
 {{- $brokers := add (.Values.controller.combined | ternary .Values.controller.replicas 0) .Values.broker.replicas -}}
 kontiki.quorum.size={{ int .Values.controller.replicas }}
-kontiki.quorum.found={{ or .Release.IsInstall (not $up) }}
+kontiki.quorum.found={{ and (not (include "kontiki.takesOver" .)) (or .Release.IsInstall (not $up)) }}
 kontiki.brokers.expected={{ $brokers }}
 {{- end -}}

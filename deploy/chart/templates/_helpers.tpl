@@ -89,6 +89,15 @@ Helm reads numbers as floating point, which prints as 2.0261223e+07 and is round
 {{ include "kontiki.fullname" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.cluster.domain }}
 {{- end -}}
 
+{{/* The Service that gives the pods of a pool their DNS names. Both take (dict "root" $ "pool" "controller" or "broker"). */}}
+{{- define "kontiki.poolService" -}}
+{{ include "kontiki.fullname" .root }}-{{ if .root.Values.service.headlessPerPool }}{{ .pool }}-headless{{ else }}nodes{{ end }}
+{{- end -}}
+
+{{- define "kontiki.poolDomain" -}}
+{{ include "kontiki.poolService" . }}.{{ .root.Release.Namespace }}.svc.{{ .root.Values.cluster.domain }}
+{{- end -}}
+
 {{/* Addresses of all brokers, including those that are not ready or do not exist yet, for the hooks. */}}
 {{- define "kontiki.membersBootstrap" -}}
 {{ include "kontiki.domain" . }}:{{ .Values.listeners.internal.port }}
@@ -129,6 +138,17 @@ Helm reads numbers as floating point, which prints as 2.0261223e+07 and is round
 {{- with .Values.service.ipFamilies }}
   ipFamilies: {{ toJson . }}
 {{- end }}
+{{- end -}}
+
+{{- define "kontiki.headlessPorts" }}
+  ports:
+    - {name: clients, port: {{ int .Values.listeners.internal.port }}, targetPort: {{ int .Values.listeners.internal.port }}, appProtocol: tcp}
+    {{- if .Values.listeners.next.enabled }}
+    - {name: clients-next, port: {{ int .Values.listeners.next.port }}, targetPort: {{ int .Values.listeners.next.port }}, appProtocol: tcp}
+    {{- end }}
+    - {name: replication, port: 9091, targetPort: 9091, appProtocol: tcp}
+    - {name: controller, port: 9093, targetPort: 9093, appProtocol: tcp}
+    - {name: http, port: 8080, targetPort: http, appProtocol: http}
 {{- end -}}
 
 {{/* Pod Security "restricted", for every pod and container. OpenShift assigns a range of user and group ids to each namespace, and refuses pods that request others. */}}

@@ -1,5 +1,9 @@
 {{/* The StatefulSet of a pool. Both pools use this template. Takes (dict "root" $ "pool" "controller" or "broker"). */}}
 {{- define "kontiki.pool" -}}
+{{- include (ternary "kontiki.statefulSet" "kontiki.takeoverJobs" (empty (.root.Values.takeover | default dict).run)) . -}}
+{{- end -}}
+
+{{- define "kontiki.statefulSet" -}}
 {{- $root := .root -}}
 {{- $values := $root.Values -}}
 {{- $pool := index $values .pool -}}
@@ -13,7 +17,7 @@ metadata:
     app.kubernetes.io/component: {{ .pool }}
 spec:
   replicas: {{ int $pool.replicas }}
-  serviceName: {{ include "kontiki.fullname" $root }}-nodes
+  serviceName: {{ include "kontiki.poolService" . }}
   podManagementPolicy: Parallel # a quorum needs all pods to start at once; in a rolling restart each node itself waits until it can stop
   updateStrategy: {type: RollingUpdate}
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}

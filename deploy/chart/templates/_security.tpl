@@ -204,7 +204,7 @@ either Helm is about to create the namespace, or it only renders templates, and 
 {{- if lookup "v1" "Namespace" "" "kube-system" -}}
 {{- fail (printf "%s: there is no Secret %s, since namespace %s does not exist yet. Create the namespace, and then the Secret:\n\n  kubectl create namespace %s\n" .value .name $.Release.Namespace $.Release.Namespace) -}}
 {{- end -}}
-{{- else if .name -}}
+{{- else if and .name (not (and (include "kontiki.takesOver" $) (eq .name (include "kontiki.takeoverName" $)))) -}}
 {{- $secret := lookup "v1" "Secret" $.Release.Namespace .name -}}
 {{- if not $secret -}}
 {{- fail (printf "%s: there is no Secret %s in namespace %s; create it first" .value .name $.Release.Namespace) -}}

@@ -1,5 +1,5 @@
 {{- $external := .Values.listeners.external }}
-{{- if $external.enabled }}
+{{- if and $external.enabled (not (.Values.takeover | default dict).run) }}
 {{- range include "kontiki.brokerPods" . | trim | splitList "\n" }}
 {{- $id := splitList " " . | first }}
 {{- $pod := splitList " " . | last }}

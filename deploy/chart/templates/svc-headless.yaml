@@ -9,11 +9,21 @@ spec:
   publishNotReadyAddresses: true
   {{- include "kontiki.ipFamilies" . }}
   selector: {{- include "kontiki.memberLabels" . | nindent 4 }}
-  ports:
-    - {name: clients, port: {{ int .Values.listeners.internal.port }}, targetPort: {{ int .Values.listeners.internal.port }}, appProtocol: tcp}
-    {{- if .Values.listeners.next.enabled }}
-    - {name: clients-next, port: {{ int .Values.listeners.next.port }}, targetPort: {{ int .Values.listeners.next.port }}, appProtocol: tcp}
-    {{- end }}
-    - {name: replication, port: 9091, targetPort: 9091, appProtocol: tcp}
-    - {name: controller, port: 9093, targetPort: 9093, appProtocol: tcp}
-    - {name: http, port: 8080, targetPort: http, appProtocol: http}
+  {{- include "kontiki.headlessPorts" . }}
+{{- range $pool := .Values.service.headlessPerPool | default false | ternary (include "kontiki.pools" . | splitList " ") list }}
+---
+# The names that pods have in Bitnami's chart. Running clients know their brokers by them.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "kontiki.poolService" (dict "root" $ "pool" $pool) }}
+  labels: {{- include "kontiki.labels" $ | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  {{- include "kontiki.ipFamilies" $ }}
+  selector:
+    {{- include "kontiki.memberLabels" $ | nindent 4 }}
+    app.kubernetes.io/component: {{ $pool }}
+  {{- include "kontiki.headlessPorts" $ }}
+{{- end }}

@@ -9,6 +9,7 @@ const KINDS = {
   v1: {
     ConfigMap: "configmaps",
     Namespace: "namespaces",
+    PersistentVolumeClaim: "persistentvolumeclaims",
     Pod: "pods",
     Secret: "secrets",
     Service: "services",

@@ -17,6 +17,7 @@ import { commandsOf, podOf, templateOf, violations } from "./restricted.mjs";
 import { releasedValues } from "./released.mjs";
 import { checkSchemas } from "./schemas.mjs";
 import { commandsKnown, externalOf, layOut, readSettingsOf, startNode } from "./settings.mjs";
+import { checkTakeover } from "./takeover.mjs";
 import { checkTeams } from "./teams.mjs";
 import { fromCache, helm, install, MAJORS } from "./tools.mjs";
 import { againstSchemas, againstTypes } from "./types.mjs";
@@ -516,6 +517,7 @@ await checkApplied({
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkSchemas({ check, chart, objectsOf, rendered });
+await checkTakeover({ check, chart, folder: app.folder, objectsOf });
 await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkBackup({
   check,

@@ -45,6 +45,18 @@ function withSecrets(folder) {
   return (text) => text.replace(/\/etc\/kontiki-(?=(tls|ca|admin|secrets)\b)/g, secrets);
 }
 
+/** Those that the chart has made itself, wherever a node mounts them. */
+function saveOwnSecrets(folder, objects) {
+  for (const pod of objects.filter(({ kind }) => kind === "StatefulSet").map(podOf))
+    for (const { name, mountPath } of pod.containers[0].volumeMounts) {
+      const wanted = pod.volumes.find((volume) => volume.name === name)?.secret?.secretName;
+      const data = objects.find(({ kind, metadata }) => kind === "Secret" && metadata.name === wanted)?.data;
+      const keys = Object.entries(data ?? {}).map(([key, text]) => [key, Buffer.from(text, "base64")]);
+      if (data !== undefined)
+        saveSecrets(folder, { [mountPath.replace("/etc/kontiki-", "secrets-")]: Object.fromEntries(keys) });
+    }
+}
+
 /** @returns the files in the order in which the container is told them */
 function saveSettings(folder, set, objects, placed = (text) => text) {
   const files = mountedFiles(set, objects);
@@ -68,6 +80,7 @@ export function asEachPod(objects, look) {
   const { hasRegistry } = require(join(repository, "dist/node/schemas/setting.js"));
   const folder = mkdtempSync(join(tmpdir(), "kontiki-settings-"));
   const placed = withSecrets(folder);
+  saveOwnSecrets(folder, objects);
   try {
     return objects
       .filter((object) => object.kind === "StatefulSet")
