@@ -3,6 +3,7 @@ import type { ApplyGiven } from "../runs/apply.js";
 import { type Command, count, throttleOption, timeOption } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { type RegistryOptions, registryOptions } from "./registry-options.js";
+import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
 import { note } from "../output/note.js";
 
 export function applyCommands(program: Command): void {
@@ -37,15 +38,16 @@ export function applyCommands(program: Command): void {
       await (await import("../runs/apply.js")).runApply(given);
     });
 
-  registryOptions(program.command("export"))
+  storedUsersOptions(registryOptions(program.command("export")), "Print the users with the hashes of their passwords")
     .summary("Print the file that describes a cluster")
     .description(
       "Print the topics, groups, users, ACLs, quotas, schemas and settings of a cluster, as a file for kontiki apply.",
     )
-    .examples("kontiki export > cluster.yaml")
-    .onCluster("read", async (client, given: RegistryOptions) => {
+    .examples("kontiki export > cluster.yaml", "kontiki export --users-from /var/lib/kafka/data > cluster.yaml")
+    .onCluster("read", async (client, given: RegistryOptions & StoredUsersOptions) => {
+      const users = await storedUsersOf(given);
       const { exportCluster } = await import("../../tools/apply/export.js");
       const { withRegistryIfAny } = await import("../connect/registry.js");
-      return withRegistryIfAny(client, given, (registry) => exportCluster(client, note, registry));
+      return withRegistryIfAny(client, given, (registry) => exportCluster(client, note, registry, users));
     });
 }

@@ -3,8 +3,9 @@ import { type Command, Option, parsed, repeatable, replicaCount } from "../comma
 import type { ClusterOptions } from "../run-command.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../../tools/common/input-values.js";
+import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
 
-interface Given extends ClusterOptions {
+interface Given extends ClusterOptions, StoredUsersOptions {
   readonly from: string;
   readonly fromConfig?: string;
   readonly topic?: readonly string[];
@@ -23,7 +24,7 @@ interface Given extends ClusterOptions {
 }
 
 export function copyCommand(program: Command): void {
-  program
+  const command = program
     .command("copy")
     .summary("Copy topics from another cluster, with their offsets")
     .description(
@@ -57,19 +58,23 @@ export function copyCommand(program: Command): void {
       new Option("--dry-run", "Only check the topics, and that the target has room").conflicts(["follow", "final"]),
     )
     .option("--no-size-check", "Begin although the source's logs are larger than the target's room")
-    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
+    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount));
+  storedUsersOptions(command, "Also add the SCRAM users with their passwords")
     .examples(
       "kontiki copy --from old:9092 --topic orders",
       "kontiki copy --from old:9092 --topic 'shop.*' --exclude '.*-test'",
       "kontiki copy --from old:9093 --from-config old.properties --all-topics --follow",
       "kontiki copy --from old:9092 --all-topics --final",
+      "kontiki copy --from old:9092 --users-from /var/lib/kafka/data",
     )
     .clusterOptions()
     .action(async (given: Given) => {
       const { topicWords } = await import("../../tools/copy/selection.js");
       const named = (given.topic ?? []).flatMap(topicWords);
       const exclude = (given.exclude ?? []).flatMap(topicWords);
-      if (named.length === 0 && given.allTopics !== true) throw new UsageError("missing --topic or --all-topics");
+      const needsTopics = [given.follow, given.final, given.group, given.exclude].some((value) => value !== undefined);
+      if (named.length === 0 && given.allTopics !== true && (given.usersFrom === undefined || needsTopics))
+        throw new UsageError("missing --topic or --all-topics");
       if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind needs --group");
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
@@ -77,7 +82,8 @@ export function copyCommand(program: Command): void {
         bootstrap: given.from,
         ...(given.fromConfig !== undefined && { commandConfig: given.fromConfig }),
       };
+      const users = await storedUsersOf(given);
       const { runCopy } = await import("../runs/copy.js");
-      await runCopy(from, given, { ...given, topics, exclude, groups });
+      await runCopy(from, given, { ...given, topics, exclude, groups, users });
     });
 }

@@ -18,6 +18,7 @@ export const SCRAM_MECHANISMS: readonly ScramMechanism[] = ["SCRAM-SHA-256", "SC
 
 /** Kafka's limits: below, a stolen hash is too cheap to attack; above, a login is too expensive. */
 export const ITERATIONS = { min: 4096, max: 16384 } as const;
+const CREDENTIAL_MAX_LENGTH = 2_048;
 
 export interface ScramCredential {
   readonly salt: Uint8Array;
@@ -124,6 +125,14 @@ export function readCredential(text: string): ScramCredential | null {
     serverKey: bytes(serverKey),
     iterations: Number(iterations),
   };
+}
+
+/** Whether a cluster takes this text as a user's credential: it has the limits of a new password. */
+export function isAcceptableCredential(mechanism: string, text: string): boolean {
+  const read = text.length > CREDENTIAL_MAX_LENGTH ? null : readCredential(text);
+  if (read === null || !isScram(mechanism) || read.salt.length === 0) return false;
+  const hasKeys = [read.storedKey, read.serverKey].every((key) => key.length === hashBytes(mechanism));
+  return hasKeys && read.iterations >= ITERATIONS.min && read.iterations <= ITERATIONS.max;
 }
 
 function hash(mechanism: ScramMechanism, bytes: Uint8Array): Buffer {

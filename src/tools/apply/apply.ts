@@ -7,7 +7,14 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { clusterTransport } from "../../client/schemas/cluster-transport.js";
 import { RegistryClient } from "../../client/schemas/registry-client.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
-import type { ClusterFile, Problem, WantedGroup, WantedSetting } from "../cluster-file/cluster-file.js";
+import { takesHashes, usersOf } from "../access/stored-users.js";
+import {
+  type ClusterFile,
+  hashesOf,
+  type Problem,
+  type WantedGroup,
+  type WantedSetting,
+} from "../cluster-file/cluster-file.js";
 import { changesDefaultRetention, risksOf } from "../cluster-file/data-loss.js";
 import type { LoadedFile } from "../cluster-file/load.js";
 import { located } from "../cluster-file/places.js";
@@ -19,7 +26,7 @@ import type { Ask } from "../common/operator.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
 import { type Interest, observe, type Observed } from "./observe.js";
-import { comparePasswords } from "./passwords.js";
+import { compareHashes, comparePasswords } from "./passwords.js";
 import { lossesOf, misspellings, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./schemas.js";
 
@@ -66,7 +73,7 @@ export async function applyFile(client: KafkaClient, loaded: LoadedFile, options
 
 function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
-    const { passwords } = loaded;
+    const secrets = { passwords: loaded.passwords, hashes: loaded.file.users.flatMap(hashesOf) };
     const { file, deleted, ...plan } = await checkedPlan(cluster, loaded, options);
     const schemas = await schemaChanges(cluster, loaded, options);
     const changes = [...schemas.changes, ...plan.changes];
@@ -88,7 +95,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
       ]);
 
     // Schemas come first, so that a topic that demands one has it from the start. The first would create their own topic.
-    const steps = [() => schemas.carryOut(), () => carryOut(cluster, plan.changes, { ...options, passwords })];
+    const steps = [() => schemas.carryOut(), () => carryOut(cluster, plan.changes, { ...options, ...secrets })];
     const isTopicFirst = plan.changes.some(({ kind, name }) => kind === "create-topic" && name === SCHEMAS_TOPIC);
     const done = await inTurn(isTopicFirst ? steps.toReversed() : steps);
     const isComplete = done.problems.length === 0;
@@ -143,9 +150,13 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
     interest.configsOf(topic) || (options.resetSettings === true && named.has(topic));
   const state = await observe(cluster.first, { ...interest, configsOf });
   const file = options.resetSettings === true ? withSettingsReset(loaded.file, state) : loaded.file;
+  const hashes = file.users.flatMap(hashesOf);
   const matches = setPasswords
-    ? new Map([...passwords.keys()].map((user) => [user, "stale"]))
-    : await comparePasswords(cluster.first, passwords, state.users);
+    ? new Map([...passwords.keys(), ...usersOf(hashes)].map((user) => [user, "stale"]))
+    : new Map([
+        ...(await comparePasswords(cluster.first, passwords, state.users)),
+        ...(await compareHashes(cluster.first, hashes, state.users)),
+      ]);
   const usersWith = (match: string) => [...matches.keys()].filter((user) => matches.get(user) === match);
   const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
   const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
@@ -156,6 +167,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const problems: readonly Problem[] = [
     ...unreadProblems(loaded, options),
     ...plan.refusals,
+    ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
       message: `${message}; --delete-records allows it`,
@@ -182,6 +194,14 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   return { file, changes, deleted, problems, notes };
 }
 
+/** Of a cluster that is no Kontiki. */
+function hashProblems({ users }: ClusterFile, changes: readonly Change[]): readonly Problem[] {
+  const hashed = new Set(usersOf(users.flatMap(hashesOf)));
+  return changes
+    .filter(({ kind, name }) => (kind === "create-user" || kind === "set-password") && hashed.has(name))
+    .map(({ line, name }) => ({ line, message: `user ${name}: only Kontiki takes passwordHashes; use passwordFrom` }));
+}
+
 /** An option that removes what is not named needs all that may name it. */
 function unreadProblems({ unread }: LoadedFile, { deleteTopics, resetSettings }: ApplyOptions): readonly Problem[] {
   const option = deleteTopics === true ? "--delete-topics" : resetSettings === true ? "--reset-settings" : null;
@@ -205,12 +225,20 @@ function interestOf(file: ClusterFile): Interest {
 function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string[]): readonly string[] {
   const moving = file.topics.map(({ name }) => name).filter((name) => state.topics.get(name)?.isMoving);
   const hidden = file.settings.map(({ name }) => name).filter((name) => state.settings.get(name) === null);
-  const withoutSecret = file.users.filter(({ name, secret, password }) => secret && !password && state.users.has(name));
+  const hashed = new Set(usersOf(file.users.flatMap(hashesOf)));
+  const withoutSecret = file.users.filter(
+    ({ name, secret, password }) => secret && !password && !hashed.has(name) && state.users.has(name),
+  );
   const about = (names: readonly string[], text: (names: string) => string) =>
     names.length === 0 ? [] : [text(someNames(names))];
   return [
     ...about(
-      uncompared,
+      uncompared.filter((name) => hashed.has(name)),
+      (names) =>
+        `the password of ${names} was not compared, because the cluster does not show this client its hashes: --set-passwords sets it`,
+    ),
+    ...about(
+      uncompared.filter((name) => !hashed.has(name)),
       (names) =>
         `the password of ${names} was not compared, because this listener takes no login with it: --set-passwords sets it`,
     ),

@@ -6,17 +6,21 @@ import { canDescribeUsers } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
+import { checkedCredentials, type StoredUsers } from "../access/stored-users.js";
 import { describeCluster } from "../cluster-file/write.js";
 import type { CommandResult } from "../common/result.js";
 import { configuredGroups, ownSettings } from "../groups/settings.js";
 import { observe } from "./observe.js";
 
-/** @param note says what is left out */
+/** @param note says what is left out. @param stored users whose hashes the file gets */
 export async function exportCluster(
   client: KafkaClient,
   note: (text: string) => void,
   registry: RegistryClient | null = null,
+  stored: StoredUsers | null = null,
 ): Promise<CommandResult> {
+  const hashes = stored === null ? [] : await checkedCredentials(client, stored, note);
+  if (hashes.length > 0) note("the file has hashes, against which passwords can be guessed: keep it secret");
   const can = async (section: string, isSpoken: boolean, right: "describe" | "describe-configs") => {
     const why = !isSpoken
       ? "the cluster has no API for them"
@@ -28,7 +32,7 @@ export async function exportCluster(
   };
   const state = await observe(client, {
     configsOf: (name) => !name.startsWith("__"),
-    users: await can("users", canDescribeUsers(client), "describe"),
+    users: stored === null && (await can("users", canDescribeUsers(client), "describe")),
     acls: await can("ACLs", canDescribeAcls(client), "describe"),
     quotas: await can("quotas", canDescribeQuotas(client), "describe-configs"),
     settings: await can("settings", true, "describe-configs"),
@@ -44,7 +48,7 @@ export async function exportCluster(
   if (level !== "BACKWARD") note(`left out: the registry's default compatibility, ${level}`);
   // A registry creates its topic, with as many replicas as its own cluster should have.
   const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
-  const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas);
+  const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas, hashes);
   for (const item of leftOut) note(`left out: ${item}`);
   return { text: text.trimEnd(), data, isFile: true };
 }

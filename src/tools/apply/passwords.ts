@@ -6,7 +6,8 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { BrokerClient } from "../../client/connection/broker-client.js";
 import { LoginRefused } from "../../client/connection/sasl-login.js";
-import type { ClusterState } from "../cluster-file/cluster-file.js";
+import { usersOf, usersWithOtherHashes } from "../access/stored-users.js";
+import type { ClusterState, PasswordHash } from "../cluster-file/cluster-file.js";
 
 const LOGINS_AT_ONCE = 8;
 
@@ -37,6 +38,20 @@ export async function comparePasswords(
   };
   await Promise.all(Array.from({ length: LOGINS_AT_ONCE }, work));
   return matches;
+}
+
+/** Of the users that exist, and of the mechanisms that they have. Only a client that may back them up gets hashes. */
+export async function compareHashes(
+  client: KafkaClient,
+  hashes: readonly PasswordHash[],
+  users: ClusterState["users"],
+): Promise<ReadonlyMap<string, PasswordMatch>> {
+  const present = hashes.filter(({ user, mechanism }) => users.get(user)?.some((one) => one.mechanism === mechanism));
+  const others = present.length === 0 ? [] : await usersWithOtherHashes(client, present);
+  const stale = new Set(others);
+  return new Map(
+    usersOf(present).map((user) => [user, others === null ? "unknown" : stale.has(user) ? "stale" : "same"]),
+  );
 }
 
 async function tryLogin({ reach, address, broker }: KafkaClient, login: PasswordLogin): Promise<PasswordMatch> {

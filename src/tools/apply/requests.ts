@@ -1,5 +1,6 @@
 /** Changes of one kind as one of Kafka's requests. */
 import { assert } from "../../platform/base/assert.js";
+import { groupBy } from "../../platform/base/group-by.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { createAcls } from "../../client/admin/acls.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
@@ -8,6 +9,8 @@ import { hasFailed, type Result } from "../../client/admin/results.js";
 import { createPartitions, createTopics, deleteTopics } from "../../client/admin/topics.js";
 import { alterUserScramCredentials } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { storeHashes } from "../access/stored-users.js";
+import type { PasswordHash } from "../cluster-file/cluster-file.js";
 import type { Change, ChangeOf, Difference } from "../cluster-file/plan.js";
 
 const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "configure-cluster": "broker" } as const;
@@ -15,6 +18,8 @@ const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "co
 export interface SendOptions {
   readonly validateOnly: boolean;
   readonly passwords: ReadonlyMap<string, string>;
+  /** Of users without a password. */
+  readonly hashes?: readonly PasswordHash[];
 }
 
 /** Kinds whose requests can be checked by the cluster without being carried out. */
@@ -73,7 +78,7 @@ export async function send(
     }
     case "create-user":
     case "set-password":
-      return setPasswords(client, of(kind), how.passwords);
+      return setPasswords(client, of(kind), how);
   }
 }
 
@@ -81,11 +86,18 @@ export async function send(
 async function setPasswords(
   client: KafkaClient,
   users: readonly ChangeOf<"create-user" | "set-password">[],
-  passwords: SendOptions["passwords"],
+  { passwords, hashes = [] }: SendOptions,
 ): Promise<readonly Result[]> {
   const failures = new Map<string | undefined, Result>();
+  const hashed = groupBy(hashes, ({ user }) => user);
+  const stored = users.flatMap(({ name, credentials }) =>
+    (hashed.get(name) ?? []).filter((hash) => credentials.some(({ mechanism }) => mechanism === hash.mechanism)),
+  );
+  const imported = await storeHashes(client, stored);
+  if (hasFailed(imported)) for (const { user } of stored) failures.set(user, imported);
   for (const mechanism of SCRAM_MECHANISMS) {
     const changes = users.flatMap(({ name, credentials }) => {
+      if (hashed.has(name)) return [];
       const password = passwords.get(name);
       assert(password !== undefined, "a user is only changed with a password");
       return credentials.flatMap((credential) =>

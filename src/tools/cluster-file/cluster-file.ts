@@ -53,12 +53,26 @@ export interface WantedSetting {
 export interface WantedUser {
   readonly line: number;
   readonly name: string;
-  /** Null: the user has to exist. */
+  /** Null: the user has to exist, or to have `hashes`. */
   readonly password: { readonly from: "text" | "file" | "env"; readonly text: string } | null;
+  /** In place of a password; one from another file takes precedence. */
+  readonly hashes?: readonly PasswordHash[];
   /** Null: those that the user has, or both for a new one. */
   readonly mechanisms: readonly ScramMechanism[] | null;
   /** Where Kubernetes has the password of a KafkaUser. */
   readonly secret?: SecretKey;
+}
+
+export interface PasswordHash {
+  readonly user: string;
+  readonly mechanism: string;
+  /** As a cluster stores it: salt=…,stored_key=…,server_key=…,iterations=… */
+  readonly credential: string;
+}
+
+/** Those that count: none where the user has a password. */
+export function hashesOf({ password, hashes = [] }: WantedUser): readonly PasswordHash[] {
+  return password === null ? hashes : [];
 }
 
 export interface SecretKey {

@@ -125,6 +125,11 @@ function mergeUser(same: Some<WantedUser>, agree: Agree): WantedUser {
     isSame: (a, b) => a.from === b.from && a.text === b.text,
     text: null,
   });
+  const allHashes = stated(same, (one) => one.hashes ?? null);
+  const hashes = agree(`${subject}: passwordHashes`, allHashes, {
+    isSame: (a, b) => JSON.stringify(a) === JSON.stringify(b),
+    text: null,
+  });
   const lists = stated(same, (one) => one.mechanisms);
   const mechanisms = agree(`${subject}: mechanisms`, lists, {
     isSame: (a, b) => a.length === b.length && a.every((one) => b.includes(one)),
@@ -135,10 +140,11 @@ function mergeUser(same: Some<WantedUser>, agree: Agree): WantedUser {
     text: ({ name, key }) => `${name}/${key}`,
   });
   return {
-    line: (password ?? same[0]).line,
+    line: (password ?? hashes ?? same[0]).line,
     name: same[0].name,
     password: password?.value ?? null,
     mechanisms: mechanisms?.value ?? null,
+    ...(hashes && { hashes: hashes.value }),
     ...(secret && { secret: secret.value }),
   };
 }

@@ -4,13 +4,14 @@ import { groupBy } from "../../platform/base/group-by.js";
 import { nearestOf } from "../../platform/base/similar-names.js";
 import { foldedTopicName } from "../../controller/metadata/topic-name.js";
 import type { Acl } from "../../protocol/security/acl/acl.js";
-import { ITERATIONS, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
+import { ITERATIONS, readCredential, SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
 import type { SchemaType } from "../../protocol/schemas/format.js";
 import { aclKey } from "./acls.js";
 import {
   type ClusterFile,
   type ClusterState,
   entityText,
+  hashesOf,
   type Problem,
   type QuotaEntity,
   type TopicState,
@@ -179,17 +180,29 @@ function userFindings(user: WantedUser, { users }: ClusterState, { stalePassword
   const { line, name } = user;
   const now = users.get(name);
   const has = (mechanism: ScramMechanism) => now?.find((one) => one.mechanism === mechanism);
-  const wanted = user.mechanisms ?? (now === undefined ? SCRAM_MECHANISMS : []);
+  const hashes = hashesOf(user);
+  const hashOf = (mechanism: ScramMechanism) =>
+    readCredential(hashes.find((one) => one.mechanism === mechanism)?.credential ?? "");
+  const hashed = SCRAM_MECHANISMS.filter((one) => hashOf(one) !== null);
+  const wanted = user.mechanisms ?? (hashes.length > 0 ? hashed : now === undefined ? SCRAM_MECHANISMS : []);
   const missing = wanted.filter((one) => has(one) === undefined);
   if (missing.length === 0 && !stalePasswords.has(name)) return [];
-  if (user.password === null) {
+  if (user.password === null && hashes.length === 0) {
     const lack = now === undefined ? "does not exist" : `has no password for ${missing.join(" and ")}`;
     return [{ line, message: `user ${name} ${lack}: ${passwordAdvice(user)}` }];
   }
   // An old password must not stay valid for a mechanism that the file leaves out.
   const credentials = SCRAM_MECHANISMS.filter((one) => wanted.includes(one) || has(one) !== undefined).map(
-    (mechanism) => ({ mechanism, iterations: has(mechanism)?.iterations ?? ITERATIONS.min }),
+    (mechanism) => ({ mechanism, iterations: (hashOf(mechanism) ?? has(mechanism))?.iterations ?? ITERATIONS.min }),
   );
+  const unhashed = credentials.find(({ mechanism }) => hashes.length > 0 && !hashed.includes(mechanism));
+  if (unhashed !== undefined)
+    return [
+      {
+        line,
+        message: `user ${name} needs a password for ${unhashed.mechanism} too: replace passwordHashes by passwordFrom`,
+      },
+    ];
   return [{ kind: now === undefined ? "create-user" : "set-password", line, name, credentials }];
 }
 

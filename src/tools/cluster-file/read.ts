@@ -2,13 +2,14 @@
 import { isInternalTopic, topicNameFault } from "../../controller/metadata/topic-name.js";
 import { CLIENT_QUOTAS, CONNECTION_RATE, readOwner } from "../../protocol/security/quotas/alteration.js";
 import { NAME_MAX_LENGTH } from "../../protocol/security/sasl/exchange.js";
-import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
+import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { readAcls } from "./acls.js";
 import {
   type ClusterFile,
   DEFAULT_ENTITY,
   ENTITY_TYPES,
   entityText,
+  type PasswordHash,
   type WantedGroup,
   type WantedQuota,
   type WantedTopic,
@@ -139,18 +140,35 @@ export function checkUserName(line: number, name: string): void {
 
 function readUser({ line, key: name, value }: Entry): WantedUser {
   checkUserName(line, name);
-  const { password, passwordFrom, mechanisms } = fieldsOf(
+  const { password, passwordFrom, passwordHashes, mechanisms } = fieldsOf(
     entriesOf(value, "{passwordFrom: {file: PATH}}"),
-    ["password", "passwordFrom", "mechanisms"],
+    ["password", "passwordFrom", "passwordHashes", "mechanisms"],
     { mechanism: "mechanisms" },
   );
   if (password && passwordFrom) throw new Mistake(line, "give either password or passwordFrom");
+  if (passwordHashes && (password ?? passwordFrom)) throw new Mistake(line, "give either a password or passwordHashes");
   return {
     line,
     name,
     password: password ? literalPassword(password) : passwordFrom ? passwordSource(passwordFrom) : null,
     mechanisms: mechanisms ? [...new Set(textsOf(mechanisms).map((word) => mechanismOf(mechanisms, word)))] : null,
+    ...(passwordHashes && { hashes: readHashes(name, passwordHashes) }),
   };
+}
+
+/** No message quotes a key either: without quotes, the parts of a hash become keys. */
+function readHashes(user: string, { line, value }: Entry): readonly PasswordHash[] {
+  const entries = value.kind === "map" ? value.entries : [];
+  const hashes = SCRAM_MECHANISMS.flatMap((mechanism) => {
+    const hash = entries.find(({ key }) => bare(key) === bare(mechanism))?.value;
+    const isValid = hash?.kind === "text" && isAcceptableCredential(mechanism, hash.text);
+    return isValid ? [{ user, mechanism, credential: hash.text }] : [];
+  });
+  if (hashes.length > 0 && hashes.length === entries.length) return hashes;
+  throw new Mistake(
+    line,
+    'passwordHashes: expected {SCRAM-SHA-512: "salt=…,iterations=…"}, as export --users-from writes it',
+  );
 }
 
 export function literalPassword(entry: Entry): NonNullable<WantedUser["password"]> {

@@ -4,7 +4,14 @@ import { topicNameFault } from "../../controller/metadata/topic-name.js";
 import { ANY, type Acl } from "../../protocol/security/acl/acl.js";
 import { CLUSTER, OPERATIONS } from "../../protocol/security/acl/operation.js";
 import { aclKey, canMatchHost, isDoubtfulUser, TYPED_PRINCIPAL } from "./acls.js";
-import { type ClusterState, DEFAULT_ENTITY, ENTITY_TYPES, entityText, type TopicState } from "./cluster-file.js";
+import {
+  type ClusterState,
+  DEFAULT_ENTITY,
+  ENTITY_TYPES,
+  entityText,
+  type PasswordHash,
+  type TopicState,
+} from "./cluster-file.js";
 import { amountText } from "../../platform/format/amounts.js";
 import { yamlText } from "./yaml.js";
 
@@ -19,8 +26,12 @@ export interface Description {
   readonly leftOut: readonly string[];
 }
 
-/** @param schemas the section of that name */
-export function describeCluster(state: ClusterState, schemas: object = {}): Description {
+/** @param schemas the section of that name. @param hashes of passwords, which are only there if they were asked for */
+export function describeCluster(
+  state: ClusterState,
+  schemas: object = {},
+  hashes: readonly PasswordHash[] = [],
+): Description {
   const topics = [...state.topics].filter(([name, { isInternal }]) => !isInternal && !name.startsWith("__"));
   const isWildcard = ({ entity }: ClusterState["quotas"][number]) => Object.values(entity).includes("*");
   const sections = {
@@ -28,9 +39,12 @@ export function describeCluster(state: ClusterState, schemas: object = {}): Desc
     groups: sorted(
       [...state.groups].filter(([, own]) => own.size > 0).map(([name, own]) => [name, { config: values([...own]) }]),
     ),
-    users: sorted(
-      [...state.users].map(([name, all]) => [name, { mechanisms: all.map((one) => one.mechanism).sort() }]),
-    ),
+    users: sorted<object>([
+      ...[...state.users].map(([name, all]) => [name, { mechanisms: all.map((one) => one.mechanism).sort() }] as const),
+      ...[...groupBy(hashes, ({ user }) => user)].map(
+        ([name, all]) => [name, { passwordHashes: sorted(all.map((one) => [one.mechanism, one.credential])) }] as const,
+      ),
+    ]),
     acls: aclEntries(state.acls.filter(isWritable)),
     quotas: state.quotas.filter((one) => !isWildcard(one)).map(quotaEntry),
     settings: values([...state.settings]),

@@ -23,6 +23,8 @@ import { needsOf, roomForCopy } from "./sizes.js";
 import { CopyScope } from "./scope.js";
 import { TopicSelection } from "./selection.js";
 import { planTopics, prepareTopics, type TopicPlan } from "./topics.js";
+import { addUsers, planUsers, withUsers } from "./users.js";
+import type { StoredUsers } from "../access/stored-users.js";
 
 const LOOK_EVERY_MS = 10_000;
 
@@ -33,6 +35,8 @@ export interface CopyOptions {
   readonly exclude?: readonly string[] | undefined;
   /** Null: all that have offsets in those topics. */
   readonly groups: readonly string[] | null;
+  /** From the source's metadata. With an empty list of topics they are all that is copied. */
+  readonly users?: StoredUsers | null;
   /** Of the topics that are created. */
   readonly replicas?: number | undefined;
   /** Goes on until it is stopped. */
@@ -74,6 +78,11 @@ export async function copy(
   const during = <T>(work: Promise<T>, text: () => string) =>
     noteDuring(work, clock, line, () => (spentMs() < line.everyMs ? null : text()));
   try {
+    const users = options.users == null ? null : await planUsers(sides, options.users);
+    if (users !== null && options.topics?.length === 0) {
+      if (options.dryRun !== true) await addUsers(sides, users);
+      return withUsers({ text: "", data: {} }, users, options.dryRun === true ? "would add" : "added");
+    }
     await initCodecs();
     const plans = await during(planTopics(sides, selection, { replicas, mayGrow: follow }), () => "checking topics");
     const isChecked = options.sizeCheck !== false;
@@ -87,9 +96,10 @@ export async function copy(
       const planned = wanted.rewind
         ? await copyGroups(sides, { ...wanted, ends: openEnds(plans), dryRun: true })
         : null;
-      return planResult(plans, needs, room, planned?.rewind ?? []);
+      return withUsers(planResult(plans, needs, room, planned?.rewind ?? []), users, "would add");
     }
     const prepared = await during(prepareTopics(sides, plans), () => "creating topics");
+    if (users !== null) await addUsers(sides, users);
     const scope = new CopyScope(sides, prepared, { selection, follow, replicas, lookEveryMs, isStopped });
     const records = new RecordsCopy(sides, scope, { follow, throttle, roundMs: lookEveryMs, isStopped });
     await during(records.run(), () => progressText(scope.partitions, spentMs(), follow));
@@ -119,7 +129,7 @@ export async function copy(
       ),
     };
     const outcome = { topics, partitions, groups, rewind, ...found, skipMissing, spentMs: spentMs() };
-    return resultOf(outcome, final || (isStopped() && !follow));
+    return withUsers(resultOf(outcome, final || (isStopped() && !follow)), users, "added");
   } finally {
     source.close();
     target.close();

@@ -10,6 +10,10 @@ import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-fi
 import { startTestCluster, type TestCluster } from "../../../src/testing.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { kafkaTopic, kafkaUser, SAMPLE } from "../cluster-file/sample.js";
+import type { StoredUsers } from "../../../src/tools/access/stored-users.js";
+import { copy } from "../../../src/tools/copy/copy.js";
+import { readStoredUsers } from "../../../src/tools/takeover/stored-users.js";
+import { diskOf, fixture } from "../takeover/kraft/folders.js";
 import { commandWording } from "../../../src/cli/connect/wording.js";
 
 const world = clientWorld();
@@ -76,6 +80,46 @@ describe("with logins and ACLs", () => {
     expect((await apply(file("second"))).changes).toMatchObject([{ kind: "set-password", status: "done" }]);
     await connected((client) => client.metadata([]), ["shop", "second"]);
     await expect(connected((client) => client.metadata([]), ["shop", "first"])).rejects.toThrow(/refuses user shop/);
+  });
+
+  test("users from Kafka's metadata log in with their old passwords, by copy and by export", async () => {
+    const real = await readStoredUsers({ ...world, disk: diskOf(fixture("4.3.1-one").files) }, { usersFrom: "/kafka" });
+    const logIn = (user: string) => connected((client) => client.metadata([]), [user, "the same as before"]);
+    const notes: string[] = [];
+    const note = (text: string) => void notes.push(text);
+    const asSource = <T>(run: (client: KafkaClient) => Promise<T>) => connected(run, ["guest", "secret"]); // who sees no users
+    const copied = (users: StoredUsers, dryRun = false) =>
+      asSource((source) =>
+        connected((target) =>
+          copy(
+            { source, target },
+            { topics: [], groups: [], users, dryRun, isStopped: () => false },
+            { everyMs: 60_000, note, warn: note },
+          ),
+        ),
+      );
+    await expect(copied(real)).rejects.toThrow(`/kafka has the metadata of cluster ${real.clusterId}, and the brokers`);
+    const stored = { ...real, clusterId: (await connected((client) => client.metadata([]))).clusterId ?? "" };
+    await expect(connected((client) => exportCluster(client, note, null, stored))).rejects.toThrow(
+      "differ in user admin, guest, alice",
+    );
+
+    await apply("users: {alice: {password: newer}}");
+    expect((await copied(stored, true)).text).toBe(
+      "would add 1 user: bob/ops@example.com; the target has 1 user already",
+    );
+    await expect(logIn("bob/ops@example.com")).rejects.toThrow("refuses user");
+    const result = await copied(stored);
+    expect(result.data).toEqual({ users: { added: ["bob/ops@example.com"], kept: ["alice"] } });
+    expect(notes.at(-1)).toMatch(/^user alice keeps the password that it has in the target/);
+    await expect(logIn("alice")).rejects.toThrow("refuses user");
+
+    const { text } = await asSource((client) => exportCluster(client, note, null, stored));
+    const report = await apply(text);
+    expect(report).toMatchObject({ outcome: "applied", changes: [{ kind: "set-password", name: "alice" }], notes: [] });
+    expect(await apply(text)).toMatchObject({ outcome: "unchanged", notes: [] });
+    for (const user of ["alice", "bob/ops@example.com"]) await logIn(user);
+    expect(JSON.stringify([result, report, notes, await exported()])).not.toContain("_key=");
   });
 
   test("a KafkaUser logs in with the password of its Secret, and without one the advice works", async () => {

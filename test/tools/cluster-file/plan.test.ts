@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { batchesOf } from "../../../src/tools/apply/batches.js";
-import type { ClusterState, TopicState } from "../../../src/tools/cluster-file/cluster-file.js";
+import { type ClusterState, hashesOf, type TopicState } from "../../../src/tools/cluster-file/cluster-file.js";
 import { risksOf } from "../../../src/tools/cluster-file/data-loss.js";
+import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { planChanges } from "../../../src/tools/cluster-file/plan.js";
 import { describeCluster } from "../../../src/tools/cluster-file/write.js";
 import type { Acl } from "../../../src/protocol/security/acl/acl.js";
@@ -80,6 +81,24 @@ test.each([
     changes: [{ kind: "delete-topic", name: real }],
     refusals: [],
   });
+});
+
+test("hashes create a user, leave no old password valid, and are quoted in no message", () => {
+  const key = Buffer.alloc(32).toString("base64");
+  const hash = `salt=c2FsdA==,stored_key=${key},server_key=${key},iterations=8192`;
+  const text = `users: {a: {passwordHashes: {SCRAM-SHA-256: "${hash}"}}}`;
+  expect(plan(text, cluster({})).changes).toEqual([
+    { kind: "create-user", line: 1, name: "a", credentials: [{ mechanism: "SCRAM-SHA-256", iterations: 8_192 }] },
+  ]);
+  const users = new Map([["a", [{ mechanism: "SCRAM-SHA-512", iterations: 4_096 }]]]);
+  expect(plan(text, cluster({}, { users })).refusals[0]?.message).toMatch(/needs a password for SCRAM-SHA-512 too/);
+  const load = (file: string) => loadClusterFile("cluster.yaml", { bytes: Buffer.from(file) });
+  for (const wrong of [text.replaceAll('"', ""), text.replace("256", "512"), text.replace("8192", "1")]) {
+    const said = load(wrong).problems.map(({ message }) => message);
+    expect(said).toEqual([expect.stringContaining("passwordHashes: expected")]);
+    expect(said.join()).not.toContain(key);
+  }
+  expect(load(`${text}\n---\nusers: {a: {password: x}}`).file.users.flatMap(hashesOf)).toEqual([]);
 });
 
 test("a new mechanism sets the password for those that the user has, too", () => {

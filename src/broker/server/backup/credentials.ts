@@ -8,13 +8,12 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { NAME_MAX_LENGTH } from "../../../protocol/security/sasl/exchange.js";
 import { SALT_SECRET } from "../../../protocol/security/sasl/users.js";
-import { hashBytes, isScram, ITERATIONS, readCredential, SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
+import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { alterSecurity } from "../alter-security.js";
 import { ANONYMOUS } from "../authorizer.js";
 import { handler } from "../handler.js";
 
-const CREDENTIAL_MAX_LENGTH = 2_048;
 const SECRET_BYTES = 32;
 const NO_LOGIN = errorFields({
   error: "CLUSTER_AUTHORIZATION_FAILED",
@@ -53,9 +52,5 @@ export const importCredentials = handler("ImportCredentials", async ({ coordinat
 
 function isAcceptable(one: { readonly user: string; readonly mechanism: string; readonly credential: string }) {
   const { user, mechanism, credential } = one;
-  if (user === "" || user.length > NAME_MAX_LENGTH || credential.length > CREDENTIAL_MAX_LENGTH) return false;
-  const read = readCredential(credential);
-  if (read === null || !isScram(mechanism) || read.salt.length === 0) return false;
-  const hasKeys = [read.storedKey, read.serverKey].every((key) => key.length === hashBytes(mechanism));
-  return hasKeys && read.iterations >= ITERATIONS.min && read.iterations <= ITERATIONS.max;
+  return user !== "" && user.length <= NAME_MAX_LENGTH && isAcceptableCredential(mechanism, credential);
 }

@@ -1,0 +1,39 @@
+/** The options by which `copy` and `export` get users from Kafka's metadata. Its readers are loaded only then. */
+import { UsageError, UserError } from "../../client/cluster/errors.js";
+import { commaList } from "../../platform/format/lists.js";
+import type { StoredUsers } from "../../tools/access/stored-users.js";
+import type { Command } from "../command-line.js";
+
+export interface StoredUsersOptions {
+  readonly usersFrom?: string;
+  readonly zookeeperData?: readonly string[];
+}
+
+/** @param what the command does with the users */
+export function storedUsersOptions(command: Command, what: string): Command {
+  return command
+    .option(
+      "--users-from <metadata>",
+      `${what}, from Kafka's metadata: the folder that has __cluster_metadata-0, or ZooKeeper's host:port/chroot`,
+    )
+    .option(
+      "--zookeeper-data <folder,...>",
+      "With --users-from: read ZooKeeper's dataDir and dataLogDir instead of a running server",
+      commaList,
+    );
+}
+
+/** @returns null without --users-from. @throws UserError */
+export async function storedUsersOf({ usersFrom, zookeeperData }: StoredUsersOptions): Promise<StoredUsers | null> {
+  if (usersFrom === undefined && zookeeperData !== undefined)
+    throw new UsageError("--zookeeper-data needs --users-from");
+  if (usersFrom === undefined) return null;
+  const { inWorld } = await import("../run-command.js");
+  const { readStoredUsers } = await import("../../tools/takeover/stored-users.js");
+  const { TakeoverRefused } = await import("../../tools/takeover/types.js");
+  return inWorld((world) => readStoredUsers(world, { usersFrom, zookeeperData })).catch((error: unknown) => {
+    throw error instanceof TakeoverRefused
+      ? new UserError(`cannot read the users: ${error.message}\n  without --users-from the command does all the rest`)
+      : error;
+  });
+}

@@ -1,0 +1,39 @@
+/** The SCRAM users in Kafka's metadata, for `copy` and `export`: no API of Kafka returns them. Kafka may be running. */
+import type { World } from "../../platform/world/world.js";
+import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
+import type { StoredUsers } from "../access/stored-users.js";
+import { METADATA_LOG, readKraft } from "./kraft/read-kraft.js";
+import { type KafkaCluster, TakeoverRefused } from "./types.js";
+import { readZooKeeper } from "./zookeeper/read-zookeeper.js";
+
+/** These refusals stop a takeover, and say nothing against the users that were read. */
+const HARMLESS: ReadonlySet<string> = new Set(["kafka-running", "reassignment", "unsupported-acl", "new-kraft"]);
+
+export interface UsersSource {
+  /** A folder of KRaft, or else a value of `zookeeper.connect`. */
+  readonly usersFrom: string;
+  /** The folders of one ZooKeeper, which are read in place of a running one. */
+  readonly zookeeperData?: readonly string[] | undefined;
+}
+
+/** @throws TakeoverRefused */
+export async function readStoredUsers(world: World, source: UsersSource): Promise<StoredUsers> {
+  const { clusterId, kept, refusals } = await readCluster(world, source);
+  const serious = refusals.filter(({ code }) => !HARMLESS.has(code));
+  if (serious.length > 0) throw new TakeoverRefused(serious);
+  const credentials = kept.flatMap(({ type, name: user, values }) =>
+    SCRAM_MECHANISMS.flatMap((mechanism) => {
+      const credential = type === "user" ? values[mechanism] : undefined;
+      return credential === undefined ? [] : [{ user, mechanism, credential }];
+    }),
+  );
+  return { where: source.usersFrom, clusterId, credentials };
+}
+
+async function readCluster(world: World, { usersFrom, zookeeperData = [] }: UsersSource): Promise<KafkaCluster> {
+  const hasPort = /^[^/\\]+:\d+(?:[/,]|$)/.test(usersFrom);
+  if (zookeeperData.length === 0 && (!hasPort || (await world.disk.exists(usersFrom))))
+    return readKraft(world, usersFrom.replace(new RegExp(`(^|[/\\\\])${METADATA_LOG}[/\\\\]?$`), "$1."));
+  const settings = { "zookeeper.connect": usersFrom };
+  return readZooKeeper(world, { origin: "zookeeper", settings, data: zookeeperData, waitsForSessions: false });
+}
