@@ -6,7 +6,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { freePorts } from "../../../../src/platform/host/network/free-ports.js";
 import { ProcessCluster, until } from "../../../e2e/cluster.js";
 
@@ -78,7 +78,9 @@ class Stage {
     const admin = this.kafka.admin();
     await admin.connect();
     const { clusterId } = await admin.describeCluster();
-    const offsets = (await admin.fetchOffsets({ groupId: "billing" })).flatMap(({ partitions }) => partitions);
+    // kafkajs does not ask again while the coordinator loads.
+    const topics = await vi.waitFor(() => admin.fetchOffsets({ groupId: "billing" }), { timeout: 20_000 });
+    const offsets = topics.flatMap(({ partitions }) => partitions);
     await admin.disconnect();
     const { id, configs } = JSON.parse(await this.run("topics", "describe", "orders", "--json")) as Record<
       string,
@@ -104,6 +106,7 @@ test("a lone broker goes on without ZooKeeper", async () => {
   try {
     await stage.fill();
     const before = await stage.read([]);
+    expect([before.records.length, before.offsets]).toMatchObject([120, [{ offset: "7" }]]);
     await stage.stop();
     await stage.onEach("takeover");
     await stage.cluster.killZooKeeper();
