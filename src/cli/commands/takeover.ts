@@ -17,9 +17,7 @@ export function takeoverCommands(program: Command): void {
   const takeover = program
     .command("takeover")
     .summary("Start on the disks of a stopped Apache Kafka")
-    .description(
-      "Take over the folders of a stopped Apache Kafka, with its records, groups, users and ACLs. Without a subcommand: run.",
-    )
+    .description("Take over the folders of a stopped Apache Kafka, with its records, groups, users and ACLs.")
     .addHelpText("after", `${HOW} "kontiki takeover run --help" lists the options.`);
   withConfig(takeover.command("run", { isDefault: true }))
     .summary("Take over this node's folders")
