@@ -44,7 +44,12 @@ export function loadSettings(
   const source = settingsSource(files, environment);
   const given = source.read();
   complete?.(given.values);
-  applyTakeover(given.values, environment);
+  return nodeSettings(source, given);
+}
+
+/** @param given is changed. A pipe can be read only once, so a start passes on what it has read. @throws SettingsError */
+export function nodeSettings(source: SettingsSource, given: GivenSettings): SettingsReport {
+  applyTakeover(given.values, source.environment);
   return source.settle(given);
 }
 

@@ -15,13 +15,14 @@ export function nodeCommand(program: Command): void {
     .option("--config <file>", "File with name=value lines; repeatable, later files override earlier ones", repeatable)
     .examples("kontiki node --config server.properties")
     .action(async ({ config }: { config?: readonly string[] }) => {
-      const { loadSettings, settingsSource } = await import("../../node/load-settings.js");
+      const { nodeSettings, settingsSource } = await import("../../node/load-settings.js");
       const { runNode } = await import("../../node/run-node.js");
       const { takeOverFirst } = await import("../takeover/before-start.js");
       const files = config ?? null;
       checkLogFormat();
-      await takeOverFirst(settingsSource(files, environment()), { files }, logLevel());
-      const { settings, warnings } = loadSettings(files, environment());
+      const source = settingsSource(files, environment());
+      const given = await takeOverFirst(source, { files }, logLevel());
+      const { settings, warnings } = nodeSettings(source, given);
       await runNode(settings, logLevel(), warnings);
     });
 }

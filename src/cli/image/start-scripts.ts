@@ -26,8 +26,8 @@ export async function startServer(given: readonly string[]): Promise<void> {
   const container = { environment: environment(), mounts: mountPoints(), exists };
   const image = { ...(file === undefined ? {} : { file }), overrides: new Map(line.pairs("override")) };
   checkLogFormat();
-  await takeOverFirst(imageSource(container, image), { image }, logLevel());
-  const { settings, warnings, topics, users } = imageSettings(container, image);
+  const read = await takeOverFirst(imageSource(container, image), { image }, logLevel());
+  const { settings, warnings, topics, users } = imageSettings(container, image, read);
   const formatted = takePrivateFile(USERS_FILE).split("\n").filter(Boolean).map(readScramUser);
   await runNode(settings, logLevel(), warnings, async (broker) => {
     await createInitialState(broker, { topics, users: [...users, ...formatted] });

@@ -41,10 +41,13 @@ export interface StartArguments {
   readonly overrides?: ReadonlyMap<string, string>;
 }
 
-/** @throws SettingsError */
-export function imageSettings(container: Container, given: StartArguments = {}): SettingsReport & InitialState {
+/** @param read by `imageSource`, where a start has read them already. @throws SettingsError */
+export function imageSettings(
+  container: Container,
+  given: StartArguments = {},
+  read = imageSource(container, given).read(),
+): SettingsReport & InitialState {
   const source = imageSource(container, given);
-  const read = source.read();
   const taken = applyTakeover(read.values, source.environment);
   const report = source.settle(read);
   const isKept = (variable: string) => /CLUSTER_ID$/.test(variable) && taken !== null; // Kafka's, by its folders

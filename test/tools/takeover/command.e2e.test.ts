@@ -1,5 +1,5 @@
 /** `kontiki takeover` and a start that takes over, as processes on real disks. */
-import { spawn, type ChildProcess } from "node:child_process";
+import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -93,4 +93,9 @@ test("while it waits for another node, probes are answered and a signal ends it"
   node.child.kill("SIGTERM");
   expect(await node.ended).toBe(0);
   expect(existsSync(join(data, "kontiki"))).toBe(false);
+});
+
+test.skipIf(process.platform === "win32")("a start reads its settings once, so they may come from a pipe", () => {
+  const command = `echo node.id=x | "${process.execPath}" "${join(__dirname, "../../../dist/main.js")}" node --config /dev/stdin`;
+  expect(spawnSync("sh", ["-c", command], { encoding: "utf8" }).stderr).toContain("node.id=x");
 });
