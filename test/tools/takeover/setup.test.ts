@@ -87,6 +87,15 @@ sasl.enabled.mechanisms=PLAIN
 sasl.mechanism.inter.broker.protocol=PLAIN
 `;
 
+test("a broker that was migrated is one of KRaft, although its meta.properties is that of ZooKeeper", async () => {
+  const origin = async (settings: string) => {
+    const { at, source } = site(onZooKeeper(1), settings);
+    mkdirSync(`${at}/data/__cluster_metadata-0`);
+    return (await prepare(source)).setup.origin;
+  };
+  expect([await origin(KRAFT + VOTER), await origin(ZOOKEEPER)]).toEqual(["kraft", "zookeeper"]);
+});
+
 describe("a broker on ZooKeeper", () => {
   test("becomes a quorum of one on loopback, with the file that Kafka ships", async () => {
     const { at, setup, config, notes } = await takenOver(onZooKeeper(0), SHIPPED_2_8);

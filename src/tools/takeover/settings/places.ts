@@ -53,6 +53,7 @@ export interface Owner {
   readonly path: string;
   readonly nodeId: number | null;
   readonly writer: "kafka-zookeeper" | "kafka-kraft" | "kontiki";
+  readonly hasMetadataLog: boolean;
 }
 
 /** By the first `meta.properties`; null if no folder has one. */
@@ -70,6 +71,7 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
       path,
       nodeId: /^\d+$/.test(id) ? Number(id) : null,
       writer: isKafkas({ path, names, meta }) ? kafka : "kontiki",
+      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_LOG}`),
     };
   }
   return null;
@@ -77,9 +79,10 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
 
 /** The folders know best: an image may have had settings of its own, and a user may have prepared some for the quorum. */
 export function originOf(owner: Owner | null, kafka: Given): Origin {
-  if (owner?.writer === "kafka-zookeeper") return "zookeeper";
-  if (owner?.writer === "kafka-kraft") return "kraft";
   const has = (name: string) => (kafka.get(name) ?? "").trim() !== "";
+  // A broker that was migrated to KRaft keeps the meta.properties that it had on ZooKeeper.
+  if (owner?.writer === "kafka-zookeeper") return owner.hasMetadataLog && has("process.roles") ? "kraft" : "zookeeper";
+  if (owner?.writer === "kafka-kraft") return "kraft";
   if (!has("zookeeper.connect")) return "kraft";
   if (kafka.get("kontiki.coordination")?.trim().toLowerCase() === "zookeeper") return "kontiki-zookeeper";
   if (owner === null) return "zookeeper";
