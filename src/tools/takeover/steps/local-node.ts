@@ -229,11 +229,14 @@ export async function occupiedFolders(
   return refusals;
 }
 
-/** By now the takeover itself may listen there. */
-function withoutControllerListeners(setup: TakeoverSetup): TakeoverSetup {
+/** By now the takeover itself may listen there. Its port may also be that of another listener of Kafka's. */
+export function withoutControllerListeners(setup: TakeoverSetup): TakeoverSetup {
   const { listeners, "controller.listener.names": names = "" } = setup.kafkaSettings;
   if (listeners === undefined) return setup;
   const controllers = listOf(names.toUpperCase());
-  const others = listOf(listeners).filter((entry) => !controllers.includes(entry.toUpperCase().split(":")[0] ?? ""));
+  const port = setup.voters.find(({ id }) => id === setup.nodeId)?.port;
+  const others = listOf(listeners).filter(
+    (entry) => !controllers.includes(entry.toUpperCase().split(":")[0] ?? "") && !entry.endsWith(`:${port}`),
+  );
   return { ...setup, kafkaSettings: { ...setup.kafkaSettings, listeners: others.join(",") } };
 }

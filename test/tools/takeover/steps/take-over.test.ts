@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { nodeId } from "../../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
 import { Line, METHOD, type Greeting } from "../../../../src/tools/takeover/steps/line.js";
+import { withoutControllerListeners } from "../../../../src/tools/takeover/steps/local-node.js";
 import { dryRun, takeOver } from "../../../../src/tools/takeover/take-over.js";
 import { readEnds } from "../../../../src/tools/takeover/stored.js";
 import { CLUSTER_ID, TOPIC, TOPIC_ID } from "./stopped-kafka.js";
@@ -103,6 +104,13 @@ describe("a takeover", () => {
     onStage(THREE, async (stage) => {
       const setup = { ...stage.setup(1), voters: stage.setup(1).voters.slice(0, 1), isQuorumAssumed: true } as const;
       await expect(takeOver(stage.sim.world("n1"), setup, stage.options(1))).rejects.toThrow("--voters id@host:port");
+    }));
+
+  test("does not take its own listener for one of Kafka's that had this port", () =>
+    onStage(THREE, (stage) => {
+      const setup = { ...stage.setup(1), kafkaSettings: { listeners: "PLANE://:9093,CLIENT://:19093" } };
+      expect(withoutControllerListeners(setup).kafkaSettings).toEqual({ listeners: "CLIENT://:19093" });
+      return Promise.resolve();
     }));
 
   test("has a dry run that writes nothing", () =>
