@@ -28,6 +28,8 @@ export interface TakenFolder {
   readonly into: string;
   /** `kafkaMark` of Kafka's folder when it was taken over. */
   readonly mark: number;
+  /** Kafka had no files there: the node is new, or its disk was replaced. */
+  readonly wasEmpty?: true;
 }
 
 /** Settings beside the given ones. Null removes a setting, and any other value is a default. */
@@ -68,6 +70,11 @@ export function parseTakenOver(text: string, path: string): TakenOver {
 /** Changes when Kafka has taken or replicated records. A start of Kafka that fails on our folder leaves it as it is. */
 export function kafkaMark(highWatermarks: string | null): number {
   return crc32c(Buffer.from((highWatermarks ?? "").split(/\r?\n/).sort().join("\n")));
+}
+
+/** Kafka never removes that file. Whoever did may have removed its logs too, and must not be led to an undo. */
+export function hasKafkaRun({ mark }: TakenFolder, highWatermarks: string | null): boolean {
+  return highWatermarks !== null && kafkaMark(highWatermarks) !== mark;
 }
 
 export const ourFolderIn = (from: string): string => `${from}/${OUR_FOLDER}`;
@@ -177,9 +184,10 @@ export function takeoverProblem({ state, folders }: TakenOver): string | null {
   if (state === "undoing")
     return `${place} was being given back to Kafka, and that is not complete: run "kontiki takeover undo" again`;
   if (state !== "done") return null;
-  for (const { from, mark } of folders) {
+  for (const folder of folders) {
+    const { from } = folder;
     if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // its disk has failed, or is not mounted
-    if (kafkaMark(readIfPossible(`${from}/${HIGH_WATERMARKS}`)) !== mark)
+    if (hasKafkaRun(folder, readIfPossible(`${from}/${HIGH_WATERMARKS}`)))
       return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Go on with Kafka's records by "kontiki takeover undo", or with this node's by "kontiki takeover finish": either deletes the others`;
     if (listFolder(ourFolderIn(from)) === null)
       return `${ourFolderIn(from)} is gone, which kept Kafka from starting there: put that folder back, or end the takeover with "kontiki takeover undo"`;

@@ -1,6 +1,14 @@
 /** Reads and writes `takeover.json` through the World. node/taken-over.ts says what it means. */
 import { HIGH_WATERMARKS } from "../../broker/log/directory/checkpoint-file.js";
-import { kafkaMark, parseTakenOver, TAKEOVER_FILE, type TakenFolder, type TakenOver } from "../../node/taken-over.js";
+import { META_PROPERTIES } from "../../broker/log/directory/meta-properties.js";
+import {
+  hasKafkaRun,
+  kafkaMark,
+  parseTakenOver,
+  TAKEOVER_FILE,
+  type TakenFolder,
+  type TakenOver,
+} from "../../node/taken-over.js";
 import { writeFileAtomically } from "../../platform/world/atomic-file.js";
 import type { Disk } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
@@ -22,13 +30,16 @@ export async function newRecord(
   clusterId: string,
 ): Promise<TakenOver> {
   const folders: TakenFolder[] = [];
-  for (const { from, into } of allFolders(setup)) folders.push({ from, into, mark: await markOf(disk, from) });
+  for (const { from, into } of allFolders(setup)) {
+    const mark = kafkaMark(await readText(disk, `${from}/${HIGH_WATERMARKS}`));
+    folders.push({ from, into, mark, ...(!(await disk.exists(`${from}/${META_PROPERTIES}`)) && { wasEmpty: true }) });
+  }
   const { origin, nodeId, overlay } = setup;
   return { version: 1, state: "begun", origin, clusterId, nodeId, atMs: clock.wallMs(), folders, overlay };
 }
 
-export async function markOf(disk: Disk, from: string): Promise<number> {
-  return kafkaMark(await readText(disk, `${from}/${HIGH_WATERMARKS}`));
+export async function hasRunOn(disk: Disk, folder: TakenFolder): Promise<boolean> {
+  return hasKafkaRun(folder, await readText(disk, `${folder.from}/${HIGH_WATERMARKS}`));
 }
 
 /** The first that one of our folders has; null if none has one. */

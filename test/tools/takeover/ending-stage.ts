@@ -6,6 +6,7 @@ import { DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import type { EndingOptions, Source } from "../../../src/tools/takeover/ending/taken-node.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
+import { allFolders } from "../../../src/tools/takeover/record.js";
 import { TakeoverRefused } from "../../../src/tools/takeover/types.js";
 import { ONE, onStage, type Shape, type TakeoverStage } from "./steps/takeover-stage.js";
 
@@ -23,7 +24,7 @@ let processes = 0;
 
 /** Runs it in a process of its own. The result is null after a crash, and a list has the codes of refusals. */
 export async function run(stage: TakeoverStage, ending: Ending, { answer = true, crash, meanwhile }: Way = {}) {
-  const { folders } = stage.setup(1);
+  const folders = allFolders(stage.setup(1));
   const paths = (which: "from" | "into") => folders.map((folder) => folder[which]).join(",");
   const values = new Map(
     Object.entries(

@@ -5,7 +5,7 @@ import { DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
 import { BESIDE, crashTests, filesOf, kafkaPaths, run, served, stateOf } from "./ending-stage.js";
-import { ONE, onStage } from "./steps/takeover-stage.js";
+import { APART, ONE, onStage } from "./steps/takeover-stage.js";
 
 const FIRST = `${DATA}/kafka0`;
 const SEGMENT = `${FIRST}/orders-0/00000000000000000000.log`;
@@ -39,6 +39,24 @@ describe("undo", () => {
       expect(stateOf(stage)).toBe("done");
     }),
   );
+
+  test("is refused if Kafka's logs were removed together with their checkpoints", () =>
+    onStage(ONE, async (stage) => {
+      await stage.takeOver();
+      await run(stage, async ({ disk }) => {
+        await disk.removeTree(`${DATA}/kafka1/orders-1`);
+        await disk.unlink(`${DATA}/kafka1/replication-offset-checkpoint`);
+      });
+      expect((await run(stage, undoTakeover)).result).toEqual(["kafka-incomplete"]);
+    }));
+
+  test("clears a controller that took part without any of Kafka's files", () =>
+    onStage({ ...APART, isBeside: false }, async (stage) => {
+      stage.wipe(1);
+      await stage.takeOver();
+      expect((await run(stage, undoTakeover)).result).toMatchObject({ changed: true });
+      expect(stage.ownPaths(1)).toEqual([]);
+    }));
 
   test("gives the folders to a Kafka that has run again", () =>
     onStage(BESIDE, async (stage) => {

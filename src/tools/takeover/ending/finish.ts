@@ -11,7 +11,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { METADATA_FOLDER, readKafkaOwner } from "../logs/kafka-folder.js";
-import { markOf, writeRecord } from "../record.js";
+import { hasRunOn, writeRecord } from "../record.js";
 import { refuse } from "../steps/refusals.js";
 import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 import { removeFence } from "./undo.js";
@@ -152,9 +152,9 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
 async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly Listing[]): Promise<readonly string[]> {
   const { record, ends, added } = node;
   const warnings = [];
-  for (const { from, mark } of record.folders)
-    if ((await disk.exists(`${from}/${META_PROPERTIES}`)) && (await markOf(disk, from)) !== mark)
-      warnings.push(`Kafka has run on ${from} since the takeover: all that it was sent since then is lost`);
+  for (const folder of record.folders)
+    if (await hasRunOn(disk, folder))
+      warnings.push(`Kafka has run on ${folder.from} since the takeover: all that it was sent since then is lost`);
   const ours = new Set<string>();
   for (const folder of [...record.folders.map(({ into }) => into), ...added])
     for (const { name } of await disk.list(folder)) ours.add(name);

@@ -6,7 +6,7 @@
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { folderName } from "../../../broker/log/files/file-names.js";
-import { kafkaMark, ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
@@ -14,7 +14,7 @@ import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
 import { METADATA_FOLDER } from "../logs/kafka-folder.js";
 import { surveyFolder } from "../logs/survey-folder.js";
-import { allFolders, markOf, readText, writeRecord } from "../record.js";
+import { allFolders, hasRunOn, readText, writeRecord } from "../record.js";
 import { placesOf } from "../settings/places.js";
 import { refuse } from "../steps/refusals.js";
 import type { LogEnd } from "../stored.js";
@@ -112,14 +112,12 @@ async function faultInKafkas(
   const { disk } = world;
   const logs = new Map<string, LogSurvey>();
   let hasRunSince = false;
-  let hasMetadata = origin !== "kraft";
-  for (const { from, mark } of folders) {
-    if (!(await disk.exists(`${from}/${META_PROPERTIES}`))) {
-      // A new controller for a cluster on ZooKeeper has had no folder of Kafka's.
-      if (origin === "kraft" || mark !== kafkaMark(null)) return `${from}/${META_PROPERTIES} is missing`;
-      continue;
-    }
-    hasRunSince ||= (await markOf(disk, from)) !== mark;
+  const kafkas = folders.filter(({ wasEmpty }) => wasEmpty !== true);
+  let hasMetadata = origin !== "kraft" || kafkas.length === 0;
+  for (const folder of kafkas) {
+    const { from } = folder;
+    if (!(await disk.exists(`${from}/${META_PROPERTIES}`))) return `${from}/${META_PROPERTIES} is missing`;
+    hasRunSince ||= await hasRunOn(disk, folder);
     const { survey } = await surveyFolder(world, from, onProgress);
     for (const log of survey.logs) logs.set(folderName(log.topic, log.partition), log);
     if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_FOLDER}`)))
