@@ -46,6 +46,8 @@ export interface TakenOver {
   /** Those of `log.dirs`, and then that of the metadata if it is another one. */
   readonly folders: readonly TakenFolder[];
   readonly overlay: Overlay;
+  /** No other node took part. */
+  readonly isAlone?: true;
 }
 
 type Values = Map<string, string>;

@@ -243,7 +243,7 @@ function nothingIn(places: Places): TakeoverRefused {
   const paths = [...new Set(allFolders(places).map(({ from }) => from))].join(", ");
   return refusal(
     "no-data",
-    `there is nothing to take over in ${paths}, which has no meta.properties: check log.dirs, and in a container that Kafka's volume is mounted there`,
+    `there is nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they have log.dirs, and in a container that Kafka's volume is mounted there`,
   );
 }
 

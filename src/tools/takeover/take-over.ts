@@ -77,19 +77,17 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
 /** What a takeover would do with this node's logs and its copy of the metadata. It writes nothing, and dials no node. */
 export async function dryRun(world: World, setup: TakeoverSetup, options: TakeoverOptions): Promise<TakeoverReport> {
   const source = await lookAtSource(world.disk, setup);
-  const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
   const record = await readRecord(world.disk, setup);
-  const isBegun = record?.state === "begun" || record?.state === "built";
+  if (record !== null && record.state !== "begun" && record.state !== "built") refuse("taken-over", TAKEN_OVER);
+  const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
   const refusals = [
     ...(source.kind === "kafka" ? [] : [noData(setup)]),
     ...survey.refusals,
-    ...(record === null || isBegun ? await occupiedFolders(world, setup, record) : [TAKEN_OVER]),
+    ...(await occupiedFolders(world, setup, record)),
   ];
   const { without } = options;
   return decidePlan([{ ...survey, refusals }], { without, nowMs: world.clock.wallMs(), isDryRun: true }).report;
 }
 
-const TAKEN_OVER = {
-  code: "taken-over",
-  message: 'these folders are taken over already: start the node, or give them back with "kontiki takeover undo"',
-};
+const TAKEN_OVER =
+  'these folders are taken over already: start the node, or give them back with "kontiki takeover undo"';

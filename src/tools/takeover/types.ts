@@ -119,6 +119,8 @@ export interface NodeSurvey extends Findings {
   /** The voters that it expects, and whether it was one of Kafka's own. */
   readonly voters: readonly NodeId[];
   readonly wasVoter: boolean;
+  /** Those voters as `id@host:port`. The founder's are stored, so a voter that listens elsewhere would not be reached. */
+  readonly voterAddresses: readonly string[];
   /** By its `meta.properties`; null for a new controller, which has no folder of Kafka's. */
   readonly clusterId: string | null;
   /** Its copy of the metadata. Null if it has none. */

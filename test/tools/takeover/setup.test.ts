@@ -334,3 +334,13 @@ describe("a start after the takeover", () => {
     expect(node).toThrow(/takeover\.json (is damaged|was written by a later version)/);
   });
 });
+
+test("a voter at the port of its broker is refused by the option's name", async () => {
+  const { source } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
+  await expect(prepare(source, "1@a:9092,2@b:9092,3@c:9092")).rejects.toThrow(/port 9092.*--voters/);
+});
+
+test("a node with the settings of a Kafka on ZooKeeper names the takeover", () => {
+  const { node } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
+  expect(node).toThrow('run "kontiki takeover" with them as they are');
+});

@@ -11,6 +11,7 @@ export interface Loss {
   readonly atMs: number;
   /** False if the takeover is not complete, so that no node can have run. */
   readonly hasRun: boolean;
+  readonly isAlone: boolean;
   readonly written: Written;
   readonly metadata: MetadataChanges | null;
   /** Folders of the node that were not Kafka's. They stay. */
@@ -18,6 +19,10 @@ export interface Loss {
 }
 
 const NAMES_SHOWN = 10;
+
+/** The nodes are stopped, so none can be asked. */
+const ON_EVERY_NODE =
+  'if "kontiki takeover finish" has run on any other node, Kafka is not whole any more: go on only once "kontiki takeover undo --dry-run" has passed on every node';
 
 const INTERNAL: ReadonlyMap<string, string> = new Map([
   ["__consumer_offsets", "offsets and members of groups"],
@@ -37,7 +42,7 @@ const KINDS: readonly (readonly [KeptType, string])[] = [
   ["ip", "quotas of addresses"],
 ];
 
-export function lossLines({ nodeId, atMs, hasRun, written, metadata, added }: Loss): readonly string[] {
+export function lossLines({ nodeId, atMs, hasRun, isAlone, written, metadata, added }: Loss): readonly string[] {
   if (!hasRun) return [`the takeover of node ${nodeId} is not complete, so nothing was written here that Kafka lacks`];
   const names = (what: string, all: readonly string[] = []) =>
     all.length === 0
@@ -72,6 +77,7 @@ export function lossLines({ nodeId, atMs, hasRun, written, metadata, added }: Lo
       : [
           `changes of topics, settings, users and ACLs are lost too, and this node ${metadata === null ? "has no list of them" : "knows only the latest"}`,
         ]),
+    ...(isAlone ? [] : [ON_EVERY_NODE]),
     ...added.map((path) => `${path} was not Kafka's, and stays: take it out of the settings before Kafka starts`),
   ];
 }

@@ -99,7 +99,8 @@ async function lossOf(world: World, { record, ends, added }: TakenNode, options:
   const used = [];
   for (const folder of added) if (await disk.exists(`${folder}/${META_PROPERTIES}`)) used.push(folder);
   const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends) : { topics: {}, isExact: true };
-  return { nodeId: record.nodeId, atMs: record.atMs, hasRun, written, metadata, added: used };
+  const { nodeId, atMs, isAlone = false } = record;
+  return { nodeId, atMs, hasRun, isAlone, written, metadata, added: used };
 }
 
 /** Reads all of Kafka's logs once more. @returns what is missing; null if they have all that was taken over */
@@ -166,6 +167,8 @@ async function syncIfThere(disk: Disk, folder: string): Promise<void> {
 async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions): Promise<Undone> {
   const folders = [];
   const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));
+  if (!(await Promise.all(places.map(({ from }) => disk.exists(from)))).includes(true))
+    refuse("no-data", `there is no folder ${someNames(places.map(({ from }) => from))}: check --config and log.dirs`);
   for (const { from } of places) {
     const fence = ourFolderIn(from);
     if (!(await disk.exists(fence))) continue;

@@ -59,7 +59,7 @@ export function checkAttendance(
 }
 
 function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[], findings: FindingsBuilder): void {
-  const views = groupBy(surveys, ({ voters }) => ascending(voters).join(", "));
+  const views = groupBy(surveys, ({ voterAddresses }) => voterAddresses.toSorted().join(",").toLowerCase());
   if (views.size > 1) {
     const each = Array.from(views, ([voters, nodes]) => `${voters} on ${named("node", nodes.map(idOf))}`);
     return findings.refuse("other-voters", `the voters differ (${each.join("; ")}): give all nodes the same ones`);

@@ -45,6 +45,11 @@ export function quorumOverlay(given: Given, nodeId: number, voters: readonly Vot
   }
 
   const isNew = own !== undefined && !listeners.some((one) => one.name === name);
+  const clash = listeners.find((one) => isNew && one.port === own.port);
+  if (clash !== undefined) {
+    const message = `voter ${nodeId} is to listen at port ${clash.port}, which the listener ${clash.name} has: give each of --voters, or of ${VOTERS}, a port that is free`;
+    throw new TakeoverRefused([{ code: "port-taken", message }]);
+  }
   const host =
     own !== undefined && isLoopback(own.host) ? own.host : isLoopback(between?.host ?? "") ? "" : between?.host;
   const added = isNew ? [`${name}://${addressText({ host: host ?? "", port: own.port })}`] : [];

@@ -12,7 +12,7 @@ import { readIdentity } from "../../../controller/raft/store/identity.js";
 import { ourFolderIn, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
 import { assert } from "../../../platform/base/assert.js";
 import type { Uuid } from "../../../platform/base/ids.js";
-import { makeDirectoryDurably } from "../../../platform/world/atomic-file.js";
+import { makeDirectoryDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { DiskLock } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { buildFolder } from "../logs/build-folder.js";
@@ -25,6 +25,12 @@ import { joinQuorum } from "./found-quorum.js";
 import type { TakeoverOptions } from "./options.js";
 import { refuse, refuseIfAny } from "./refusals.js";
 import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
+
+/** For whoever starts Kafka by habit, and is told by it that our folder should not be there. */
+const WARNING_FILE = "DO-NOT-DELETE.txt";
+const WARNING = `This folder has the data of a Kontiki node, which has taken over from Apache Kafka. It may be the only copy.
+Kafka does not start here any more, and that is intended. To go back to Kafka, run "kontiki takeover undo".
+`;
 
 export class LocalNode {
   stored: StoredPlan | null = null;
@@ -128,7 +134,8 @@ export class LocalNode {
     const { disk } = world;
     refuseIfAny(await occupiedFolders(world, setup, this.record));
     await this.#lock();
-    this.record = await newRecord(world, setup, clusterId);
+    const isAlone = stored?.agreement.nodes.length === 1;
+    this.record = { ...(await newRecord(world, setup, clusterId)), ...(isAlone && { isAlone }) };
     await writeRecord(disk, this.record);
     for (const { from } of this.source.kind === "kafka" ? allFolders(setup) : [])
       await makeDirectoryDurably(disk, ourFolderIn(from));
@@ -169,6 +176,8 @@ export class LocalNode {
 
   async finish(state: "done" | "finished"): Promise<void> {
     assert(this.record !== null, "a takeover has begun");
+    for (const { into } of allFolders(this.setup))
+      await writeFileAtomically(this.world.disk, `${into}/${WARNING_FILE}`, Buffer.from(WARNING));
     this.record = { ...this.record, state };
     await writeRecord(this.world.disk, this.record);
     await removePlan(this.world.disk, homeOf(this.setup));

@@ -12,6 +12,7 @@ import { refusalsAcross, surveyFolder, type SurveyedFolder } from "../logs/surve
 import { brokersWithReplicas } from "../plan/metadata-copy.js";
 import { surveySettings } from "../plan/survey-settings.js";
 import { allFolders, readRecord, readText } from "../record.js";
+import { votersText } from "../settings/new-quorum.js";
 import { filesStamp, stillRunning } from "../still-running.js";
 import { TakeoverRefused, type KafkaCluster, type NodeSurvey, type Refusal, type TakeoverSetup } from "../types.js";
 import { kontikiFolderRefusals } from "../zookeeper/kontiki-folder.js";
@@ -96,7 +97,7 @@ export async function surveyNode(
   };
 
   const stamp = await filesStamp(world.disk, setup);
-  const cluster = await attempt(() => readCluster(world, setup, isDryRun));
+  const cluster = await attempt(() => readCluster(world, setup, options));
   if (cluster !== null) refusals.push(...unnamedVoters(setup, cluster, options.without));
   const folders = (await attempt(() => surveyFolders(world, setup, options))) ?? [];
   refusals.push(...(await folderRefusals(world, setup, folders)));
@@ -104,6 +105,7 @@ export async function surveyNode(
     nodeId: setup.nodeId,
     roles: setup.roles,
     voters: setup.voters.map(({ id }) => id),
+    voterAddresses: setup.voters.map((voter) => votersText([voter])),
     wasVoter: hasData && setup.origin === "kraft" && setup.roles.controller,
     clusterId: source.clusterId,
     cluster,
@@ -115,11 +117,20 @@ export async function surveyNode(
   return { survey, stamp, digest: digestOf(setup, survey, stamp), folders };
 }
 
-function readCluster(world: World, setup: TakeoverSetup, isDryRun: boolean): Promise<KafkaCluster> {
+const SILENT_MS = 3_000;
+
+function readCluster(
+  world: World,
+  setup: TakeoverSetup,
+  { isDryRun, onWaiting }: Pick<TakeoverOptions, "onWaiting"> & { readonly isDryRun?: boolean },
+): Promise<KafkaCluster> {
   const { origin, kafkaSettings: settings, zookeeperData: data } = setup;
   const [listener] = commaList(settings["controller.listener.names"] ?? "");
   if (origin === "kraft") return readKraft(world, setup.metadata.from, listener);
-  return readZooKeeper(world, { origin, settings, waitsForSessions: !isDryRun, ...(data && { data }) });
+  if (data !== undefined) return readZooKeeper(world, { origin, settings, data });
+  const waiting = `waiting for ZooKeeper at ${settings["zookeeper.connect"] ?? ""}: for its answers, or until it has noticed that killed brokers are gone`;
+  const timer = world.clock.after(SILENT_MS, () => onWaiting?.(waiting));
+  return readZooKeeper(world, { origin, settings, waitsForSessions: isDryRun !== true }).finally(() => timer.cancel());
 }
 
 /** Each broker would found a quorum of its own, and wait for the others. */

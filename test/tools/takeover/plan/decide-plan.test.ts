@@ -5,6 +5,7 @@ import { reportLines } from "../../../../src/tools/takeover/plan/report.js";
 import { derivedTopicId } from "../../../../src/tools/takeover/plan/topic-id.js";
 import type { KafkaPartition, LogSurvey } from "../../../../src/tools/takeover/types.js";
 import {
+  addresses,
   cluster,
   CLUSTER_ID,
   codesOf,
@@ -59,7 +60,8 @@ describe("the nodes", () => {
 
   test.each([
     ["other-cluster", { clusterId: "another" }],
-    ["other-voters", { voters: ids(1, 2) }],
+    ["other-voters", { voters: ids(1, 2), voterAddresses: addresses(1, 2) }],
+    ["other-voters", { voterAddresses: [...addresses(1, 2), "3@node-3:9094"] }],
     ["other-origin", { cluster: { ...WIDE, origin: "zookeeper" as const } }],
     ["other-node", { folders: survey(3, WIDE).folders }],
     ["not-a-broker", { roles: { broker: false, controller: true } }],

@@ -85,6 +85,7 @@ export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}):
     ...identity,
     roles: { broker: true, controller: true },
     voters: ids(id),
+    voterAddresses: addresses(...(more.voters ?? [id])),
     wasVoter: of.origin === "kraft",
     cluster: of,
     settings: surveySettings(kafka, node),
@@ -118,4 +119,8 @@ export function kept(type: Kept["type"], name: string, values: Values): Kept {
 
 export function storedIn(plan: TakeoverPlan, type: Kept["type"], name: string): Values {
   return plan.kept.find((entry) => entry.type === type && entry.name === name)?.values ?? {};
+}
+
+export function addresses(...voters: readonly number[]): readonly string[] {
+  return voters.map((id) => `${id}@node-${id}:9093`);
 }
