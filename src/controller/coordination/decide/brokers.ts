@@ -64,6 +64,12 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
     .find((broker) => broker.id !== ask.nodeId && broker.directories.some((id) => ask.directories.includes(id)));
   if (owner !== undefined) return refuse("INVALID_REGISTRATION", `the directory belongs to broker ${owner.id}`);
   const old = image.broker(ask.nodeId);
+  // Only a takeover registers a broker without folders: one that it has left out. It builds folders with the epoch 0.
+  if (old?.directories.length === 0 && ask.clusterId !== "" && ask.previousBrokerEpoch !== 0n)
+    return refuse(
+      "INCONSISTENT_CLUSTER_ID",
+      `broker ${ask.nodeId} was left out when Kafka was taken over, and its disk may have other records at the same offsets, from an earlier takeover: run "kontiki takeover undo" there and then the takeover again, or give it an empty volume`,
+    );
   if (old?.unregistered === true && old.incarnation === ask.incarnation)
     return refuse(
       "STALE_BROKER_EPOCH",

@@ -6,7 +6,7 @@ import type { TakeoverPlan, Voter } from "../types.js";
 export interface Agreement {
   /** Drawn for each decision. The directory ids are derived from it, so they show which plan a cluster came from. */
   readonly id: Uuid;
-  /** Higher than that of each earlier plan that one of its nodes knew. */
+  /** Higher than that of each earlier plan that one of its nodes knew, and than the wall clock: an undo forgets plans. */
   readonly attempt: number;
   readonly founder: NodeId;
   /** Also those that are left out. */

@@ -35,8 +35,8 @@ export async function foundQuorum(
   agreement: Agreement,
   built: readonly NodeBuilt[],
 ): Promise<void> {
-  // A founder that was given up for dead may come back with the snapshot of an earlier plan. By its lower index it is
-  // replaced.
+  // A voter that was given up for dead may come back with the log of an earlier takeover. That has the same cluster id
+  // and terms, so Raft would continue it. No quorum writes an entry each millisecond: it ends below, and is replaced.
   const point = { index: agreement.attempt, term: FIRST_TERM };
   const records = firstRecords(agreement.plan, built, world.random);
   const image = replay(ClusterImage.empty, records, BigInt(point.index));

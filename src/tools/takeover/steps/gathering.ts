@@ -139,11 +139,12 @@ export class Gathering {
     const surveys = seats.map(({ survey }) => survey);
     if (surveys.every(({ cluster }) => cluster === null)) refuseIfAny([noData(setup)]);
     refuseIfAny(emptyBrokers(surveys));
-    const { plan, refusals } = decidePlan(surveys, { without: options.without, nowMs: world.clock.wallMs() });
+    const nowMs = Math.floor(world.clock.wallMs());
+    const { plan, refusals } = decidePlan(surveys, { without: options.without, nowMs });
     if (plan === null) throw new TakeoverRefused(refusals);
     this.#agreement = {
       id: world.random.uuid(),
-      attempt: 1 + Math.max(this.#agreement?.attempt ?? 0, ...seats.map(({ attempt }) => attempt)),
+      attempt: 1 + Math.max(nowMs, this.#agreement?.attempt ?? 0, ...seats.map(({ attempt }) => attempt)),
       founder: setup.nodeId,
       voters: setup.voters,
       nodes,
