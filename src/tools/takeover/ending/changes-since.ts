@@ -20,6 +20,7 @@ import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { listLog } from "../logs/kafka-folder.js";
 import { readBatches, readingOf, type Reading } from "../logs/read-batches.js";
 import { filesOf } from "../logs/segment-files.js";
+import { FIRST_TERM } from "../steps/found-quorum.js";
 import type { LogEnd } from "../stored.js";
 
 export interface Written {
@@ -89,8 +90,6 @@ const KEPT: readonly KeptType[] = [
   "user-client",
   "ip",
 ];
-/** Only the snapshot of a takeover has it: the first election raises the term. */
-const FIRST_TERM = 1;
 
 /** @returns null for a node without a quorum's log: a broker, or a voter that has not received anything */
 export async function metadataSince(world: World, quorum: string): Promise<MetadataChanges | null> {

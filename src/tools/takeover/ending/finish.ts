@@ -12,6 +12,7 @@ import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { METADATA_FOLDER, readKafkaOwner } from "../logs/kafka-folder.js";
 import { hasRunOn, writeRecord } from "../record.js";
+import { FIRST_TERM } from "../steps/found-quorum.js";
 import { refuse } from "../steps/refusals.js";
 import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 import { removeFence } from "./undo.js";
@@ -107,8 +108,7 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
   for (const { into } of folders) hasRun ||= await world.disk.exists(`${into}/boot-id`);
   for (const { into } of folders) {
     const quorum = await readSurvivor(world, `${into}/quorum`);
-    // The term of a takeover is 1, and the first leader's is higher.
-    if (quorum !== null) hasRun = quorum.last.term > 1;
+    if (quorum !== null) hasRun = quorum.last.term > FIRST_TERM;
   }
   if (!hasRun)
     refuse(

@@ -13,6 +13,7 @@ import type { World } from "../../../platform/world/world.js";
 import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
+import { METADATA_FOLDER } from "../logs/kafka-folder.js";
 import type { KafkaCluster, Refusal, Voter } from "../types.js";
 import { describeState } from "./describe-state.js";
 import { KraftState } from "./kraft-state.js";
@@ -21,7 +22,6 @@ import type { KraftVoters } from "./metadata-record.js";
 import { type LogEnd, readSnapshot, type Snapshot, snapshotsAmong } from "./snapshot.js";
 import { damaged, Unreadable } from "./unreadable.js";
 
-export const METADATA_LOG = "__cluster_metadata-0";
 const BOOTSTRAP = "bootstrap.checkpoint";
 /** A running Kafka may delete a file between the listing and the reading. */
 const ATTEMPTS = 3;
@@ -53,7 +53,7 @@ export async function readKraft(
     } catch (error) {
       if (error instanceof DiskFault && error.code === "missing" && attempt < ATTEMPTS) continue;
       const { code, message } = refusalOf(error);
-      const refusal = { code, message: `Kafka's metadata in ${folder}/${METADATA_LOG} ${message}` };
+      const refusal = { code, message: `Kafka's metadata in ${folder}/${METADATA_FOLDER} ${message}` };
       const nothing = describeState(new KraftState());
       return { ...nothing, origin: "kraft", clusterId, rank: [-1, -1n], voters: [], refusals: [refusal] };
     }
@@ -86,7 +86,7 @@ async function clusterIdOf(disk: Disk, folder: string): Promise<string> {
 }
 
 async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
-  const path = `${folder}/${METADATA_LOG}`;
+  const path = `${folder}/${METADATA_FOLDER}`;
   const names = (await disk.list(path)).map(({ name }) => name);
   const snapshots = snapshotsAmong(names);
   if (snapshots.length === 0 && !names.some((name) => name.endsWith(".log"))) throw missing("it has no log");

@@ -6,6 +6,7 @@ import { SettingsError } from "../../../node/settings.js";
 import { foldersIn, ourFolderIn } from "../../../node/taken-over.js";
 import { absolutePath } from "../../../platform/host/process/process.js";
 import type { Disk } from "../../../platform/world/disk.js";
+import { METADATA_FOLDER } from "../logs/kafka-folder.js";
 import { allFolders, readText } from "../record.js";
 import type { Origin, TakeoverSetup } from "../types.js";
 
@@ -14,7 +15,6 @@ export type Given = ReadonlyMap<string, string>;
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const FROM = "kontiki.takeover.from";
-const METADATA_LOG = "__cluster_metadata-0";
 
 /** @param kafka Kafka's settings, where they are not the node's own. @throws SettingsError */
 export async function placesOf(disk: Disk, own: Given, environment: Environment, kafka: Given | null): Promise<Places> {
@@ -39,7 +39,7 @@ export async function placesOf(disk: Disk, own: Given, environment: Environment,
       throw new SettingsError(`${FROM}: ${from} and ${into} overlap: give the node a folder beside Kafka's`);
   }
   let from = firstSource;
-  for (const path of candidates) if (await disk.exists(`${path}/${METADATA_LOG}`)) from = path;
+  for (const path of candidates) if (await disk.exists(`${path}/${METADATA_FOLDER}`)) from = path;
   return {
     folders: sources.map((source, i) => ({ from: source, into: data[i] ?? first })),
     metadata: { from, into: metadata ?? first },
@@ -63,7 +63,7 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
     if (meta === null) continue;
     const values = metaValues(meta);
     const id = values.get("node.id") ?? values.get("broker.id") ?? "";
-    const names = (await disk.list(path, (name) => !/-\d+$/.test(name) || name === METADATA_LOG)).map(
+    const names = (await disk.list(path, (name) => !/-\d+$/.test(name) || name === METADATA_FOLDER)).map(
       ({ name }) => name,
     );
     const kafka = values.get("version") === "0" ? "kafka-zookeeper" : "kafka-kraft";
@@ -71,7 +71,7 @@ export async function ownerOf(disk: Disk, places: Places): Promise<Owner | null>
       path,
       nodeId: /^\d+$/.test(id) ? Number(id) : null,
       writer: isKafkas({ path, names, meta }) ? kafka : "kontiki",
-      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_LOG}`),
+      hasMetadataLog: await disk.exists(`${places.metadata.from}/${METADATA_FOLDER}`),
     };
   }
   return null;

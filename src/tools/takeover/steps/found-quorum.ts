@@ -20,7 +20,8 @@ import { firstRecords } from "../plan/first-records.js";
 import type { NodeBuilt } from "../types.js";
 import { directoryIdOf, type Agreement } from "./agreement.js";
 
-const FIRST_TERM = 1;
+/** Only the snapshot of a takeover has it: the first election raises the term. */
+export const FIRST_TERM = 1;
 
 /** For a voter that is not the founder. */
 export async function joinQuorum(world: World, folder: string, agreement: Agreement, nodeId: NodeId): Promise<void> {
