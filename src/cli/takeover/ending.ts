@@ -50,7 +50,7 @@ function undoneResult(data: Undone): CommandResult {
   if (!changed) return { text: [...found, "nothing was changed"].join("\n"), data };
   const before = origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
   const first = origin === null || origin === "kraft" ? "" : "ZooKeeper with the data that it had, and ";
-  const text = `gave back ${folders.join(", ")}. Once that is done on every node, start ${first}${before}, without kontiki.takeover`;
+  const text = `gave back ${folders.join(", ")}. Once that is done on every node, start ${first}${before}, without kontiki.takeover. Restart its clients too`;
   return { text, data };
 }
 
