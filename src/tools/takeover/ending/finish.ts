@@ -92,7 +92,7 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
 
 export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Finished): readonly string[] {
   return [
-    `Kafka's files in ${folders.join(", ")} have ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again`,
+    `Kafka's files in ${folders.join(", ")} have ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again: this ends the way back for the whole cluster`,
     ...warnings,
   ];
 }
