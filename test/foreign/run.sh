@@ -3,9 +3,10 @@
 # skipped. Those of the first group share three nodes; when these have stopped, Kafka's own dump tool reads what they left on disk. The others start nodes of
 # their own and kill them.
 #
-#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs
+#   test/foreign/run.sh [client...]     when none is named: kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs takeover
 #                                       by name only: copy-java copy-kafkajs copy-franz-go copy-sarama streams connect secure control-go
 #                                       migrate-copy migrate-mirror: from Apache Kafka, by `kontiki copy` and by MirrorMaker 2
+#                                       takeover-ROW takeover-all: `kontiki takeover` from the versions of takeover/rows.mjs; takeover alone is one of each mode
 #                                       image-compose image-clients image-testcontainers: see image.sh
 #                                       apply: `kontiki apply` and `kontiki export`
 #                                       log-dirs: moves between the folders of log.dirs, by Kafka's tools
@@ -26,7 +27,7 @@ cd "$(dirname "$0")/../.."
 here=test/foreign
 clients=("$@")
 if [ ${#clients[@]} -eq 0 ]; then
-  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs)
+  clients=(kcat librdkafka confluent-js platformatic java java-4.4.0 groups tools share dump daily copy-librdkafka control testcontainers image s3 schemas-kafkajs takeover)
   export COPY_KILLS=3 # of 5: a coordinator, a leader and the job
 fi
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
@@ -73,6 +74,9 @@ for client in "${clients[@]}"; do
     schemas) minutes=10 ;; # the first time its clients are fetched
     schemas-*) words=(schemas.sh "${client#schemas-}"); minutes=10 ;;
     migrate-*) words=(migrate.sh "${client#migrate-}"); minutes=15 ;;
+    takeover) minutes=10 ;; # the first time its servers are fetched
+    takeover-all) words=(takeover.sh all); minutes=90 ;;
+    takeover-*) words=(takeover.sh "${client#takeover-}"); minutes=15 ;;
     streams | streams-* | connect) minutes=10 ;;
     image) ;;
     s3) minutes=10 ;; # the first time its server is fetched
@@ -94,7 +98,7 @@ for client in "${clients[@]}"; do
   if [ "$code" -ne 0 ] || ! grep -qE '^(ok|FAILED|skipped): ' "$work/out"; then
     echo "FAILED: $client ended with code $code" | tee -a "$work/results"
     cat "$work/out" "$work/err" | tail -n 30
-  elif [[ "$client" =~ ^(copy-.*|secure.*|migrate-.*|pipeline|streams.*|connect)$ ]] && grep -q '^FAILED: ' "$work/out"; then
+  elif [[ "$client" =~ ^(copy-.*|secure.*|migrate-.*|takeover.*|pipeline|streams.*|connect)$ ]] && grep -q '^FAILED: ' "$work/out"; then
     tail -n 150 "$work/err" # their nodes are gone; this is what they said last
   fi
   echo "   $client took $((SECONDS - started)) s"

@@ -1,0 +1,114 @@
+/**
+ * From the signal that stops one node of Apache Kafka to the first record that Kontiki acknowledges, beside `kontiki copy` of the same. Linux.
+ *
+ *   test/foreign/takeover.sh measure [GB, 10] [segment.bytes, Kafka's default]
+ *
+ * It needs room for twice the data. With the default segments none is closed, so that all has to be copied.
+ */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { loadavg, tmpdir } from "node:os";
+import { join } from "node:path";
+import kafkajs from "kafkajs";
+import { table } from "../../../dist/platform/base/table.js";
+import { Nodes, until } from "../nodes.mjs";
+import { Site } from "./site.mjs";
+
+const [GB, SEGMENT_BYTES] = [Number(process.argv[2] ?? 10), process.argv[3] ?? 2 ** 30];
+const PARTITIONS = 1_000;
+const RECORD_BYTES = 1_000;
+const topic = "orders";
+
+const site = await Site.create(mkdtempSync(join(tmpdir(), "kontiki-takeover-")), {
+  version: "4.3.1",
+  jvm: ["-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"], // As kafka-server-start.sh has it.
+  settings: { "log.segment.bytes": SEGMENT_BYTES, "log.index.size.max.bytes": undefined, "metadata.log.max.record.bytes.between.snapshots": undefined }, // prettier-ignore
+});
+const rows = [];
+let target = null;
+
+/** By a client that has seen nothing of the past. */
+async function using(kind, work, brokers = [site.servers()]) {
+  const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING, retry: { retries: 0 } });
+  const client = kafka[kind]({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
+  try {
+    await client.connect();
+    return await work(client);
+  } finally {
+    await client.disconnect();
+  }
+}
+
+function acknowledges(partitions) {
+  const messages = Array.from({ length: partitions }, (_, partition) => ({ partition, value: "after" }));
+  const send = () => using("producer", (producer) => producer.send({ topic, messages, acks: -1 }));
+  return site.watching(until(600, `${partitions} partitions acknowledge`, send));
+}
+
+async function records(brokers) {
+  const ends = await using("admin", (admin) => admin.fetchTopicOffsets(topic), brokers);
+  return ends.reduce((sum, { high }) => sum + Number(high), 0);
+}
+
+async function kontiki(...words) {
+  const { code, text } = await site.kontiki(...words);
+  if (code !== 0) throw new Error(`${words.join(" ")} ended with ${code}: ${text}`);
+}
+
+async function seconds(work) {
+  const beganMs = performance.now();
+  await work();
+  return (performance.now() - beganMs) / 1000;
+}
+
+/** The last step is not in the sum. */
+function note(name, ...steps) {
+  const sum = steps.slice(0, 3).reduce((all, step) => all + step, 0);
+  const figures = [...steps.slice(0, 3), sum, steps[3]].map((step) => ({ figure: step.toFixed(1) }));
+  rows.push([name, ...figures, Math.round(loadavg()[0])]);
+  console.error(name, ...figures.map(({ figure }) => figure));
+}
+
+const start = (how) => seconds(() => (site[how](), acknowledges(1)));
+
+/** Kafka runs before and after, and its own restart on the same folders is measured too. */
+async function takeOver(name, signal, { isCold = false } = {}) {
+  const had = await records();
+  execFileSync("sync", ["-f", site.folder]); // A cluster that has run for a while has little that is not on its disk.
+  const stop = await seconds(() => site.stopNodes(signal));
+  if (isCold) execFileSync("find", [site.folder, "-name", "*.log", "-exec", "dd", "if={}", "iflag=nocache", "count=0", "status=none", ";"]); // prettier-ignore
+  const work = await seconds(() => kontiki("takeover", "--config", site.config(1)));
+  note(name, stop, work, await start("startKontiki"), await seconds(() => acknowledges(PARTITIONS)));
+  if ((await records()) <= had + PARTITIONS) throw new Error("records are missing after the takeover");
+  await site.stopNodes("SIGTERM");
+  await kontiki("takeover", "undo", "--yes", "--config", site.config(1));
+  note("  Kafka's own restart", stop, 0, await start("startKafka"), await seconds(() => acknowledges(PARTITIONS)));
+}
+
+try {
+  await site.prepare();
+  site.startKafka();
+  await until(120, "Kafka answers", () => using("admin", (admin) => admin.listTopics()));
+  const topics = [{ topic, numPartitions: PARTITIONS, replicationFactor: 1 }];
+  await using("admin", (admin) => admin.createTopics({ topics, waitForLeaders: false }));
+  await acknowledges(PARTITIONS);
+  const amount = ["--num-records", (GB * 1e9) / RECORD_BYTES, "--record-size", RECORD_BYTES, "--throughput", -1];
+  await site.tool("ProducerPerformance", "--topic", topic, ...amount, "--bootstrap-server", site.servers());
+
+  await takeOver("takeover, warm cache", "SIGTERM");
+  await takeOver("takeover, cold cache", "SIGTERM", { isCold: true });
+  await takeOver("takeover after kill -9, warm", "SIGKILL");
+
+  target = await Nodes.start(join(site.folder, "target"), 1, {}, { kafka: false });
+  const copy = await seconds(() => kontiki("copy", "--from", site.servers(), "--bootstrap", target.brokers[0]));
+  if ((await records(target.brokers)) !== (await records())) throw new Error("records are missing after the copy");
+  console.log(`${GB} GB in ${PARTITIONS} partitions, records of ${RECORD_BYTES} bytes, segments of ${SEGMENT_BYTES}`);
+  console.log(table(["SECONDS", "KAFKA STOPS", "TAKEOVER", "FIRST RECORD", "SUM", "THEN ALL PARTITIONS", "LOAD"], rows));
+  console.log(`kontiki copy, while Kafka runs: ${copy.toFixed(1)} s`);
+} catch (error) {
+  console.error(error, site.tail());
+  process.exitCode = 1;
+}
+await Promise.all([site.close(), target?.close()]);
+rmSync(site.folder, { recursive: true, force: true });
+process.exit();
