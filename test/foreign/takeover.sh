@@ -29,12 +29,9 @@ classes=$(mktemp -d)
 trap 'rm -rf "$classes"' EXIT
 javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$jars" -d "$classes" takeover/*.java || { echo "FAILED: takeover: its clients do not compile"; exit 0; }
 export KONTIKI_TAKEOVER_CLIENTS="$classes:$jars"
-run_row() { node takeover/row.mjs "$1" || echo "FAILED: takeover $1: it ended with code $?"; }
+run_rows() { node takeover/row.mjs "$@" || echo "FAILED: takeover $*: it ended with code $?"; }
 
 [ "${1:-}" = all ] && set -- $(rows 'Object.keys(ROWS).join(" ")')
-if [ $# -eq 0 ]; then
-  for row in 4.3-kraft-killed 3.9-zk-stopped; do fetch_row "$row" && { run_row "$row" & }; done
-  wait
-fi
-for row in "$@"; do fetch_row "$row" && run_row "$row"; done
+[ $# -eq 0 ] && fetch_row 3.9-zk-stopped && run_rows 4.3-kraft-killed 3.9-zk-stopped
+for row in "$@"; do fetch_row "$row" && run_rows "$row"; done
 exit 0

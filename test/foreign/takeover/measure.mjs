@@ -22,7 +22,8 @@ const topic = "orders";
 const site = await Site.create(mkdtempSync(join(tmpdir(), "kontiki-takeover-")), {
   version: "4.3.1",
   jvm: ["-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"], // As kafka-server-start.sh has it.
-  settings: { "log.segment.bytes": SEGMENT_BYTES, "log.index.size.max.bytes": undefined, "metadata.log.max.record.bytes.between.snapshots": undefined }, // prettier-ignore
+  settings: { "log.segment.bytes": SEGMENT_BYTES },
+  hasDefaults: true,
 });
 const rows = [];
 let target = null;
@@ -103,7 +104,9 @@ try {
   const copy = await seconds(() => kontiki("copy", "--from", site.servers(), "--bootstrap", target.brokers[0]));
   if ((await records(target.brokers)) !== (await records())) throw new Error("records are missing after the copy");
   console.log(`${GB} GB in ${PARTITIONS} partitions, records of ${RECORD_BYTES} bytes, segments of ${SEGMENT_BYTES}`);
-  console.log(table(["SECONDS", "KAFKA STOPS", "TAKEOVER", "FIRST RECORD", "SUM", "THEN ALL PARTITIONS", "LOAD"], rows));
+  console.log(
+    table(["SECONDS", "KAFKA STOPS", "TAKEOVER", "FIRST RECORD", "SUM", "THEN ALL PARTITIONS", "LOAD"], rows),
+  );
   console.log(`kontiki copy, while Kafka runs: ${copy.toFixed(1)} s`);
 } catch (error) {
   console.error(error, site.tail());

@@ -1,155 +1,170 @@
 /**
- * One row of rows.mjs: Kafka is filled, stopped under load and taken over, then given back. Each check is one line.
+ * Rows of rows.mjs, side by side: Kafka is filled, stopped under load and taken over, then given back. Each check is one line.
  *
  * Where KONTIKI_FOREIGN_NODES is "kafka", Kafka is only started again, which shows that the checks ask for what Kafka does.
  * KONTIKI_TAKEOVER_KEEP=1 keeps the folder of a row that has failed.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { until } from "../nodes.mjs";
 import { checksums, differences, parseReading, readingDifferences } from "./compare.mjs";
 import { migrateToKraft } from "./migration.mjs";
 import { ROWS } from "./rows.mjs";
 import { Site } from "./site.mjs";
 
-const name = process.argv[2];
-const row = ROWS[name];
-const signal = name.endsWith("killed") ? "SIGKILL" : "SIGTERM";
-const site = await Site.create(mkdtempSync(join(tmpdir(), "kontiki-takeover-")), row);
-const beganMs = Date.now();
-const say = (what) => console.error(`${Math.round((Date.now() - beganMs) / 1000)} s: ${what}`);
-let hasFailed = false;
+class Row {
+  #beganMs = Date.now();
+  #hasFailed = false;
 
-function check(what, faults = []) {
-  hasFailed ||= faults.length > 0;
-  const some = `${faults.slice(0, 3).join("; ")}${faults.length > 3 ? ` and ${faults.length - 3} more` : ""}`;
-  console.log(faults.length === 0 ? `ok: takeover ${name}: ${what}` : `FAILED: takeover ${name}: ${what}: ${some}`);
-  say([what, ...faults.slice(0, 40)].join("\n  "));
-}
-
-const client = site.clients();
-
-async function ask(...commands) {
-  for (const command of commands) await client(command);
-  say(commands.join(", "));
-}
-
-async function read(moment) {
-  const file = join(site.folder, `${moment}.tsv`);
-  await ask("ready", `read ${file}`);
-  return parseReading(file);
-}
-
-async function fill() {
-  await site.prepare();
-  site.startKafka();
-  await ask("ready", "create", "write");
-  if (row.restarts) {
-    await site.stopNodes("SIGTERM");
-    site.startKafka();
-    await ask("ready", "write");
+  constructor(name, site) {
+    this.name = name;
+    this.row = ROWS[name];
+    this.site = site;
+    this.signal = name.endsWith("killed") ? "SIGKILL" : "SIGTERM";
+    this.zooKeeperData = this.row.fromFiles ? [join(site.folder, "zookeeper")] : [];
+    this.client = site.clients();
   }
-  if (row.migrates) {
-    await migrateToKraft(site, () => ask("ready"));
-    await ask("write");
-  }
-  if (site.brokers.length > 1) await ask("elect", "write");
-  await ask("complete", "guards", "load");
-}
 
-/** Runs `kontiki takeover` on all nodes at the same time. Each has to end with this code. @returns what they have said */
-async function onEachNode(code, ...words) {
-  const results = await Promise.all(site.ids.map((id) => site.kontiki("takeover", ...words, "--config", site.config(id)))); // prettier-ignore
-  say(`takeover ${words.join(" ")}\n${results.map(({ text }) => text).join("")}`);
-  const wrong = results.filter((result) => result.code !== code);
-  if (wrong.length > 0) throw new Error(`takeover ${words.join(" ")} ended with ${wrong[0].code}: ${wrong[0].text}`);
-  return results.map(({ text }) => text).join("");
-}
+  async run() {
+    const { row, site } = this;
+    await this.#fill();
+    const before = await this.#read("before");
+    const acknowledged = (await this.client("acknowledged")).split(" ");
+    await site.stopNodes(this.signal, row);
+    if (row.fromFiles) await site.stopZooKeeper(this.signal);
+    this.#say("Kafka has stopped");
+    if (process.env.KONTIKI_FOREIGN_NODES === "kafka") return this.#startKafkaAgain().then(() => this.#goOn(before));
 
-const zooKeeperData = row.fromFiles ? [join(site.folder, "zookeeper")] : [];
-const options = [
-  ...(row.zooKeeper && site.brokers.length > 1 ? ["--voters", site.quorum()] : []),
-  ...zooKeeperData.flatMap((folder) => ["--zookeeper-data", folder]),
-];
-const kafkaFiles = () => checksums([...site.ids.flatMap((id) => site.logDirs(id)), ...zooKeeperData]);
-
-/** @returns all that is read once the clients have gone on, and have ended */
-async function goOn(before) {
-  check("clients read the same", readingDifferences(before, await read("after")));
-  await ask("guards");
-  check("passwords and ACLs are in force");
-  await ask("commit");
-  check("the open transaction is committed by its producer");
-  await ask("progress");
-  check(`running clients go on without a gap or a double (${await client("verify")})`);
-  return read("last");
-}
-
-async function takeOverAndUndo() {
-  await fill();
-  const before = await read("before");
-  const acknowledged = (await client("acknowledged")).split(" ");
-  await site.stopNodes(signal, row);
-  if (row.fromFiles) await site.stopZooKeeper(signal);
-  say("Kafka has stopped");
-  if (process.env.KONTIKI_FOREIGN_NODES === "kafka") {
-    await startKafkaAgain();
-    return goOn(before);
-  }
-  const files = kafkaFiles();
-  if (row.refusal) {
-    for (const words of [["--dry-run"], []]) {
-      const text = await onEachNode(1, ...words, ...options);
-      check(`${words[0] ?? "the takeover"} refuses by name`, row.refusal.test(text) ? [] : [text]);
+    const files = this.#kafkaFiles();
+    const options = [
+      ...(site.shape.zooKeeper && site.brokers.length > 1 ? ["--voters", site.quorum()] : []),
+      ...this.zooKeeperData.flatMap((folder) => ["--zookeeper-data", folder]),
+    ];
+    for (const words of [["--dry-run", ...options], options]) {
+      const said = await this.#onEachNode(row.refusal ? 1 : 0, words);
+      const what = words === options ? "the takeover" : "a dry run";
+      if (row.refusal) this.check(`${what} refuses by name`, row.refusal.test(said) ? [] : [said]);
+      if (row.refusal || words !== options) this.check(`${what} writes nothing`, differences(files, this.#kafkaFiles())); // prettier-ignore
     }
-    return check("nothing is written", differences(files, kafkaFiles()));
+    if (row.refusal) return;
+
+    await site.stopZooKeeper();
+    site.startKontiki();
+    const last = await this.#goOn(before);
+    await this.#ask("change");
+    await site.stopNodes("SIGTERM");
+    await this.#onEachNode(0, ["undo", "--yes"]);
+    this.check(`after undo Kafka's ${files.size} files and folders are the same`, differences(files, this.#kafkaFiles())); // prettier-ignore
+
+    await this.#startKafkaAgain();
+    const undone = await this.#read("undone");
+    const [onKafka, onOurs] = [undone, last].map((reading) => reading.get("load read_uncommitted"));
+    this.check("after undo Kafka reads the same", [
+      ...readingDifferences(before, undone),
+      ...acknowledged.filter((record) => !onKafka.has(record)).map((record) => `${record} is gone`),
+      // Of several replicas, each may have a tail of its own that was never acknowledged.
+      ...(site.brokers.length === 1 ? differences(onKafka, onOurs, { mayGrow: true }) : []),
+    ]);
   }
 
-  await onEachNode(0, "--dry-run", ...options);
-  check("a dry run writes nothing", differences(files, kafkaFiles()));
-  await onEachNode(0, ...options);
-  await site.stopZooKeeper();
-  site.startKontiki();
-  const last = await goOn(before);
-  await ask("change");
-  await site.stopNodes("SIGTERM");
+  async #fill() {
+    const { row, site } = this;
+    await site.prepare();
+    site.startKafka();
+    await this.#ask("ready", "create", "write");
+    if (row.restarts) {
+      await site.stopNodes("SIGTERM");
+      site.startKafka();
+    }
+    if (row.migrates) await migrateToKraft(site, () => this.#ask("ready"));
+    if (site.brokers.length > 1) await this.#ask("elect");
+    if (row.restarts || row.migrates || site.brokers.length > 1) await this.#ask("ready", "write");
+    await this.#ask("complete", "guards", "load");
+    if (this.signal !== "SIGKILL") return;
+    // Kafka stores a deleted start only now and then, and has forgotten it after a crash before that.
+    const hasStart = (folder) => readFileSync(join(folder, "log-start-offset-checkpoint"), "utf8").includes("trimmed 0 150"); // prettier-ignore
+    await until(60, "the deleted start is stored", () => site.brokers.every((id) => site.logDirs(id).some(hasStart)));
+  }
 
-  await onEachNode(0, "undo", "--yes");
-  check(`after undo Kafka's ${files.size} files and folders have their checksums`, differences(files, kafkaFiles()));
-  await startKafkaAgain();
-  const undone = await read("undone");
-  const [onKafka, onOurs] = [undone, last].map((reading) => reading.get("load read_uncommitted"));
-  check("after undo Kafka reads the same", [
-    ...readingDifferences(before, undone),
-    ...acknowledged.filter((record) => !onKafka.has(record)).map((record) => `${record} is gone`),
-    // Of several replicas each may have a tail of its own that nobody was told of.
-    ...(site.brokers.length === 1 ? differences(onKafka, onOurs, { mayGrow: true }) : []),
-  ]);
+  /** @returns all that is read once the clients have gone on, and have ended */
+  async #goOn(before) {
+    this.check("clients read the same", readingDifferences(before, await this.#read("after")));
+    await this.#ask("guards");
+    this.check("passwords and ACLs are in force");
+    await this.#ask("commit");
+    this.check("the open transaction is committed by its producer");
+    await this.#ask("progress");
+    this.check(`running clients go on without a gap or a double (${await this.client("verify")})`);
+    return this.#read("last");
+  }
+
+  async #startKafkaAgain() {
+    const { site } = this;
+    if (site.shape.zooKeeper) site.startZooKeeper();
+    if (site.shape.zooKeeper && this.signal === "SIGKILL") await site.awaitBrokersGone();
+    site.startKafka();
+  }
+
+  /** Runs `kontiki takeover` on all nodes at the same time. Each has to end with this code. @returns what they have said */
+  async #onEachNode(code, words) {
+    const { site } = this;
+    const run = (id) => site.kontiki("takeover", ...words, "--config", site.config(id));
+    const results = await Promise.all(site.ids.map(run));
+    const said = results.map(({ text }) => text).join("");
+    this.#say(`takeover ${words.join(" ")}\n${said}`);
+    const wrong = results.find((result) => result.code !== code);
+    if (wrong !== undefined) throw new Error(`takeover ${words.join(" ")} ended with ${wrong.code}: ${wrong.text}`);
+    return said;
+  }
+
+  #kafkaFiles() {
+    return checksums([...this.site.ids.flatMap((id) => this.site.logDirs(id)), ...this.zooKeeperData]);
+  }
+
+  async #read(moment) {
+    const file = join(this.site.folder, `${moment}.tsv`);
+    await this.#ask("ready", `read ${file}`);
+    return parseReading(file);
+  }
+
+  async #ask(...commands) {
+    for (const command of commands) await this.client(command);
+    this.#say(commands.join(", "));
+  }
+
+  #say(what) {
+    console.error(`${this.name}, ${Math.round((Date.now() - this.#beganMs) / 1000)} s: ${what}`);
+  }
+
+  check(what, faults = []) {
+    if (faults.length === 0) return console.log(`ok: takeover ${this.name}: ${what}`);
+    this.#hasFailed = true;
+    console.log(`FAILED: takeover ${this.name}: ${what}: ${faults[0]}${faults.length > 1 ? ` (1 of ${faults.length})` : ""}`); // prettier-ignore
+    console.error(faults.slice(1, 15).join("\n"));
+  }
+
+  async close() {
+    await this.site.close();
+    if (this.#hasFailed) console.error(this.site.tail());
+    if (this.#hasFailed && process.env.KONTIKI_TAKEOVER_KEEP) this.#say(`kept ${this.site.folder}`);
+    else rmSync(this.site.folder, { recursive: true, force: true });
+  }
 }
 
-async function startKafkaAgain() {
-  if (site.shape.zooKeeper) site.startZooKeeper();
-  if (site.shape.zooKeeper && signal === "SIGKILL") await site.awaitBrokersGone();
-  site.startKafka();
-}
+const stopped = new Promise((_, reject) => {
+  for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => reject(new Error(`stopped by ${signal}`)));
+});
 
-async function close() {
-  await site.close();
-  if (hasFailed && process.env.KONTIKI_TAKEOVER_KEEP) say(`kept ${site.folder}`);
-  else rmSync(site.folder, { recursive: true, force: true });
-  process.exit();
-}
-
-for (const stop of ["SIGINT", "SIGTERM"])
-  process.once(stop, () => {
-    check("it ends in time", [stop]);
-    console.error(site.tail());
-    void close();
-  });
-try {
-  await takeOverAndUndo();
-} catch (error) {
-  check("it runs to its end", [error.message.replaceAll("\n", " ")]);
-  console.error(site.tail());
-}
-await close();
+await Promise.all(
+  process.argv.slice(2).map(async (name) => {
+    const row = new Row(name, await Site.create(mkdtempSync(join(tmpdir(), "kontiki-takeover-")), ROWS[name]));
+    try {
+      await Promise.race([row.run(), stopped]);
+    } catch (error) {
+      row.check("it runs to its end", [error.message.replaceAll("\n", " ")]);
+    }
+    await row.close();
+  }),
+);
+process.exit();

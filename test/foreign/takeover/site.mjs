@@ -12,6 +12,16 @@ const MAIN = resolve(import.meta.dirname, "../../../dist/main.js");
 const HOST = "127.0.0.1";
 const SMALL_JVM = ["-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 const SECURITY = "org.apache.kafka.common.security";
+/** So that a row sees snapshots, cleaning and retention within seconds, and needs little room. */
+const PROMPT = {
+  "metadata.log.max.record.bytes.between.snapshots": 4_096,
+  "log.retention.check.interval.ms": 1_000,
+  "log.flush.start.offset.checkpoint.interval.ms": 500,
+  "log.initial.task.delay.ms": 500, // Before 3.8 it is always 30 s.
+  "log.index.size.max.bytes": 262_144,
+  "log.cleaner.backoff.ms": 300,
+  "log.cleaner.dedupe.buffer.size": 4_194_304,
+};
 
 /** A dash in front would be an option. */
 const uuid = () => `K${randomBytes(16).toString("base64url").slice(1)}`;
@@ -31,7 +41,8 @@ export function classPath(version) {
  * @property {number} [controllers] nodes that are no brokers
  * @property {number} [folders]     of each broker
  * @property {boolean} [dynamic]    the voters are in the metadata log, and not in the settings
- * @property {object} [settings]    beside the usual ones; undefined removes one
+ * @property {object} [settings]    beside the usual ones
+ * @property {boolean} [hasDefaults] Kafka's own intervals and sizes
  * @property {string[]} [features]  for the clients, beside those of the version
  * @property {string[]} [jvm]       the flags of Kafka's servers
  */
@@ -39,6 +50,7 @@ export class Site {
   #nodes = new Map();
   #children = [];
   #zooKeeper = null;
+  #isClosed = false;
 
   /** @param {Shape} shape */
   static async create(folder, shape) {
@@ -83,12 +95,12 @@ export class Site {
   }
 
   #settings(id) {
-    const { zooKeeper, dynamic, settings } = this.shape;
+    const { zooKeeper, dynamic, hasDefaults, settings } = this.shape;
     const [isBroker, isVoter] = [this.brokers.includes(id), !zooKeeper && this.voters.includes(id)];
     const listeners = (names) => names.map((name) => `${name}://${this.address(id, name)}`).join(",");
     const forClients = isBroker ? ["PLAINTEXT", "USERS"] : [];
     const replicas = Math.min(3, this.brokers.length);
-    const all = {
+    return {
       ...(zooKeeper
         ? {
             "broker.id": id,
@@ -104,7 +116,6 @@ export class Site {
             ...(dynamic
               ? { "controller.quorum.bootstrap.servers": this.quorum().replaceAll(/\d+@/g, "") }
               : { "controller.quorum.voters": this.quorum() }),
-            "metadata.log.max.record.bytes.between.snapshots": 4_096,
             "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
           }),
       listeners: listeners([...forClients, ...(isVoter ? ["CONTROLLER"] : [])]),
@@ -114,9 +125,7 @@ export class Site {
       "super.users": "User:ANONYMOUS",
       "log.dirs": this.logDirs(id).join(","),
       "log.retention.hours": -1,
-      "log.index.size.max.bytes": 262_144,
-      "log.cleaner.backoff.ms": 300,
-      "log.cleaner.dedupe.buffer.size": 4_194_304,
+      ...(!hasDefaults && PROMPT),
       "auto.create.topics.enable": false,
       "group.initial.rebalance.delay.ms": 0,
       "min.insync.replicas": Math.min(2, replicas),
@@ -127,7 +136,6 @@ export class Site {
       "transaction.state.log.min.isr": Math.min(2, replicas),
       ...settings,
     };
-    return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
   }
 
   #logins() {
@@ -143,6 +151,7 @@ export class Site {
 
   /** Its output goes to the file NAME.out, as far as it is not piped. */
   #spawn(name, command, words, { isPiped = false } = {}) {
+    if (this.#isClosed) throw new Error("the site is closed");
     const log = openSync(join(this.folder, `${name}.out`), "a");
     const child = spawn(command, words, { stdio: isPiped ? ["pipe", "pipe", log] : ["ignore", log, log] });
     closeSync(log);
@@ -169,7 +178,13 @@ export class Site {
     const initial = this.voters.map((id) => `${id}@${this.address(id, "CONTROLLER")}:${uuid()}`).join(",");
     for (const id of ids) {
       const voters = this.voters.includes(id) ? ["--initial-controllers", initial] : ["--no-initial-controllers"];
-      const words = ["format", `--cluster-id=${clusterId}`, "-c", this.config(id), ...(this.shape.dynamic ? voters : [])];
+      const words = [
+        "format",
+        `--cluster-id=${clusterId}`,
+        "-c",
+        this.config(id),
+        ...(this.shape.dynamic ? voters : []),
+      ];
       await ended(this.#java(`kafka-${id}`, ["kafka.tools.StorageTool", ...words]));
     }
   }
@@ -259,13 +274,14 @@ export class Site {
   }
 
   /** The last lines of each process, for a failure's message. */
-  tail(count = 12) {
+  tail(count = 6) {
     const lines = (name) => readFileSync(join(this.folder, name), "utf8").trimEnd().split("\n").filter((line) => !/^\s+at /.test(line)); // prettier-ignore
     const names = readdirSync(this.folder).filter((name) => name.endsWith(".out"));
     return names.flatMap((name) => [`${name}:`, ...lines(name).slice(-count)].map((line) => line.slice(0, 400))).join("\n"); // prettier-ignore
   }
 
   async close() {
+    this.#isClosed = true;
     this.#nodes = new Map();
     await Promise.all(this.#children.map((child) => stop(child, "SIGKILL")));
   }
