@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { until } from "../nodes.mjs";
-import { checksums, differences, parseReading, readingDifferences } from "./compare.mjs";
+import { checksums, differences, expectedOnKontiki, parseReading, readingDifferences } from "./compare.mjs";
 import { migrateToKraft } from "./migration.mjs";
 import { ROWS } from "./rows.mjs";
 import { Site } from "./site.mjs";
@@ -33,6 +33,7 @@ class Row {
     const acknowledged = (await this.client("acknowledged")).split(" ");
     await site.stopNodes(this.signal, row);
     if (row.fromFiles) await site.stopZooKeeper(this.signal);
+    else if (site.shape.zooKeeper) await site.awaitBrokersGone();
     this.#say("Kafka has stopped");
     if (process.env.KONTIKI_FOREIGN_NODES === "kafka") return this.#startKafkaAgain().then(() => this.#goOn(before));
 
@@ -51,7 +52,7 @@ class Row {
 
     await site.stopZooKeeper();
     site.startKontiki();
-    const last = await this.#goOn(before);
+    const last = await this.#goOn(expectedOnKontiki(before, row));
     await this.#ask("change");
     await site.stopNodes("SIGTERM");
     await this.#onEachNode(0, ["undo", "--yes"]);

@@ -156,7 +156,7 @@ export class Site {
     const child = spawn(command, words, { stdio: isPiped ? ["pipe", "pipe", log] : ["ignore", log, log] });
     closeSync(log);
     this.#children.push(child);
-    return child;
+    return child.setMaxListeners(0); // Each command of the clients watches for its end.
   }
 
   #java(name, words, flags = SMALL_JVM) {
@@ -197,7 +197,7 @@ export class Site {
     this.#zooKeeper = this.#java("zookeeper", ["org.apache.zookeeper.server.ZooKeeperServerMain", file]);
   }
 
-  /** A broker does not start while ZooKeeper still has the session of the one that was killed. */
+  /** While ZooKeeper has the session of a killed broker, that one does not start, and a dry run takes it for running. */
   awaitBrokersGone() {
     return until(90, "ZooKeeper has no brokers", async () => {
       await pause(200);
