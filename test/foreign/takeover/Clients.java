@@ -78,7 +78,10 @@ public class Clients {
   static void awaitReady(Admin admin) throws Exception {
     until("all replicas are in sync", () -> {
       if (admin.describeCluster().nodes().get().size() < SERVERS.split(",").length) return false;
-      return topics(admin).values().stream().flatMap(topic -> topic.partitions().stream())
+      // A broker on ZooKeeper answers before its controller has told it of any topic.
+      var topics = topics(admin);
+      if (topics.isEmpty() && Fill.written > 0) return false;
+      return topics.values().stream().flatMap(topic -> topic.partitions().stream())
         .allMatch(partition -> partition.leader() != null && partition.leader().id() >= 0 && partition.isr().size() == partition.replicas().size());
     });
   }
