@@ -52,6 +52,7 @@ export function configured({ name, namespace, roles = "controller,broker", voter
     "controller.listener.names=CONTROLLER",
     `controller.quorum.voters=${Array.from({ length: voters }, voter).join(",")}`,
     "sasl.mechanism.controller.protocol=PLAIN",
+    "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
     "log.dir=/bitnami/kafka/data",
     "logs.dir=/opt/bitnami/kafka/logs",
     "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",

@@ -2,7 +2,7 @@
  * A client inside the cluster: an idempotent producer with acks=all that never stops, and at the end the check of its history: every record that was acknowledged is there
  * once, in order. GET /status tells how it goes, POST /finish ends it and answers with the verdict.
  */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -21,7 +21,7 @@ const {
   ANSWER_MS = "5000",
 } = process.env;
 /** Of the folder LOGIN, a mounted Secret: whom to trust, and who we are. */
-const login = (file) => readFileSync(`${LOGIN}/${file}`, "utf8");
+const login = (file) => (existsSync(`${LOGIN}/${file}`) ? readFileSync(`${LOGIN}/${file}`, "utf8") : null);
 const partitions = Number(PARTITIONS);
 /** The library's own word for "try again" is trusted for what was tried; what it gives up on is counted against us. */
 const RETRY = { initialRetryTime: 50, maxRetryTime: 500, retries: 10_000, factor: 0.2, multiplier: 1.5 };
@@ -57,8 +57,12 @@ const kafka = new Kafka({
   ...(LOGIN === ""
     ? {}
     : {
-        ssl: { ca: [login("ca.crt")] },
-        sasl: { mechanism: "scram-sha-512", username: login("username"), password: login("password") },
+        ssl: login("ca.crt") !== null && { ca: [login("ca.crt")] },
+        sasl: {
+          mechanism: login("mechanism") ?? "scram-sha-512",
+          username: login("username"),
+          password: login("password"),
+        },
       }),
   connectionTimeout: 1_000,
   requestTimeout: Number(ANSWER_MS),

@@ -102,13 +102,16 @@ export class Cluster {
     this.helm = helm;
     this.chart = CHART;
     this.values = { "image.repository": IMAGE.name, "image.tag": IMAGE.tag, "image.pullPolicy": "Never", ...values };
+    /** Other options that give values, such as --set-file. */
+    this.more = [];
+  }
+
+  options() {
+    return [...Object.entries(this.values).flatMap(([name, value]) => ["--set", `${name}=${value}`]), ...this.more];
   }
 
   async #helm(verb, rest, forMs) {
-    const sets =
-      verb === "install" || verb === "upgrade"
-        ? Object.entries(this.values).flatMap(([name, value]) => ["--set", `${name}=${value}`])
-        : [];
+    const sets = verb === "install" || verb === "upgrade" ? this.options() : [];
     return lab(
       [this.helm, verb, RELEASE, "-n", NAMESPACE, ...sets, ...rest, "--timeout", `${Math.round(forMs / 1_000)}s`],
       { forMs: forMs + 10_000 },
@@ -214,12 +217,15 @@ let clients = 0;
 
 /** An idempotent producer with acks=all, and the check of its history (client.mjs). */
 export class Client {
-  /** @param login name of a Secret with ca.crt, username and password, and the port to log in at; null: in plain text, as nobody. `answerMs`: how long it waits for a broker that is silent; `spec`: more of the pod's own */
+  /** @param login name of a Secret with username, password, and ca.crt or a mechanism, and the host and port to log in at; null: in plain text, as nobody. `answerMs`: how long it waits for a broker that is silent; `spec`: more of the pod's own */
   static async start(options = {}) {
     const { replicas = 3, partitions = 6, rate = 60, bytes = 100, login = null, answerMs = 5_000, spec = {} } = options;
     const name = `client-${clients++}`;
     const env = {
-      BOOTSTRAP: login === null ? `${RELEASE}:9092` : `${RELEASE}.${NAMESPACE}.svc.cluster.local:${login.port}`,
+      BOOTSTRAP:
+        login === null
+          ? `${RELEASE}:9092`
+          : `${login.host ?? `${RELEASE}.${NAMESPACE}.svc.cluster.local`}:${login.port}`,
       ...(login === null ? {} : { LOGIN: "/login" }),
       TOPIC: name,
       PARTITIONS: partitions,

@@ -8,10 +8,11 @@ import { TEAMS } from "./scenarios-teams.mjs";
 import { NAMES } from "./scenarios-names.mjs";
 import { RUNBOOKS } from "./scenarios-runbooks.mjs";
 import { SCHEMAS } from "./scenarios-schemas.mjs";
+import { TAKEOVERS } from "./scenarios-takeover.mjs";
 import { UPGRADES } from "./scenarios-upgrades.mjs";
 import { SECURE } from "./secure.mjs";
 
-const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS, ...SCHEMAS };
+const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS, ...SCHEMAS, ...TAKEOVERS };
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -22,7 +23,7 @@ const { values: options, positionals } = parseArgs({
     list: { type: "boolean", default: false },
   },
 });
-const names = positionals.length > 0 ? positionals : Object.keys(SCENARIOS);
+const names = positionals.length > 0 ? positionals : Object.keys(SCENARIOS).filter((name) => !SCENARIOS[name].isByName);
 const unknown = names.filter((name) => SCENARIOS[name] === undefined);
 const say = (text) => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 

@@ -1,0 +1,130 @@
+/** A release with the objects, names, user and layout of Bitnami's Kafka chart, and real Apache Kafka in its pods. */
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { configured, POD_FILE } from "./bitnami.mjs";
+import { apply, k, NAMESPACE, RELEASE } from "./cluster.mjs";
+import { lab, run } from "./lab.mjs";
+
+export const KAFKA_VERSION = "3.9.2";
+const IMAGE = `localhost/bitnami-kafka:${KAFKA_VERSION}`;
+const CACHE =
+  process.env.KONTIKI_FOREIGN_CACHE ?? join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "kontiki-foreign");
+const LABELS = { "app.kubernetes.io/name": "kafka", "app.kubernetes.io/part-of": "kafka" };
+const ITS_OWN = "app.kubernetes.io/part-of=kafka";
+
+/** Of this machine's JDK, and the jars that the tests with real Kafka have fetched. */
+export async function loadKafkaImage() {
+  const jars = join(CACHE, `jars-${KAFKA_VERSION}`);
+  if (!existsSync(jars)) throw new Error(`there is no ${jars}: test/foreign/run.sh takeover fetches it`);
+  const folder = mkdtempSync(join(tmpdir(), "kontiki-image-"));
+  try {
+    const modules = "java.se,jdk.unsupported,jdk.management,jdk.crypto.ec";
+    await run("jlink", ["--add-modules", modules, "--output", `${folder}/java`], { forMs: 180_000 });
+    const added = [
+      `${folder}/java:/opt/java`,
+      `${jars}:/opt/kafka`,
+      ...["bitnami.mjs", "bitnami-pod.mjs"].map((file) => `${import.meta.dirname}/${file}:/app/${file}`),
+    ];
+    await lab(
+      [
+        ...["image", "--name", IMAGE, "--out", `${folder}/kafka.tar`, "--node", "--user", "1001:1001"],
+        ...["--bin", `${folder}/java/lib/libzip.so`, "--bin", "/bin/cat"], // the first for the libraries that it needs
+        ...added.flatMap((pair) => ["--add", pair]),
+        ...["--entrypoint", '["/usr/bin/node","/app/bitnami-pod.mjs"]'],
+      ],
+      { forMs: 180_000 },
+    );
+    await lab(["load", `${folder}/kafka.tar`], { forMs: 180_000 });
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function poolObjects(pool, replicas, text) {
+  const name = `${RELEASE}-${pool}`;
+  const labels = { ...LABELS, "app.kubernetes.io/component": pool === "broker" ? pool : "controller-eligible" };
+  const field = (variable, fieldPath) => ({ name: variable, valueFrom: { fieldRef: { fieldPath } } });
+  const container = {
+    name: "kafka",
+    image: IMAGE,
+    imagePullPolicy: "Never",
+    env: [
+      field("POD_NAME", "metadata.name"),
+      field("POD_NAMESPACE", "metadata.namespace"),
+      { name: "MIN_ID", value: pool === "broker" ? "100" : "0" },
+    ],
+    securityContext: {
+      runAsUser: 1001,
+      runAsGroup: 1001,
+      runAsNonRoot: true,
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ["ALL"] },
+    },
+    readinessProbe: { tcpSocket: { port: text.includes("listeners=CLIENT") ? 9092 : 9093 }, periodSeconds: 2 },
+    volumeMounts: [
+      { name: "data", mountPath: "/bitnami/kafka" },
+      { name: "configmaps", mountPath: "/configmaps" },
+      { name: "config", mountPath: dirname(POD_FILE) },
+    ],
+  };
+  const spec = {
+    enableServiceLinks: false,
+    terminationGracePeriodSeconds: 10,
+    securityContext: { fsGroup: 1001, fsGroupChangePolicy: "Always", seccompProfile: { type: "RuntimeDefault" } },
+    containers: [container],
+    volumes: [
+      { name: "configmaps", configMap: { name: `${name}-configuration` } },
+      { name: "config", emptyDir: {} },
+    ],
+  };
+  const claim = {
+    metadata: { name: "data" },
+    spec: { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "2Gi" } } },
+  };
+  return [
+    {
+      apiVersion: "v1",
+      kind: "ConfigMap",
+      metadata: { name: `${name}-configuration`, labels },
+      data: { "server.properties": text },
+    },
+    {
+      ...{ apiVersion: "v1", kind: "Service", metadata: { name: `${name}-headless`, labels } },
+      spec: { clusterIP: "None", publishNotReadyAddresses: true, selector: labels, ports: [{ port: 9092 }] },
+    },
+    {
+      ...{ apiVersion: "apps/v1", kind: "StatefulSet", metadata: { name, labels } },
+      spec: {
+        ...{
+          replicas,
+          serviceName: `${name}-headless`,
+          podManagementPolicy: "Parallel",
+          selector: { matchLabels: labels },
+        },
+        ...{ template: { metadata: { labels }, spec }, volumeClaimTemplates: [claim] },
+      },
+    },
+  ];
+}
+
+/** @param more lines of its settings. With `brokers`, the controllers are only that. */
+export async function installKafka({ controllers, brokers = 0, more }) {
+  const text = (roles) => configured({ name: RELEASE, namespace: NAMESPACE, voters: controllers, roles, more });
+  const selector = brokers === 0 ? LABELS : { ...LABELS, "app.kubernetes.io/component": "broker" };
+  const items = [
+    ...poolObjects("controller", controllers, text(brokers === 0 ? "controller,broker" : "controller")),
+    ...(brokers === 0 ? [] : poolObjects("broker", brokers, text("broker"))),
+    {
+      apiVersion: "v1",
+      kind: "Service",
+      metadata: { name: RELEASE, labels: LABELS },
+      spec: { selector, ports: [{ port: 9092 }] },
+    },
+  ];
+  await apply({ apiVersion: "v1", kind: "List", items });
+}
+
+/** As `helm uninstall` does: the claims stay. */
+export const uninstallKafka = () =>
+  k("delete", "statefulset,service,configmap", "-l", ITS_OWN, "--cascade=foreground", "--timeout=120s");
