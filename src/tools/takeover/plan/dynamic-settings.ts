@@ -12,7 +12,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import { LEAST, settingsFor } from "../../copy/settings.js";
 import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
-import { OF_LISTENERS } from "./survey-settings.js";
+import { OF_LISTENERS, SECRET_LOGINS } from "./survey-settings.js";
 
 const TOPIC_DEFAULTS: ReadonlyMap<string, string | null> = new Map(
   TOPIC_SETTINGS.map((setting) => [setting.name, setting.default]),
@@ -95,6 +95,7 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
     return null;
   };
   if (OF_LISTENERS.test(key)) return demandInFile(entry, key, given.trim(), check);
+  if (SECRET_LOGINS.test(key)) return refuseStoredLogins(entry, key, check);
   // It is carried over as the two limits that have replaced it.
   if (key === `log.${TIMESTAMP_DIFFERENCE}`) return null;
   const setting = brokerSetting(key);
@@ -128,6 +129,17 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
           `${key} was changed while Kafka ran, and is read at the start here: set ${key}=${value} on node ${ids}`,
       );
   }
+  return null;
+}
+
+/** With the file's value alone, a password that was withdrawn would work again. */
+function refuseStoredLogins({ name }: Kept, key: string, { findings }: Check): null {
+  findings.refuseFor(
+    name === "" ? "all brokers" : `broker ${name}`,
+    "stored-logins",
+    (names) =>
+      `${key} of ${names} was changed while Kafka ran, and is read from the file alone here: put that value into Kafka's file, restart Kafka, and remove the stored one with kafka-configs.sh --delete-config`,
+  );
   return null;
 }
 

@@ -1,7 +1,7 @@
 /** Reads all that one node has of Kafka: its folders and its copy of the metadata. It writes nothing. */
 import { createHash } from "node:crypto";
-import { isKafkas } from "../../../broker/log/directory/folder-owner.js";
-import { META_PROPERTIES, metaValues } from "../../../broker/log/directory/meta-properties.js";
+import { isKafkas, ownerOf } from "../../../broker/log/directory/folder-owner.js";
+import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { commaList, named } from "../../../platform/format/lists.js";
 import type { Disk } from "../../../platform/world/disk.js";
@@ -47,9 +47,8 @@ export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<So
   for (const { from: path } of allFolders(setup)) {
     const names = (await disk.list(path)).map(({ name }) => name);
     const meta = await readText(disk, `${path}/${META_PROPERTIES}`);
-    const values = metaValues(meta ?? "");
-    const owner = values.get("node.id") ?? values.get("broker.id");
-    folders.push({ path, names, meta, owner, clusterId: values.get("cluster.id") ?? null });
+    const { nodeId: owner, clusterId } = ownerOf({ path, names, meta });
+    folders.push({ path, names, meta, owner, clusterId });
   }
   const formatted = folders.filter(({ meta }) => meta !== null);
   const clusterId = formatted.find((folder) => folder.clusterId !== null)?.clusterId ?? null;

@@ -4,6 +4,7 @@ import { OPERATION_CODES, RESOURCE_CODES } from "../../../protocol/security/acl/
 import type { NamedEntity } from "../../../protocol/security/quotas/alteration.js";
 import { isScram, readCredential } from "../../../protocol/security/scram.js";
 import { KeptBuilder } from "../kept.js";
+import { SECRET_LOGINS } from "../plan/survey-settings.js";
 import type { Kept } from "../types.js";
 import { JsonNode, unreadable } from "./json.js";
 import { childrenOf, type Znode } from "./tree.js";
@@ -49,7 +50,8 @@ function configsIn(root: Znode, folder: string) {
 function readBrokers({ root, builder, notes }: Reading): void {
   for (const { name, values } of configsIn(root, "/config/brokers")) {
     for (const [key, value] of values) {
-      if (!ENCRYPTED.test(value)) builder.setting("broker", name === DEFAULT ? "" : name, key, value);
+      if (!ENCRYPTED.test(value) || SECRET_LOGINS.test(key))
+        builder.setting("broker", name === DEFAULT ? "" : name, key, value);
       else
         notes.push(
           `not carried over: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: put it into the broker's own settings)`,

@@ -217,8 +217,15 @@ describe("dynamic settings", () => {
     expect(codesOf(storing(entry))).toContain("invalid-setting");
   });
 
-  test("that decide who is let in have to be in the node's file", () => {
-    const values = { "listener.name.external.ssl.client.auth": "required" };
+  test.each(["plain.sasl.jaas.config", "ssl.truststore.certificates"])("such as %s are refused unseen", (key) => {
+    const surveys = storing(kept("broker", "1", { [`listener.name.external.${key}`]: "hunter2" }));
+    expect(codesOf(surveys)).toEqual(["stored-logins"]);
+  });
+
+  test.each([
+    { "listener.name.external.ssl.client.auth": "required" },
+    { "listener.name.external.ssl.truststore.location": "/etc/kafka/fewer.jks" },
+  ])("that decide who is let in have to be in the node's file", (values) => {
     const more = { kept: [kept("broker", "1", values)] };
     expect(codesOf(one({}, {}, more))).toEqual(["setting-differs"]);
     expect(codesOf(one({}, values, more))).toEqual([]);

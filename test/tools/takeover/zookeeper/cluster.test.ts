@@ -59,6 +59,11 @@ test("names are decoded, and only the plain <default> is the default", () => {
   ]);
 });
 
+test("encrypted users of JAAS are passed on, for the plan to refuse them", () => {
+  const values = { "listener.name.a.plain.sasl.jaas.config": "encryptedPassword:c2VjcmV0" };
+  expect(read({ "/config/brokers/1": config(values) }).kept[0]).toEqual({ type: "broker", name: "1", values });
+});
+
 test("an encrypted password is named in a note, and neither kept nor shown", () => {
   const password = "cipherAlgorithm:AES/CBC/PKCS5Padding,encryptedPassword:c2VjcmV0,iterations:4096";
   const { kept, notes } = read({
