@@ -77,6 +77,7 @@ export class Model {
       readonly patienceMs?: number;
       /** Its build's newest feature level. */
       readonly reads?: number;
+      readonly previousBrokerEpoch?: bigint;
     } = {},
   ): Registering {
     return {
@@ -87,7 +88,7 @@ export class Model {
       nodePort: { host: "h", port: 1 },
       rack: options.rack ?? null,
       cordoned: options.cordoned === true,
-      previousBrokerEpoch: -1n,
+      previousBrokerEpoch: options.previousBrokerEpoch ?? -1n,
       cleanShutdown: false,
       clusterId: "c",
       features: { min: 1, max: options.reads ?? FEATURE_LEVEL },

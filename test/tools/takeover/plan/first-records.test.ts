@@ -11,7 +11,7 @@ import { conditionOf, isConditionId } from "../../../../src/controller/metadata/
 import type { NodeId } from "../../../../src/platform/base/ids.js";
 import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { firstRecords } from "../../../../src/tools/takeover/plan/first-records.js";
-import type { PlannedPartition, TakeoverPlan } from "../../../../src/tools/takeover/types.js";
+import { FIRST_BROKER_EPOCH, type PlannedPartition, type TakeoverPlan } from "../../../../src/tools/takeover/types.js";
 import { directory, Model } from "../../../controller/coordination/model.js";
 import { cluster, idOf, ids, log, partition, planOf, survey, three, topic } from "./surveys.js";
 
@@ -83,7 +83,12 @@ test("only a planned replica with its built disk leads, and as soon as the first
       if (registered.has(id)) {
         model.unfence(id);
         up.add(id);
-      } else expect(model.register(id, { disk: emptied.includes(id) ? 1 : 0 }).ok).toBe(true);
+      } else {
+        const disk = emptied.includes(id) ? 1 : 0;
+        // One that was left out gets in with folders that a takeover has just built, and not with a disk that has run.
+        if (without.includes(id)) expect(model.register(id, { disk }).ok).toBe(false);
+        expect(model.register(id, { disk, previousBrokerEpoch: FIRST_BROKER_EPOCH }).ok).toBe(true);
+      }
       registered.add(id);
       checkImage(model.image);
       eachPartition(model, plan, (p, planned) => {
