@@ -21,8 +21,8 @@ fetch_row() {
 }
 
 if [ "${1:-}" = measure ]; then
-  fetch_row 4.3-kraft-stopped && exec node takeover/measure.mjs "${@:2}"
-  exit 0
+  have fincore util-linux-extra || { echo "there is no fincore, and none can be installed"; exit 1; }
+  exec node takeover/measure.mjs "${@:2}"
 fi
 
 classes=$(mktemp -d)

@@ -3,7 +3,7 @@
  *
  *   test/foreign/takeover.sh measure [GB, 10] [segment.bytes, Kafka's default]
  *
- * It needs room for twice the data. With the default segments none is closed, so that all has to be copied.
+ * It needs room for twice the data, and `fincore`, which tells how much of the logs is in the page cache.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -70,6 +70,13 @@ function note(name, ...steps) {
   console.error(name, ...figures.map(({ figure }) => figure));
 }
 
+function cachedPercent() {
+  const words = [site.logDirs(1)[0], "-name", "*.log", "-exec", "fincore", "-bnr", "-o", "RES,SIZE", "{}", "+"];
+  const files = execFileSync("find", words, { encoding: "utf8" }).trim().split("\n");
+  const sum = (column) => files.reduce((all, line) => all + Number(line.split(" ")[column]), 0);
+  return Math.round((100 * sum(0)) / sum(1));
+}
+
 const start = (how) => seconds(() => (site[how](), acknowledges(1)));
 
 /** Kafka runs before and after, and its own restart on the same folders is measured too. */
@@ -78,8 +85,15 @@ async function takeOver(name, signal, { isCold = false } = {}) {
   execFileSync("sync", ["-f", site.folder]); // A cluster that has run for a while has little that is not on its disk.
   const stop = await seconds(() => site.stopNodes(signal));
   if (isCold) execFileSync("find", [site.folder, "-name", "*.log", "-exec", "dd", "if={}", "iflag=nocache", "count=0", "status=none", ";"]); // prettier-ignore
+  const cached = cachedPercent();
   const work = await seconds(() => kontiki("takeover", "--config", site.config(1)));
-  note(name, stop, work, await start("startKontiki"), await seconds(() => acknowledges(PARTITIONS)));
+  note(
+    `${name}, ${cached} % cached`,
+    stop,
+    work,
+    await start("startKontiki"),
+    await seconds(() => acknowledges(PARTITIONS)),
+  );
   if ((await records()) <= had + PARTITIONS) throw new Error("records are missing after the takeover");
   await site.stopNodes("SIGTERM");
   await kontiki("takeover", "undo", "--yes", "--config", site.config(1));
@@ -96,18 +110,21 @@ try {
   const amount = ["--num-records", (GB * 1e9) / RECORD_BYTES, "--record-size", RECORD_BYTES, "--throughput", -1];
   await site.tool("ProducerPerformance", "--topic", topic, ...amount, "--bootstrap-server", site.servers());
 
-  await takeOver("takeover, warm cache", "SIGTERM");
-  await takeOver("takeover, cold cache", "SIGTERM", { isCold: true });
-  await takeOver("takeover after kill -9, warm", "SIGKILL");
+  await takeOver("takeover", "SIGTERM");
+  await takeOver("takeover", "SIGTERM", { isCold: true });
+  await takeOver("takeover after kill -9", "SIGKILL");
 
   target = await Nodes.start(join(site.folder, "target"), 1, {}, { kafka: false });
-  const copy = await seconds(() => kontiki("copy", "--from", site.servers(), "--bootstrap", target.brokers[0]));
+  const cached = cachedPercent();
+  const copy = await seconds(() =>
+    kontiki("copy", "--topic", topic, "--from", site.servers(), "--bootstrap", target.brokers[0]),
+  );
   if ((await records(target.brokers)) !== (await records())) throw new Error("records are missing after the copy");
   console.log(`${GB} GB in ${PARTITIONS} partitions, records of ${RECORD_BYTES} bytes, segments of ${SEGMENT_BYTES}`);
   console.log(
     table(["SECONDS", "KAFKA STOPS", "TAKEOVER", "FIRST RECORD", "SUM", "THEN ALL PARTITIONS", "LOAD"], rows),
   );
-  console.log(`kontiki copy, while Kafka runs: ${copy.toFixed(1)} s`);
+  console.log(`kontiki copy, while Kafka runs, ${cached} % cached: ${copy.toFixed(1)} s`);
 } catch (error) {
   console.error(error, site.tail());
   process.exitCode = 1;
