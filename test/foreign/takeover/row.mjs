@@ -30,6 +30,7 @@ class Row {
     const { row, site } = this;
     await this.#fill();
     const before = await this.#read("before");
+    if (!before.get("records read_committed").has("ancient-0@0")) throw new Error("Kafka has deleted its old records");
     const acknowledged = (await this.client("acknowledged")).split(" ");
     await site.stopNodes(this.signal, row);
     if (row.fromFiles) await site.stopZooKeeper(this.signal);

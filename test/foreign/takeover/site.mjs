@@ -124,7 +124,8 @@ export class Site {
       ...(isBroker && this.#logins()),
       "super.users": "User:ANONYMOUS",
       "log.dirs": this.logDirs(id).join(","),
-      "log.retention.hours": -1,
+      // With the hours alone, Kafka 3.6 itself deletes old records of this cluster, while it describes no limit.
+      [parseFloat(this.shape.version) < 3.9 ? "log.retention.ms" : "log.retention.hours"]: -1,
       ...(!hasDefaults && PROMPT),
       "auto.create.topics.enable": false,
       "group.initial.rebalance.delay.ms": 0,
