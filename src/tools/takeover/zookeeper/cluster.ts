@@ -101,7 +101,7 @@ function running(root: Znode, isKontiki: boolean): Refusal[] {
   const ids = readBrokers(root, paths.BROKERS).map(({ id }) => id);
   if (ids.length === 0) return [];
   const who = ids.length === 1 ? `broker ${ids.join()} is` : `brokers ${ids.join(", ")} are`;
-  const message = `${isKontiki ? "Kontiki" : "Kafka"} still runs, since ${who} registered in ZooKeeper: stop all brokers, and leave ZooKeeper running`;
+  const message = `${isKontiki ? "Kontiki" : "Kafka"} still runs, since ${who} registered in ZooKeeper: stop all brokers, and leave ZooKeeper running. One that was killed stays registered until its session ends`;
   return [{ code: "kafka-running", message }];
 }
 
