@@ -169,6 +169,7 @@ function servicesOf(reached: string[]): BrokerServices {
     ),
     authorizer: ALLOW_ALL,
     peers: { linkState: () => "no-peer" },
+    reporting: { reports: null },
     transactions: {
       find: (id: string) => {
         reached.push(id);
