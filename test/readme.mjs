@@ -331,6 +331,7 @@ function checkCommand(words) {
     paths = names.map((name) => [...paths[0], name]);
   }
   if (paths[0].join(" ") === "backup") paths = [["backup", "create"]]; // Its help says that it is short for that.
+  if (paths[0].join(" ") === "takeover") paths = [["takeover", "run"]]; // So does this one's.
   for (const option of rest.filter((word) => word.startsWith("--"))) {
     for (const path of paths)
       if (!helpOf(path).options.has(option)) throw new Error(`${path.join(" ")} has no option ${option}`);
@@ -343,6 +344,7 @@ function checkSpoken(code) {
   if (code.startsWith("kontiki ") && words.includes("|")) return checkSpoken(code.split(" | ")[0]);
   if (/^npm (install|pack)\b/.test(code)) return false; // done for the program, and by test/e2e/installed.e2e.test.ts
   if (code === "--detectOpenHandles") return false; // Jest's
+  if (code === "takeover.json") return false; // in a node's folder
   if (/^kontiki\/\w+$/.test(code)) createRequire(join(clone, "package.json")).resolve(code);
   else if (code.startsWith("npm ")) {
     const name = words[1] === "run" ? words[2] : words[1];
