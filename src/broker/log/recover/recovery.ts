@@ -138,7 +138,10 @@ class Recovery {
       clean || plan.cacheIsWhole ? point : trustedIndex(this.#folder, this.#segments, point),
       damagedIndex(this.#folder, this.#segments),
     );
-    const usable = plan.everything ? [] : this.#folder.snapshots.filter((at) => at >= first && at <= trusted);
+    // The snapshot at the first segment spares no scan, and is all that is left of the batches before it.
+    const usable = this.#folder.snapshots.filter(
+      (at) => at === first || (!plan.everything && at > first && at <= trusted),
+    );
     const snapshot = loadSnapshot(this.services.disk, this.#folder.path, usable, this.options.nowMs);
     const from = snapshot?.offset ?? first;
     this.#producers = snapshot?.producers ?? new Producers();
