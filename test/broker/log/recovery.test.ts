@@ -396,6 +396,20 @@ describe("restarts", () => {
     expect((await reopened(disk)).log.end).toBe(7);
   });
 
+  test("a producer whose batches were all deleted is known after a crash, whatever the recovery point", async () => {
+    const { disk, life, directory, log } = await prepared(1);
+    await directory.checkpoint();
+    append(log, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+    await synced(log);
+    const point = Buffer.from(disk.file("data/recovery-point-offset-checkpoint"));
+    await log.closeSegment();
+    await log.deleteBelow(log.end);
+    life.kill();
+    disk.damage("data/recovery-point-offset-checkpoint", () => point);
+    const { log: again } = await reopened(disk);
+    expect([again.start, again.end, again.parts.state.producers.size]).toEqual([3, 3, 1]);
+  });
+
   test("a failed sync costs the other logs of the disk nothing that they had synced", async () => {
     const { disk, life, directory, log } = await prepared(3);
     const other = await openLog(directory, {}, { partition: 1 });
