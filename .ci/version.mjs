@@ -5,6 +5,7 @@ export const VERSIONED = [
   "README.md",
   "docs/start/local.md",
   "docs/start/kubernetes.md",
+  "docs/start/takeover.md",
   "deploy/README.md",
   "deploy/Dockerfile",
   "deploy/chart/Chart.yaml",
