@@ -4,12 +4,20 @@
  *     send() ──▶ correlation id, frame, deadline ──▶ broker ──▶ responses, in the order of requests ──▶ callbacks
  *
  * Any number of requests may be in flight. A lost connection is not reopened.
+ *
+ * A request times out on lack of progress, never on its total duration. Progress is any received byte, or the upload of
+ * the oldest request. Uploads of later requests do not count: the kernel of a frozen broker still acknowledges them.
  */
 import type { BufferPool } from "../../platform/base/buffer-pool.js";
 import { decodeResponse, encodeRequestFrame, FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
 import type { Message } from "../../protocol/wire/schema.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { Connection, ConnectionEnd, Network } from "../../platform/world/network.js";
+
+/** Smaller requests fit TCP's initial window, so their upload is not monitored. */
+const LARGE_REQUEST_BYTES = 8 * 1024;
+/** Upload progress raises no event. It is polled this many times per timeout. */
+const UPLOAD_POLLS = 20;
 
 /**
  * The network's reasons, and ours: no response in time, bytes that are no response to the oldest request, and a TLS alert in answer to plain text.
@@ -53,7 +61,11 @@ export interface ConnectionOptions {
 
 interface InFlight {
   readonly correlationId: number;
-  readonly timer: Timer | null;
+  readonly sentMs: number;
+  readonly timeoutMs: number;
+  /** For a large request: the position in the outgoing stream at which it ends. Otherwise 0. */
+  readonly uploadEnd: number;
+  timer: Timer | null;
   /** Null once its deadline has passed. */
   respond: ((frame: Uint8Array) => void) | null;
   readonly fail: (error: ConnectionLost) => void;
@@ -68,6 +80,11 @@ export class BrokerConnection {
   readonly #inFlight: InFlight[] = [];
   readonly #splitter: FrameSplitter;
   #responses = 0;
+  #receivedBytes = 0;
+  #writtenBytes = 0;
+  /** Of `#writtenBytes`, how many had reached the broker at the last poll. */
+  #uploadedBytes = 0;
+  #progressMs = -Infinity;
   #lost: { readonly reason: LossReason; readonly detail: string } | null = null;
 
   /** To be made in the turn in which the connection was opened. */
@@ -106,6 +123,16 @@ export class BrokerConnection {
     return this.#splitter.isWithinFrame;
   }
 
+  /** Includes incomplete responses. */
+  get receivedBytes(): number {
+    return this.#receivedBytes;
+  }
+
+  /** When a byte was last received, or an upload was last seen to advance. */
+  get progressMs(): number {
+    return this.#progressMs;
+  }
+
   /** @throws ConnectionLost, ProtocolError for a response that cannot be decoded */
   request<Q, QIn, R, RIn>(
     request: Message<Q, QIn>,
@@ -120,7 +147,7 @@ export class BrokerConnection {
   /**
    * The same without a promise. One of the callbacks is called, once.
    *
-   * @param timeoutMs  Infinity: it waits for as long as the connection lasts
+   * @param timeoutMs  longest time without progress. Infinity: it waits for as long as the connection lasts
    * @param onResponse `frame` is what the body's byte fields point into
    */
   send<Q, QIn, R, RIn>(
@@ -135,9 +162,13 @@ export class BrokerConnection {
     if (this.#lost !== null) return onError(this.#loss(this.#lost, false));
     const correlationId = ++this.#correlationId;
     const frame = this.#encode(request, version, value, correlationId);
+    const bytes = sizeOf(frame);
     const one: InFlight = {
       correlationId,
-      timer: timeoutMs === Infinity ? null : this.clock.after(timeoutMs, () => this.#late(one, timeoutMs)),
+      sentMs: this.clock.nowMs(),
+      timeoutMs,
+      uploadEnd: bytes < LARGE_REQUEST_BYTES ? 0 : this.#writtenBytes + bytes,
+      timer: null,
       respond: (bytes) => {
         let body: R;
         try {
@@ -151,19 +182,20 @@ export class BrokerConnection {
       fail: onError,
     };
     this.#inFlight.push(one);
-    this.connection.write(frame);
+    if (timeoutMs !== Infinity) this.#scheduleCheck(one, timeoutMs);
+    this.#write(frame);
   }
 
   /** Sends a request that has no response: Produce with acks=0. @returns false if the connection has ended */
   sendOneWay<Q, QIn>(request: Message<Q, QIn>, version: number, value: QIn): boolean {
     if (this.#lost !== null) return false;
-    this.connection.write(this.#encode(request, version, value, ++this.#correlationId));
+    this.#write(this.#encode(request, version, value, ++this.#correlationId));
     return true;
   }
 
   /** Sends a frame that is no request, unless the connection has ended. */
   sendFrame(parts: readonly Uint8Array[]): void {
-    if (this.#lost === null) this.connection.write(parts);
+    if (this.#lost === null) this.#write(parts);
   }
 
   /** Nothing of this response is used any more. */
@@ -185,8 +217,15 @@ export class BrokerConnection {
     return encodeRequestFrame(request, version, { correlationId, clientId: this.options.clientId }, value);
   }
 
+  #write(parts: readonly Uint8Array[]): void {
+    this.#writtenBytes += sizeOf(parts);
+    this.connection.write(parts);
+  }
+
   #receive(chunk: Uint8Array): void {
-    if (this.#responses === 0 && isTlsAlert(chunk)) return this.#close("speaks-tls");
+    if (this.#receivedBytes === 0 && isTlsAlert(chunk)) return this.#close("speaks-tls");
+    this.#receivedBytes += chunk.length;
+    this.#progressMs = this.clock.nowMs();
     try {
       for (const frame of this.#splitter.push(chunk)) {
         if (this.#lost !== null) return; // a callback has closed it
@@ -212,8 +251,28 @@ export class BrokerConnection {
     one.respond?.(frame);
   }
 
-  #late(one: InFlight, timeoutMs: number): void {
-    const loss = { reason: "no-response", detail: `within ${seconds(timeoutMs)} s` } as const;
+  #scheduleCheck(one: InFlight, leftMs: number): void {
+    const isUploading = this.#uploadedBytes < one.uploadEnd;
+    const delayMs = isUploading ? Math.min(leftMs, one.timeoutMs / UPLOAD_POLLS) : leftMs;
+    one.timer = this.clock.after(delayMs, () => this.#checkProgress(one));
+  }
+
+  #checkProgress(one: InFlight): void {
+    this.#pollUpload();
+    const leftMs = Math.max(one.sentMs, this.#progressMs) + one.timeoutMs - this.clock.nowMs();
+    if (leftMs >= 1) this.#scheduleCheck(one, leftMs);
+    else this.#late(one);
+  }
+
+  #pollUpload(): void {
+    if (this.#uploadedBytes >= (this.#inFlight[0]?.uploadEnd ?? 0)) return;
+    const uploaded = this.#writtenBytes - (this.connection.unacknowledgedBytes?.() ?? this.connection.queuedBytes());
+    if (uploaded > this.#uploadedBytes) this.#progressMs = this.clock.nowMs();
+    this.#uploadedBytes = uploaded;
+  }
+
+  #late(one: InFlight): void {
+    const loss = { reason: "no-response", detail: `within ${seconds(one.timeoutMs)} s` } as const;
     if (this.options.lateResponse !== "skip") return this.#close(loss.reason, loss.detail);
     one.respond = null; // it stays in its place, since responses are matched in order
     one.fail(this.#loss(loss));
@@ -239,6 +298,8 @@ export class BrokerConnection {
     return new ConnectionLost(reason, detail, sent, this.#responses);
   }
 }
+
+const sizeOf = (parts: readonly Uint8Array[]): number => parts.reduce((sum, part) => sum + part.length, 0);
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1).replace(".0", "");
 

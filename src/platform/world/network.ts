@@ -84,6 +84,11 @@ export interface Connection {
   write(parts: readonly Uint8Array[], release?: () => void): boolean;
   /** Bytes queued and not yet taken by the kernel. */
   queuedBytes(): number;
+  /**
+   * Estimate of the bytes written from memory that have not reached the peer. Unlike `queuedBytes`, it falls during a
+   * large write. Costs a system call.
+   */
+  unacknowledgedBytes?(): number;
   /** Stops delivery of data (back-pressure to the sender) until resume. */
   pause(): void;
   resume(): void;

@@ -19,6 +19,8 @@ class Stage {
   readonly connection: BrokerConnection;
   readonly outcomes: string[] = [];
   isDestroyed = false;
+  /** Written bytes that the link has not carried yet. */
+  unacknowledged = 0;
   #nowMs = 0;
   #timers: { readonly atMs: number; readonly fire: () => void }[] = [];
   readonly #requests: number[] = [];
@@ -27,19 +29,22 @@ class Stage {
   end: (end: ConnectionEnd) => void = () => undefined;
 
   constructor(options: Partial<ConnectionOptions> = {}) {
-    const clock: Pick<Clock, "after"> = {
+    const clock: Pick<Clock, "after" | "nowMs"> = {
+      nowMs: () => this.#nowMs,
       after: (delayMs, fire) => {
         const timer = { atMs: this.#nowMs + delayMs, fire };
         this.#timers.push(timer);
         return { cancel: () => void (this.#timers = this.#timers.filter((one) => one !== timer)) };
       },
     };
-    const socket: Pick<Connection, "onData" | "onEnd" | "onFinish" | "onDrain" | "write" | "destroy"> = {
+    const socket: Partial<Connection> = {
+      unacknowledgedBytes: () => this.unacknowledged,
       onData: (callback) => void (this.#deliver = callback),
       onEnd: (callback) => void (this.end = callback),
       onFinish: () => undefined,
       onDrain: () => undefined,
       write: (parts) => {
+        this.unacknowledged += Buffer.concat(parts).length;
         for (const frame of this.#splitter.push(Buffer.concat(parts)))
           this.#requests.push(decodeRequestHeader(frame).correlationId);
         return true;
@@ -54,12 +59,12 @@ class Stage {
   }
 
   /** What becomes of it is noted under this name. */
-  request(name: string, timeoutMs = TIMEOUT_MS): void {
+  request(name: string, timeoutMs = TIMEOUT_MS, bytes = 1): void {
     this.connection.send(
       HeartbeatRequest,
       HeartbeatResponse,
       VERSION,
-      { groupId: name, generationId: 1, memberId: "m" },
+      { groupId: name, generationId: 1, memberId: "m".repeat(bytes) },
       timeoutMs,
       ({ errorCode }) => void this.outcomes.push(`${name}: ${errorCode}`),
       (error) =>
@@ -189,4 +194,50 @@ test("one-way requests take a number, and no response is expected", () => {
   expect(stage.outcomes).toEqual(["b: 1"]);
   stage.connection.close();
   expect(stage.connection.sendOneWay(HeartbeatRequest, VERSION, beat)).toBe(false);
+});
+
+test("a response that keeps arriving does not time out, nor does the request behind it", () => {
+  const stage = new Stage();
+  stage.request("a");
+  stage.request("b");
+  for (const byte of Buffer.concat([stage.response(0), stage.response(1)])) {
+    stage.pass(TIMEOUT_MS - 1);
+    stage.receive(Buffer.of(byte));
+  }
+  expect([stage.outcomes, stage.timers]).toEqual([["a: 0", "b: 1"], 0]);
+});
+
+test("a response that stops arriving times out one timeout after its last byte", () => {
+  const stage = new Stage();
+  stage.request("a");
+  stage.pass(400);
+  stage.receive(stage.response(0).subarray(0, 6));
+  stage.pass(TIMEOUT_MS - 1);
+  expect(stage.outcomes).toEqual([]);
+  stage.pass(1);
+  expect(stage.outcomes).toEqual(["a: connection lost: no-response within 1 s"]);
+});
+
+test("an upload and the request behind it time out only when the upload stops", () => {
+  const stage = new Stage();
+  stage.request("a", TIMEOUT_MS, 30_000);
+  stage.request("b");
+  for (let i = 0; i < 20; i++) {
+    stage.unacknowledged -= 1_000;
+    stage.pass(TIMEOUT_MS / 2);
+  }
+  stage.pass(TIMEOUT_MS - 1);
+  expect(stage.outcomes).toEqual([]);
+  stage.pass(1);
+  expect([stage.outcomes.length, stage.timers]).toEqual([2, 0]);
+});
+
+test("later requests that a frozen broker's kernel accepts do not extend the timeout of the oldest", () => {
+  const stage = new Stage();
+  for (let i = 0; i < 21; i++) {
+    stage.request("a", TIMEOUT_MS, 30_000);
+    stage.unacknowledged = 0;
+    stage.pass(TIMEOUT_MS / 20);
+  }
+  expect(stage.connection.isOpen).toBe(false);
 });

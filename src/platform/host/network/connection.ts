@@ -11,6 +11,7 @@ import type { Life } from "../process/life.js";
 import { plainHost } from "./listening.js";
 import { connectionEnd } from "./network-fault.js";
 import { setImmediate } from "../real-timers.js";
+import { unacknowledgedBytes } from "./unacknowledged.js";
 
 interface Batch {
   readonly bytes: number;
@@ -116,6 +117,10 @@ export class HostConnection implements Connection {
 
   queuedBytes(): number {
     return this.#queuedBytes;
+  }
+
+  unacknowledgedBytes(): number {
+    return this.#partsBytes + unacknowledgedBytes(this.socket);
   }
 
   pause(): void {

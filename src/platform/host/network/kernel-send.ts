@@ -142,12 +142,18 @@ class SentPages {
 
   #forgetArrived(): void {
     const { bytesRead, bytesWritten, writableLength } = this.socket;
-    const left = new Int32Array(1);
-    if (systemCalls()?.ioctl(this.descriptor, UNACKNOWLEDGED, left) !== 0) return;
-    const acknowledged = this.#bytes + bytesWritten - writableLength - (left[0] ?? 0);
+    const left = kernelQueueBytes(this.descriptor);
+    if (left === null) return;
+    const acknowledged = this.#bytes + bytesWritten - writableLength - left;
     for (const [inode, { sentBytes, receivedBytes }] of this.#files)
       if (sentBytes <= acknowledged && receivedBytes !== bytesRead) this.#files.delete(inode);
   }
+}
+
+/** Bytes in a socket's send buffer that the peer has not acknowledged; null if the system does not report them. */
+export function kernelQueueBytes(descriptor: number): number | null {
+  const bytes = new Int32Array(1);
+  return systemCalls()?.ioctl(descriptor, UNACKNOWLEDGED, bytes) === 0 ? (bytes[0] ?? 0) : null;
 }
 
 /** Resets connections with bytes of this file from `from` on in flight, before these change. Their clients retry. */
