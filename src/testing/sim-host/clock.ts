@@ -19,6 +19,9 @@ export interface ClockSegment {
 export class MachineClock {
   /** History of its wall clock: one segment for each change. */
   readonly segments: ClockSegment[] = [];
+  /** How often it has resumed from a suspend. Timers set before that are scheduled too early. */
+  resumes = 0;
+  #suspended = false;
   #rate = 1;
   #sinceMs: number; // true time at which the rate last changed
   #baseMs: number; // monotonic time then
@@ -39,6 +42,10 @@ export class MachineClock {
 
   /** Monotonic time at a true time. */
   monotonicMs(trueMs: number): number {
+    return this.#suspended ? this.#baseMs : this.#runningMs(trueMs);
+  }
+
+  #runningMs(trueMs: number): number {
     return this.#baseMs + (trueMs - this.#sinceMs) * this.#rate;
   }
 
@@ -49,7 +56,7 @@ export class MachineClock {
   /** The first true time at which the monotonic clock shows at least `monotonicMs`. */
   trueMs(monotonicMs: number): number {
     let at = this.#sinceMs + (monotonicMs - this.#baseMs) / this.#rate;
-    while (this.monotonicMs(at) < monotonicMs) at += NANOSECOND_MS; // rounding must not make a timer early
+    while (this.#runningMs(at) < monotonicMs) at += NANOSECOND_MS; // rounding must not make a timer early
     return at;
   }
 
@@ -65,6 +72,19 @@ export class MachineClock {
       if (event.deadlineMs !== null && owns(event)) event.atMs = Math.max(nowMs, this.trueMs(event.deadlineMs));
       return event;
     });
+  }
+
+  /** Stops monotonic time at its value of that true time. Wall time continues. */
+  suspend(trueMs: number): void {
+    this.#baseMs = this.monotonicMs(trueMs);
+    this.#suspended = true;
+  }
+
+  resume(): void {
+    if (!this.#suspended) return;
+    this.#suspended = false;
+    this.#sinceMs = this.scheduler.nowMs;
+    this.resumes++;
   }
 
   /** Wall time jumps; monotonic time does not. */
@@ -128,11 +148,17 @@ export class SimClock implements Clock {
   #after(delayMs: number, fn: () => void): Timer {
     const { thread } = this.life;
     const deadlineMs = this.machine.monotonicMs(thread.nowMs) + Math.max(LEAST_MS, delayMs);
+    let { resumes } = this.machine;
     const fire = () => {
+      if (resumes !== this.machine.resumes) {
+        resumes = this.machine.resumes;
+        event = thread.scheduler.at(this.machine.trueMs(deadlineMs), thread, fire, deadlineMs);
+        return;
+      }
       this.open--;
       this.life.run(fn);
     };
-    const event = thread.scheduler.at(this.machine.trueMs(deadlineMs), thread, fire, deadlineMs);
+    let event = thread.scheduler.at(this.machine.trueMs(deadlineMs), thread, fire, deadlineMs);
     this.open++;
     return {
       cancel: () => {

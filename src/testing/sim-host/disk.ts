@@ -4,7 +4,7 @@ import { bytesTotal } from "../../platform/base/bytes.js";
 import type { FileContent } from "./file-content.js";
 import { never } from "../../platform/world/lifetime.js";
 import type { Life } from "./life.js";
-import type { MachineDisk } from "./machine-disk.js";
+import type { DiskWork, MachineDisk } from "./machine-disk.js";
 
 /** Fills a buffer while an asynchronous read into it is pending. */
 const PENDING_READ = 0xb3;
@@ -63,7 +63,7 @@ export class SimDisk implements Disk {
   }
 
   readFile(name: string): Promise<Uint8Array | null> {
-    return this.machine.later(this.life, "read", () => {
+    return this.#later("read", name, () => {
       const path = this.#at(name);
       this.machine.admitRead(this.machine.volume(path), path);
       return this.machine.tree.findFile(path)?.bytes() ?? null;
@@ -71,11 +71,11 @@ export class SimDisk implements Disk {
   }
 
   exists(name: string): Promise<boolean> {
-    return this.machine.later(this.life, "read", () => this.machine.tree.find(this.#at(name)) !== null);
+    return this.#later("read", name, () => this.machine.tree.find(this.#at(name)) !== null);
   }
 
   list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
-    return this.machine.later(this.life, "read", () => {
+    return this.#later("read", name, () => {
       const folder = this.machine.tree.find(this.#at(name));
       if (folder?.kind !== "directory") return [];
       return [...folder.entries]
@@ -131,7 +131,7 @@ export class SimDisk implements Disk {
     const path = resolvePath(this.#root, name);
     const folder = machine.tree.find(path ?? "/");
     const covered = folder?.kind === "directory" ? machine.tree.beginSync(folder) : [];
-    return machine.later(this.life, "sync", () => {
+    return machine.later(this.life, "sync", path ?? "/", () => {
       if (path === null || folder?.kind !== "directory") throw new DiskFault("missing", name, "no such folder");
       const outcome = machine.syncOutcome(folder.volume);
       if (outcome === "fail") {
@@ -146,19 +146,23 @@ export class SimDisk implements Disk {
   }
 
   lock(name: string): Promise<DiskLock | null> {
-    return this.machine.later(this.life, "read", () => this.machine.lock(this.life, this.#at(name)));
+    return this.#later("read", name, () => this.machine.lock(this.life, this.#at(name)));
   }
 
   freeBytes(name: string): Promise<number> {
-    return this.machine.later(this.life, "read", () => this.#space(name).freeBytes);
+    return this.#later("read", name, () => this.#space(name).freeBytes);
   }
 
   space(name: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    return this.machine.later(this.life, "read", () => this.#space(name));
+    return this.#later("read", name, () => this.#space(name));
   }
 
   bootId(): Promise<string> {
-    return this.machine.later(this.life, "read", () => this.machine.bootId);
+    return this.machine.later(this.life, "read", "/", () => this.machine.bootId);
+  }
+
+  #later<T>(work: DiskWork, name: string, act: () => T): Promise<T> {
+    return this.machine.later(this.life, work, resolvePath(this.#root, name) ?? "/", act);
   }
 
   #space(name: string): { readonly freeBytes: number; readonly totalBytes: number } {
@@ -167,7 +171,7 @@ export class SimDisk implements Disk {
   }
 
   #change(name: string, act: (path: string) => void): Promise<void> {
-    return this.machine.later(this.life, "names", () => {
+    return this.#later("names", name, () => {
       const path = this.#at(name);
       this.machine.admitWrite(this.life, this.machine.volume(path), path);
       act(path);
@@ -313,7 +317,7 @@ class SimFile implements DiskFile {
 
   #awaited<T>(work: "read" | "sync", act: () => T): Promise<T> {
     this.#underWay++;
-    return this.machine.later(this.life, work, () => {
+    return this.machine.later(this.life, work, this.path, () => {
       this.#underWay--;
       if (!this.#open) this.#release();
       return act();

@@ -5,7 +5,14 @@ import { addressText } from "../../platform/world/address.js";
 import { NetworkFault, type NetworkFaultCode, NoSuchName, type Remote } from "../../platform/world/network.js";
 import type { KnownNames } from "../../platform/world/known-names.js";
 import type { Life } from "./life.js";
-import { Link, type LinkFaults, type NetworkFaultEffect, NO_LINK_FAULTS, type Station } from "./links.js";
+import {
+  Link,
+  type LinkFaults,
+  type LinkShape,
+  type NetworkFaultEffect,
+  NO_LINK_FAULTS,
+  type Station,
+} from "./links.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 import { type Keepalive, Socket, type Watch } from "./socket.js";
@@ -35,6 +42,8 @@ export interface Dial {
   /** The kernel accepts byte connections; an rpc stream opens once the serving process has accepted it. */
   readonly kind: Bound["kind"];
   readonly hello: string;
+  /** Streams between two machines with the same name here share one TCP connection. Left out: it has its own. */
+  readonly connection?: string;
   readonly keepalive: Keepalive;
   readonly timeoutMs: number;
   /** Exactly one of these is called, once, on the dialler's thread. */
@@ -49,7 +58,8 @@ export class Fabric {
   readonly #links = new Map<string, Link>();
   /** All open sockets, for injected resets. */
   readonly #pairs = new Set<readonly [Socket, Socket, Station, Station]>();
-  readonly #windowBytes: number;
+  /** Limit of unacknowledged bytes for streams opened from now on. It caps throughput at one window per round trip. */
+  windowBytes: number;
   readonly names = new NameServers();
   #sweepAt = 64;
   #streams = 0;
@@ -61,7 +71,7 @@ export class Fabric {
     private readonly seeded: SeededRandom,
     private readonly onEffect: (effect: NetworkFaultEffect, from: string, to: string) => void,
   ) {
-    this.#windowBytes = seeded.fork("window").pick([32, 128, 256]) * 1024;
+    this.windowBytes = seeded.fork("window").pick([32, 128, 256]) * 1024;
   }
 
   /** @param host another name for it, for instance the address of a machine that it replaces */
@@ -103,8 +113,17 @@ export class Fabric {
 
   /** Sets the distance between machines, as a round-trip time. */
   spread(machines: readonly string[], roundTripMs: number): void {
-    for (const from of machines)
-      for (const to of machines) if (from !== to) this.link(from, to).distanceMs = roundTripMs / 2;
+    this.shape(machines, machines, { roundTripMs });
+  }
+
+  /** Sets latency and bandwidth between two groups of machines, in both directions. `heal` does not undo it. */
+  shape(some: readonly string[], others: readonly string[], { roundTripMs, bytesPerSecond }: LinkShape): void {
+    const between = (froms: readonly string[], tos: readonly string[]) =>
+      froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => this.link(from, to)));
+    for (const link of [...between(some, others), ...between(others, some)]) {
+      if (roundTripMs !== undefined) link.distanceMs = roundTripMs / 2;
+      if (bytesPerSecond !== undefined) link.bytesPerSecond = bytesPerSecond;
+    }
   }
 
   /** Ends all link faults. */
@@ -251,11 +270,12 @@ export class Fabric {
     };
     const wires = {
       describe,
+      connection: `${dial.from.name} ${dial.connection ?? describe.stream}`,
       watch: () => this.watch,
       scheduler: this.scheduler,
       link,
       back,
-      windowBytes: this.#windowBytes,
+      windowBytes: this.windowBytes,
       keepalive: dial.keepalive,
       onEffect: (effect: NetworkFaultEffect) => this.onEffect(effect, dial.from.name, target.name),
     };

@@ -1,4 +1,5 @@
-/** Links between machines, one for each direction: their latency and their faults. */
+/** Links between machines, one for each direction: their latency, their bandwidth and their faults. */
+import { Bottleneck } from "./bottleneck.js";
 import type { Scheduler } from "./scheduler.js";
 import type { SeededRandom } from "./seeded-random.js";
 
@@ -13,6 +14,13 @@ export interface LinkFaults {
 }
 
 export const NO_LINK_FAULTS: LinkFaults = { state: "up", refuses: false, slowness: 1 };
+
+/** Lasting properties of the links between two machines. Those left out stay as they are. */
+export interface LinkShape {
+  readonly roundTripMs?: number;
+  /** Of each direction; Infinity removes the limit. */
+  readonly bytesPerSecond?: number;
+}
 
 export type NetworkFaultEffect =
   | "bytes-held"
@@ -42,6 +50,9 @@ export class Link {
   readonly #usualMs: number;
   /** Latency of distance. Not a fault: it stays when faults end. */
   distanceMs = 0;
+  /** Bandwidth. Like the distance, it stays when faults end. */
+  bytesPerSecond = Infinity;
+  readonly bottleneck: Bottleneck;
   #faults: LinkFaults = NO_LINK_FAULTS;
   #downSinceMs: number | null = null;
   readonly users = new Set<LinkUser>();
@@ -53,6 +64,7 @@ export class Link {
     readonly to: Station,
   ) {
     this.#usualMs = from === to ? 0.03 : seeded.fork("speed").between(0.08, 0.6);
+    this.bottleneck = new Bottleneck(scheduler, () => this.bytesPerSecond);
   }
 
   get faults(): LinkFaults {

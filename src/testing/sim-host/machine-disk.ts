@@ -41,6 +41,8 @@ export class MachineDisk {
   readonly ballastBytes: number;
   /** Called after a process has created, replaced or removed a name, for faults that wait for a moment. */
   readonly onNamed = new Set<(path: string) => void>();
+  /** Added to every sync. A property of the device, not a fault: it stays when faults end. */
+  syncDelayMs = 0;
   readonly #syncMs: number;
   #faults: DiskFaults = NO_DISK_FAULTS;
   #boots = 0;
@@ -84,9 +86,10 @@ export class MachineDisk {
 
   /**
    * An asynchronous call. A change of names takes effect at its start or at its end, at random, so that a crash in between finds either state.
+   * @param path absolute; it determines the volume
    * @param act its exceptions reject the promise
    */
-  later<T>(life: Life, work: DiskWork, act: () => T): Promise<T> {
+  later<T>(life: Life, work: DiskWork, path: string, act: () => T): Promise<T> {
     return life.awaited<T>((resolve, reject) => {
       let outcome: (() => void) | null = null;
       const carryOut = () => {
@@ -99,7 +102,7 @@ export class MachineDisk {
       };
       if (work === "names" && this.seeded.chance(0.5)) carryOut();
       life.disk.asked();
-      this.#wait(life, work, () => {
+      this.#wait(life, work, this.volume(path), () => {
         life.disk.answered();
         if (outcome === null) carryOut();
         life.run(outcome ?? (() => undefined));
@@ -181,23 +184,25 @@ export class MachineDisk {
     const forget = life.keep(free);
     return {
       release: () =>
-        this.later(life, "names", () => {
+        this.later(life, "names", path, () => {
           forget();
           free();
         }),
     };
   }
 
-  #wait(life: Life, work: DiskWork, done: () => void): void {
-    if (this.#faults.stalled) {
+  #wait(life: Life, work: DiskWork, volume: Volume, done: () => void): void {
+    if (this.#faults.stalled || (volume.stalled && !volume.failed)) {
       this.onEffect("disk-stalled");
-      this.#held.push(() => this.#wait(life, work, done));
+      this.#held.push(() => this.#wait(life, work, volume, done));
       return;
     }
     if (this.#faults.slowness > 1) this.onEffect("disk-slow");
     const usualMs = (work === "sync" ? this.#syncMs : USUAL_MS[work]) * this.#faults.slowness;
     this.scheduler.at(
-      life.thread.nowMs + this.seeded.around(usualMs, Math.min(usualMs * 20, SLOWEST_MS)),
+      life.thread.nowMs +
+        this.seeded.around(usualMs, Math.min(usualMs * 20, SLOWEST_MS)) +
+        (work === "sync" ? this.syncDelayMs : 0),
       life.thread,
       done,
     );
@@ -212,6 +217,16 @@ export class MachineDisk {
   /** Changes some of the faults; the others stay. */
   fault(change: Partial<DiskFaults>): void {
     this.#faults = { ...this.#faults, ...change };
+    this.#retryHeld();
+  }
+
+  /** Stalls or resumes the asynchronous calls of the one volume that holds the path. */
+  stallVolume(path: string, stalled = true): void {
+    this.volume(path).stalled = stalled;
+    this.#retryHeld();
+  }
+
+  #retryHeld(): void {
     if (this.#faults.stalled) return;
     const held = this.#held;
     this.#held = [];
@@ -272,6 +287,7 @@ export class MachineDisk {
     const old = this.volume(path);
     assert(old.path === path, `a volume is mounted at ${path}`);
     old.failed = true;
+    this.#retryHeld();
     this.tree.mount(path, old.capacityBytes);
     for (const locked of [...this.#locks.keys()]) if (old.holds(locked)) this.#locks.delete(locked);
     this.durableVersion++;

@@ -186,6 +186,7 @@ export class Machine implements Station {
     fabric.vanish(this);
     for (const process of [...this.processes]) process.end("power lost");
     this.#frozen = null;
+    this.clock.resume();
     const lost = this.disk.losePower(survives);
     onEffect("power-lost", this.name);
     this.#note("fault", 2, lost.pages + 1000 * lost.names);
@@ -212,11 +213,20 @@ export class Machine implements Station {
     } else this.around.fabric.suspect(this);
   }
 
+  /** Freezes the machine until `resume`. As with CLOCK_MONOTONIC on Linux, only its wall clock counts that time. */
+  suspend(): void {
+    if (!this.#powered || this.#frozen !== null) return;
+    this.freeze("machine");
+    // A busy thread has already read a later time, and the clock must not go back.
+    this.clock.suspend(Math.max(this.around.scheduler.nowMs, ...this.#worlds().map(({ life }) => life.thread.nowMs)));
+  }
+
   resume(): void {
     const frozen = this.#frozen;
     if (frozen === null) return;
     this.#frozen = null;
     if (frozen === "machine") {
+      this.clock.resume();
       this.silentSinceMs = null;
       this.around.fabric.notifyLinks(this);
     }

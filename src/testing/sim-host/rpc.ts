@@ -69,6 +69,7 @@ export class SimCarrier implements Carrier {
       names: this.hub.names,
       kind: "rpc",
       hello: method,
+      connection: `rpc ${to.port}`, // one gRPC channel for each address, as in src/platform/host
       keepalive: KEEPALIVE,
       timeoutMs: OPEN_MAX_MS,
       onOpen: (socket) => stream.attach(socket),

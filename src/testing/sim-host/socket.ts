@@ -6,10 +6,14 @@
  *     user ─ send ▶ [window] ═══ link ═══▶ user of the peer         killed: in-flight bytes, then RST
  *                                                                   power lost: in-flight bytes, then silence, RST once it is back
  */
-import type { Link, LinkUser, NetworkFaultEffect } from "./links.js";
+import type { Transmission } from "./bottleneck.js";
+import type { LinkUser } from "./links.js";
 import type { Life } from "./life.js";
-import type { Scheduler, SimEvent } from "./scheduler.js";
+import type { SimEvent } from "./scheduler.js";
 import { digestOf } from "./trace.js";
+import type { Wires } from "./wires.js";
+
+export type { Keepalive, Sent, Watch, Wires } from "./wires.js";
 
 const GIVE_UP_MS = 300_000; // unacknowledged for so long: the kernel ends the connection
 
@@ -27,45 +31,13 @@ export interface SocketUser {
   room(): void;
 }
 
-/** Keepalive probes on an idle stream: of gRPC, or of TCP itself. */
-export interface Keepalive {
-  /** A peer that no longer knows the stream answers a probe with RST. */
-  readonly everyMs: number;
-  /** The stream fails after so long without an answer. */
-  readonly deadMs: number;
-}
-
-/** A packet from one process to another, as `Watch` sees it. */
-export interface Sent {
-  /** Number of the stream, from 1 up. */
-  readonly stream: number;
-  readonly kind: "bytes" | "rpc";
-  /** Machines. */
-  readonly from: string;
-  readonly to: string;
-  /** Who dialled. */
-  readonly dialler: string;
-  /** The port that was dialled, and the rpc's method. */
-  readonly port: number;
-  readonly hello: string;
-  /** Null: FIN. */
+interface Parcel {
+  /** Null is FIN. */
   readonly bytes: Uint8Array | null;
-}
-
-/** Sees each packet. @returns by how many milliseconds to delay it and all behind it */
-export type Watch = (sent: Sent) => number;
-
-export interface Wires {
-  readonly describe: Pick<Sent, "stream" | "kind" | "dialler" | "port" | "hello">;
-  /** Read for each packet, since it can change. */
-  readonly watch: () => Watch | null;
-  readonly scheduler: Scheduler;
-  /** From this socket to its peer, and back. */
-  readonly link: Link;
-  readonly back: Link;
-  readonly windowBytes: number;
-  readonly keepalive: Keepalive;
-  readonly onEffect: (effect: NetworkFaultEffect) => void;
+  /** Earliest time of arrival. */
+  atMs: number;
+  /** Set while it waits for bandwidth. */
+  unsent: Transmission | null;
 }
 
 type State = "open" | "closed" | "gone" | "mute"; // gone: its machine lost power. mute: half-open, nothing is ever answered
@@ -76,8 +48,7 @@ export class Socket implements LinkUser {
   #missed: SocketFailure | null = null;
   #peer: Socket | null = null;
   #state: State = "open";
-  /** Null is FIN. */
-  readonly #parcels: { readonly bytes: Uint8Array | null; atMs: number }[] = [];
+  readonly #parcels: Parcel[] = [];
   #head: SimEvent | null = null;
   #lastMs = 0;
   #inFlightBytes = 0;
@@ -166,6 +137,7 @@ export class Socket implements LinkUser {
   close(how: "finish" | "reset"): void {
     if (this.#state !== "open") return;
     if (how === "finish") this.finish();
+    else this.#discardUnsent();
     const before = this.#state;
     this.#state = "closed";
     this.#settleDown();
@@ -176,6 +148,7 @@ export class Socket implements LinkUser {
   vanish(): void {
     if (this.#state === "mute") return;
     this.#state = "gone";
+    this.#discardUnsent();
     this.#settleDown();
   }
 
@@ -250,14 +223,39 @@ export class Socket implements LinkUser {
       this.#lastMs,
       Math.max(scheduler.nowMs, this.owner.thread.nowMs) + link.latencyMs() + heldMs,
     );
-    this.#parcels.push({ bytes, atMs: this.#lastMs });
+    const { burstBytes } = link.bottleneck;
+    if (bytes === null || burstBytes === Infinity) this.#parcels.push({ bytes, atMs: this.#lastMs, unsent: null });
+    else if (this.wires.describe.kind === "rpc") this.#transmit(bytes);
+    else for (let at = 0; at < bytes.length; at += burstBytes) this.#transmit(bytes.subarray(at, at + burstBytes));
     this.#arm();
+  }
+
+  /** The bytes arrive together, one latency after the last of them has passed the link's bottleneck. */
+  #transmit(bytes: Uint8Array): void {
+    const { scheduler, link, connection } = this.wires;
+    const onSent = () => {
+      parcel.unsent = null;
+      parcel.atMs = Math.max(parcel.atMs, scheduler.nowMs + link.latencyMs());
+      this.notBefore(parcel.atMs);
+      this.#arm();
+    };
+    const unsent = { remainingBytes: bytes.length, onSent };
+    const parcel: Parcel = { bytes, atMs: this.#lastMs, unsent };
+    this.#parcels.push(parcel);
+    link.bottleneck.enqueue(connection, unsent);
+  }
+
+  /** A reset or a power loss empties the send buffer. */
+  #discardUnsent(): void {
+    const first = this.#parcels.findIndex(({ unsent }) => unsent !== null);
+    if (first < 0) return;
+    for (const { unsent } of this.#parcels.splice(first)) if (unsent !== null) unsent.remainingBytes = 0;
   }
 
   #arm(): void {
     const parcel = this.#parcels[0];
     const peer = this.#peer;
-    if (this.#head !== null || parcel === undefined || peer === null) return;
+    if (this.#head !== null || parcel === undefined || parcel.unsent !== null || peer === null) return;
     if (peer.#paused && peer.#state === "open") return;
     if (!this.wires.link.carries(this.#state === "gone")) return this.#hold();
     this.#head = this.wires.scheduler.at(parcel.atMs, peer.#state === "open" ? peer.owner.thread : null, () => {
@@ -311,6 +309,7 @@ export class Socket implements LinkUser {
   #arriveAtClosed(peer: Socket, isFinish: boolean): void {
     if (peer.#state === "mute") return this.#hold(); // no answer until the timeout
     const wasClosedToo = isFinish && peer.#state === "closed" && peer.#finishing;
+    this.#discardUnsent();
     this.#parcels.length = 0;
     if (wasClosedToo) this.#later(() => this.#user?.finishDelivered());
     else this.#later(() => this.reset());
@@ -340,6 +339,7 @@ export class Socket implements LinkUser {
   #fail(end: SocketFailure, state: State): void {
     if (this.#state !== "open") return;
     this.#state = state;
+    this.#discardUnsent();
     this.#parcels.length = 0;
     if (this.#head !== null) this.wires.scheduler.cancel(this.#head);
     this.#head = null;

@@ -5,6 +5,8 @@ export class Volume {
   usedBytes = 0;
   /** Every call that touches it fails. */
   failed = false;
+  /** Asynchronous calls wait. Set by `MachineDisk.stallVolume`. */
+  stalled = false;
   #foreignBytes = 0;
 
   /** @param path absolute; "" for the root */
