@@ -11,7 +11,8 @@ import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/co
 import { mayJoin } from "../../../controller/coordination/decide/replica-conditions.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
-import { lagDeadlineMs, onProposalRefused, propose, settleIsr, wantedIsr, type LeaderView } from "./leader-view.js";
+import { lagDeadlineMs, onProposalRefused, propose, settleIsr, updateJoining, wantedIsr } from "./leader-view.js";
+import type { IsrRules, LeaderView } from "./leader-view.js";
 import type { Replica } from "../replica.js";
 import { countIsrChange } from "../traffic.js";
 
@@ -39,6 +40,8 @@ export class IsrProposals {
   #planned = false;
   /** Leaders whose ISR may have a member that lags. They are checked when the first could have lagged for too long. */
   readonly #behind = new Set<Replica>();
+  /** Leaders whose high watermark waits for a joining follower. They are checked at the first deadline. */
+  readonly #joining = new Set<Replica>();
   #look: { readonly atMs: number; readonly timer: Timer } | null = null;
   #closed = false;
 
@@ -60,9 +63,20 @@ export class IsrProposals {
   /** Proposes another ISR for this leader if it wants one. Also called when metadata has changed and no replica has moved. */
   consider(replica: Replica): void {
     if (replica.role.name === "leader") replica.role.view.isrMayChange = false;
+    this.#watchJoining(replica);
     if (this.#closed || this.#queue.has(replica) || this.#wanted(replica) === null) return;
     this.#queue.set(replica, null);
     this.#plan();
+  }
+
+  #watchJoining(replica: Replica): void {
+    if (this.#closed || replica.role.name !== "leader") return;
+    const { view } = replica.role;
+    if (updateJoining(view, this.#rules(replica, view))) replica.progressed();
+    for (const { untilMs } of view.joining) {
+      this.#joining.add(replica);
+      this.#lookAt(untilMs);
+    }
   }
 
   #watchLag(replica: Replica, view: LeaderView): void {
@@ -82,6 +96,7 @@ export class IsrProposals {
     this.#closed = true;
     this.#look?.timer.cancel();
     this.#behind.clear();
+    this.#joining.clear();
     this.#queue.clear();
   }
 
@@ -98,6 +113,9 @@ export class IsrProposals {
 
   #lookAtAll(): void {
     this.#look = null;
+    const joining = [...this.#joining];
+    this.#joining.clear();
+    for (const replica of joining) this.#watchJoining(replica);
     const lagMaxMs = this.#lagMaxMs;
     let nextMs = Infinity;
     for (const replica of this.#behind) {
@@ -114,14 +132,17 @@ export class IsrProposals {
   }
 
   #wanted(replica: Replica): readonly NodeId[] | null {
-    if (replica.role.name !== "leader") return null;
+    const { role } = replica;
+    return role.name === "leader" ? wantedIsr(role.view, this.#rules(replica, role.view)) : null;
+  }
+
+  #rules(replica: Replica, { minIsr }: LeaderView): IsrRules {
     const { image } = this.coordination;
-    const { minIsr } = replica.role.view;
     const hasDisk = (id: NodeId) => {
       const p = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
       return p === null || !this.coordination.keepsConditions || mayJoin(image, p, id, minIsr);
     };
-    return wantedIsr(replica.role.view, {
+    return {
       nowMs: this.world.clock.nowMs(),
       lagMaxMs: this.#lagMaxMs(),
       leaderStart: replica.log.durableStart,
@@ -130,7 +151,7 @@ export class IsrProposals {
         const broker = image.broker(id);
         return broker === null || broker.fenced || broker.stopping || !hasDisk(id) ? null : broker.epoch;
       },
-    });
+    };
   }
 
   /** The proposals of one tick are sent in one call. */

@@ -6,6 +6,7 @@ import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { IsrOutcome } from "../../../controller/coordination/coordination.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
+import { joinDeadlineMs, type CatchUpRound } from "./join-wait.js";
 
 const SILENT = -Infinity;
 
@@ -22,6 +23,13 @@ export interface FollowerView {
   fetchedMs: number;
   /** The leader's end at that fetch. */
   endAtFetch: number;
+  /** The high watermark at that fetch; Infinity before the first fetch of this leader epoch. */
+  committedAtFetch: number;
+  /** Outside the ISR: the round that its latest progress completed, or null if it is further behind. */
+  round: CatchUpRound | null;
+  /** Offset and time of its latest fetch, synced or not. Only for reporting progress. */
+  copiedEnd: number;
+  copiedMs: number;
 }
 
 export interface LeaderView {
@@ -36,6 +44,8 @@ export interface LeaderView {
   isr: readonly NodeId[];
   /** The ISR that was proposed to the controller, until it is decided. */
   proposed: readonly NodeId[] | null;
+  /** Followers outside the ISR that the high watermark waits for, each with its deadline (join-wait.ts). */
+  joining: readonly { readonly id: NodeId; readonly untilMs: number }[];
   minIsr: number;
   highWatermark: number;
   readonly followers: Map<NodeId, FollowerView>;
@@ -66,6 +76,10 @@ export function makeLeaderView(
         caughtUpMs: known.nowMs,
         fetchedMs: known.nowMs,
         endAtFetch: -1,
+        committedAtFetch: Infinity,
+        round: null,
+        copiedEnd: -1,
+        copiedMs: known.nowMs,
       });
   }
   return {
@@ -77,6 +91,7 @@ export function makeLeaderView(
     replicationFactor: replicationFactor(image),
     isr: image.isr,
     proposed: null,
+    joining: [],
     minIsr: known.minIsr,
     highWatermark: known.highWatermark,
     followers,
@@ -91,9 +106,14 @@ export function maximalIsr(view: LeaderView): readonly NodeId[] {
   return view.proposed === null ? view.isr : [...new Set([...view.isr, ...view.proposed])];
 }
 
+/** Whether commits wait for this follower. */
+export function isAwaited(view: LeaderView, id: NodeId): boolean {
+  return maximalIsr(view).includes(id) || view.joining.some((one) => one.id === id);
+}
+
 /** Is it behind the high watermark and outside the ISR? Nothing waits for such a replica, so it may be throttled. */
 export function isCatchingUp(view: LeaderView, id: NodeId): boolean {
-  return !maximalIsr(view).includes(id) && (view.followers.get(id)?.end ?? -1) < view.highWatermark;
+  return !isAwaited(view, id) && (view.followers.get(id)?.end ?? -1) < view.highWatermark;
 }
 
 /** Raises the high watermark to what all members of the ISR have. It never falls. */
@@ -101,6 +121,7 @@ export function advanceHighWatermark(view: LeaderView, ownEnd: number): void {
   if (view.isr.length < view.minIsr) return; // KIP-966: below min.insync.replicas nothing is committed
   let mark = ownEnd;
   for (const id of maximalIsr(view)) if (id !== view.self) mark = Math.min(mark, view.followers.get(id)?.end ?? -1);
+  for (const { id } of view.joining) mark = Math.min(mark, view.followers.get(id)?.end ?? -1);
   view.highWatermark = Math.max(mark, view.highWatermark);
 }
 
@@ -124,6 +145,8 @@ export function onFollowerFetch(
     follower.logStart !== at.logStart ||
     follower.brokerEpoch !== from.brokerEpoch ||
     follower.fetchedMs === SILENT;
+  if (follower.brokerEpoch !== from.brokerEpoch || view.isr.includes(from.id)) follower.round = null;
+  else if (follower.end !== at.offset) follower.round = completedRound(follower, at);
   if (at.offset >= at.leaderEnd) follower.caughtUpMs = at.nowMs;
   else if (follower.endAtFetch >= 0 && at.offset >= follower.endAtFetch)
     follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs);
@@ -132,8 +155,27 @@ export function onFollowerFetch(
   follower.brokerEpoch = from.brokerEpoch;
   follower.fetchedMs = at.nowMs;
   follower.endAtFetch = at.leaderEnd;
+  follower.committedAtFetch = view.highWatermark;
+  follower.copiedEnd = at.offset;
+  follower.copiedMs = at.nowMs;
   if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true; // a fetch makes no member leave
   return changed;
+}
+
+function completedRound(
+  { committedAtFetch, fetchedMs, round }: FollowerView,
+  { offset, nowMs }: { readonly offset: number; readonly nowMs: number },
+): CatchUpRound | null {
+  if (offset < committedAtFetch) return null;
+  return { endMs: nowMs, tookMs: nowMs - fetchedMs, previousMs: round?.tookMs ?? Infinity };
+}
+
+/** A fetch without a leader epoch shows progress, but its offset may not be synced: no decision uses it. */
+export function onUnsyncedFetch(view: LeaderView, id: NodeId, offset: number, nowMs: number): void {
+  const follower = view.followers.get(id);
+  if (follower === undefined) return;
+  follower.copiedEnd = offset;
+  follower.copiedMs = nowMs;
 }
 
 /** The leader has appended records after `before`. A follower that had everything was caught up until now, though it may not have fetched for a while. */
@@ -169,6 +211,17 @@ export interface IsrRules {
   readonly leaderEnd: number;
   /** The broker epoch of a broker that may be in an ISR; null if it is fenced, shutting down or unknown, or if its disk keeps it out (`mayJoin`). */
   readonly eligible: (id: NodeId) => bigint | null;
+}
+
+/** Decides which followers outside the ISR the high watermark waits for. @returns true if a wait has ended */
+export function updateJoining(view: LeaderView, rules: IsrRules): boolean {
+  const before = view.joining;
+  if (before.length === 0 && view.isr.length === view.replicas.length) return false;
+  view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch }]) => {
+    const untilMs = view.isr.includes(id) ? -Infinity : joinDeadlineMs(round, rules.lagMaxMs);
+    return rules.nowMs < untilMs && rules.eligible(id) === brokerEpoch ? [{ id, untilMs }] : [];
+  });
+  return before.some(({ id }) => !view.joining.some((one) => one.id === id));
 }
 
 /** The ISR to propose; null if the current one is right, or a proposal is pending. */

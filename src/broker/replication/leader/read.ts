@@ -6,7 +6,14 @@ import { isPromise } from "../../../platform/base/realm.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { World } from "../../../platform/world/world.js";
 import { isCorruption, onCorruption, readIntact, type Read } from "./corruption.js";
-import { isCatchingUp, onFollowerFetch, divergence, type Divergence } from "./leader-view.js";
+import {
+  isAwaited,
+  isCatchingUp,
+  onFollowerFetch,
+  onUnsyncedFetch,
+  divergence,
+  type Divergence,
+} from "./leader-view.js";
 import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./lookup.js";
 import type { FetchedPartition, FetchItem, FetchOptions, FetchOutcome, Lookup } from "../replicas.js";
 import type { LocalReplicas } from "../local-replicas.js";
@@ -100,6 +107,7 @@ export class Reader {
       if (!found.ok || found.replica.role.name !== "leader") continue;
       const { replica } = found;
       const { view } = found.replica.role;
+      if (item.currentEpoch < 0) onUnsyncedFetch(view, from.id, Number(item.fetchOffset), this.world.clock.nowMs());
       if (item.currentEpoch !== view.epoch || this.#divergence(replica, item) !== null) continue;
       const at = Number(item.fetchOffset);
       if (at > replica.log.writtenEnd || at < replica.log.start) continue;
@@ -124,7 +132,7 @@ export class Reader {
     let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES);
     let any = false;
     let throttledLeft = options.replica === null ? Infinity : this.throttle.left();
-    return items.map((item) => {
+    const lookUp = (item: FetchItem): Lookup => {
       if (item.lastLookup != null && stillHolds(item.lastLookup, options)) return item.lastLookup;
       const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any, confirmed });
       if (lookup.plan !== null && lookup.plan.bytes > 0) {
@@ -133,7 +141,18 @@ export class Reader {
         if (lookup.throttled === "counted") throttledLeft -= lookup.plan.bytes;
       }
       return lookup;
-    });
+    };
+    if (options.replica === null) return items.map(lookUp);
+    // Partitions whose commits wait for this follower come first, or they would queue behind the backlog of all others.
+    const { id } = options.replica;
+    const awaited = items.map((item) => (this.#awaits(item, id) ? lookUp(item) : null));
+    any = false; // the others still get at least one batch, so they cannot starve
+    return items.map((item, i) => awaited[i] ?? lookUp(item));
+  }
+
+  #awaits({ ref }: FetchItem, follower: NodeId): boolean {
+    const found = this.replicas.findLeader(ref);
+    return found.ok && found.replica.role.name === "leader" && isAwaited(found.replica.role.view, follower);
   }
 
   #lookUp(item: FetchItem, options: FetchOptions, limits: Limits): Lookup {
