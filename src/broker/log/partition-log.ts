@@ -157,6 +157,11 @@ export class PartitionLog implements CheckpointedLog {
     return this.#writer.isQueueFull;
   }
 
+  /** Accepted, and still in memory only. */
+  get queuedBytes(): number {
+    return this.#writer.queuedBytes;
+  }
+
   get isClosed(): boolean {
     return this.#state.closed;
   }

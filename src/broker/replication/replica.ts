@@ -154,6 +154,11 @@ export class Replica {
     return this.#leaderHighWatermark >= 0 && this.#leaderHighWatermark <= this.log.end;
   }
 
+  /** This follower lacks records that its leader has reported as committed in this epoch, so it is not in the ISR. */
+  get lacksCommitted(): boolean {
+    return this.role.name === "follower" && this.log.end < this.#leaderHighWatermark;
+  }
+
   /** The log has a corrupt range with more records behind it. */
   get isCorrupt(): boolean {
     return this.log.isDamaged && this.log.intact.end < this.log.end;

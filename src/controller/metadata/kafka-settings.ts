@@ -260,7 +260,7 @@ export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
   { name: "replica.lag.time.max.ms", type: "long", default: "30000", update: "read-only", use: "applied" },
   { name: "replica.selector.class", type: "string", default: null, update: "read-only", use: "none" },
   { name: "replica.socket.receive.buffer.bytes", type: "int", default: "65536", update: "read-only", use: "none" },
-  { name: "replica.socket.timeout.ms", type: "int", default: "30000", update: "read-only", use: "none" },
+  { name: "replica.socket.timeout.ms", type: "int", default: "30000", update: "read-only", use: "applied" },
   { name: "replication.quota.window.num", type: "int", default: "11", update: "read-only", use: "none", min: 1 },
   { name: "replication.quota.window.size.seconds", type: "int", default: "1", update: "read-only", use: "none", min: 1 },
   { name: "request.timeout.ms", type: "int", default: "30000", update: "read-only", use: "applied" },

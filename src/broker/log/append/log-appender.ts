@@ -105,7 +105,9 @@ export class LogAppender {
       this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs);
       at += header.bytes;
     }
-    if (options.awaitsSync !== true) this.writer.holdNothing();
+    const isCatchingUp = this.state.end < (options.highWatermark ?? 0);
+    if (isCatchingUp) this.writer.bulkEnd = this.state.end;
+    if (options.awaitsSync !== true || isCatchingUp) this.writer.holdNothing();
     if (atOnce) this.writer.writeNow();
     this.#afterAccept();
     return offset(this.state.end);

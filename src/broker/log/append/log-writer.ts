@@ -34,6 +34,8 @@ const UNSYNCED_MAX_BYTES = 2 * 1024 * 1024;
 const GROUP_MAX_BYTES = 1024 * 1024;
 
 export class LogWriter implements SyncTarget, JournalMember {
+  /** No producer waits for the batches below this offset, so a whole queue of them shares one sync. */
+  bulkEnd = 0;
   readonly #queue = new WriteQueue();
   /** The segment that is written to: the newest, unless rolls wait in the queue. */
   #writing: Segment;
@@ -144,7 +146,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     assert(!this.#behind.isOwing, "a log leaves the journal before it is truncated");
     this.#writing = segment;
     this.#syncedTo = segment.written;
-    this.#holdFrom = 0;
+    this.#holdFrom = this.bulkEnd = 0;
     this.notify();
   }
 
@@ -264,7 +266,8 @@ export class LogWriter implements SyncTarget, JournalMember {
       this.#unsyncedBytes >= UNSYNCED_MAX_BYTES ||
       this.#settledWaits.length > 0;
     if (!wanted || this.#isSynced() || this.#syncing || this.#syncQueued) return;
-    if (this.#isGrowing && this.#groupBytes < GROUP_MAX_BYTES) return;
+    const groupMaxBytes = this.state.writtenEnd < this.bulkEnd ? QUEUE_MAX_BYTES : GROUP_MAX_BYTES;
+    if (this.#isGrowing && this.#groupBytes < groupMaxBytes) return;
     if (this.#mayJournal() && this.services.journal.request(this, this.#writing.written - this.#syncedTo)) return;
     this.syncAlone();
   }

@@ -5,7 +5,7 @@ import type { FetchRequest, FetchResponse } from "../../../protocol/wire/message
 import type { Input } from "../../../protocol/wire/schema.js";
 import { HEADER_BYTES, leaderEpochAt, baseOffsetAt, LOG_OVERHEAD_BYTES } from "../../../protocol/records/batch.js";
 import type { LeaderReply } from "./follower-steps.js";
-import type { FetchPosition } from "./next-fetch.js";
+import { UNCOUNTED, type FetchPosition } from "./next-fetch.js";
 
 export interface Listed {
   readonly topicId: Uuid;
@@ -47,7 +47,7 @@ export function toMessage(fetch: FollowerFetch): Input<typeof FetchRequest> {
     if (entry?.topicId !== topicId) topics.push((entry = { topicId, partitions: [] }));
     entry.partitions.push({
       partition,
-      currentLeaderEpoch: at.epoch,
+      currentLeaderEpoch: at.isUnsynced === true ? UNCOUNTED : at.epoch,
       fetchOffset: BigInt(at.offset),
       lastFetchedEpoch: at.lastEpoch,
       logStartOffset: BigInt(at.logStart),

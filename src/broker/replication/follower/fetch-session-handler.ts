@@ -130,6 +130,7 @@ export class FetchSessionHandler {
       const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, partitionMaxBytes) : 0; // it still needs the leader's log start
       if (next.maxBytes < Infinity) throttledLeft -= maxBytes;
       this.#sent.set(key, next.at);
+      if (next.at.isUnsynced !== true) one.reportedStart = next.at.logStart;
       listed.push({ topicId: log.topicId, partition: log.partition, at: next.at, maxBytes });
     }
     if (this.#sent.size === 0 && this.#forgotten.size === 0 && (tail?.size ?? 0) === 0) return null;
@@ -148,7 +149,7 @@ export class FetchSessionHandler {
   #next(one: FollowedPartition, nowMs: number, throttledLeft: number): ReturnType<typeof nextFetch> {
     const { replica } = one;
     const { throttle } = this.parts;
-    const position = positionOf(replica);
+    const position = positionOf(replica) ?? one.fetchAhead();
     one.unreadySinceMs = position === null ? (one.unreadySinceMs ?? nowMs) : null;
     const isThrottled = throttledLeft < Infinity && throttle.slowsReplica(replica);
     const throttledBytes = isThrottled ? Math.max(0, Math.ceil(throttledLeft)) : Infinity;

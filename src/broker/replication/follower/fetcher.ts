@@ -1,7 +1,8 @@
 /**
  * Fetches all partitions that one broker leads: one connection, one session, one fetch at a time. Records are appended and synced before the partition is
  * listed again, so that its fetch offset is its synced end. A fetch waits for the syncs of the one before, but not for long: a partition whose sync hangs is left
- * out of the requests, and delays no other. Once a partition is in sync, tail.ts takes it over, on the same connection.
+ * out of the requests, and delays no other. A replica that lacks committed records fetches ahead of its syncs, which the leader does not count.
+ * Once a partition is in sync, tail.ts takes it over, on the same connection.
  *
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
  *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
@@ -18,16 +19,17 @@ import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
-import type { FetchReply, PartitionReply } from "./fetch-messages.js";
+import type { FetchReply, FollowerFetch, PartitionReply } from "./fetch-messages.js";
 import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
+import { FIRST_RESPONSE_BYTES, nextResponseBytes, PeerTimeouts } from "./link-limits.js";
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
 import { Tail } from "./tail.js";
+import { WriteBacklog } from "./write-backlog.js";
 
 const REDIAL = { firstMs: 10, maxMs: 500 };
-const FETCH_SLACK_MS = 5_000;
 /**
  * A leader of an older build does not end a waiting fetch early. If it has not begun to respond within this time and a round trip, the follower reconnects, since the
  * first fetch of a connection lists everything.
@@ -57,6 +59,9 @@ export class Fetcher {
   #client: ReplicaClient | null = null;
   #tail: Tail | null = null;
   readonly #frames = new BufferPool(FRAMES);
+  readonly #backlog = new WriteBacklog();
+  readonly #timeouts = new PeerTimeouts();
+  #responseBytes = FIRST_RESPONSE_BYTES;
   #running = false;
   #stopped = false;
   #fetching = false;
@@ -64,7 +69,8 @@ export class Fetcher {
   #hasHurried = false;
   #wake: (() => void) | null = null;
   #attempt = 0;
-  #isUnreachable = false;
+  /** Kinds of failure that were logged since the last response. */
+  readonly #faults = new Set<string>();
   #respondedMs = -Infinity;
   /** Runs since the leader was asked to end the waiting fetch early. */
   #hurry: Timer | null = null;
@@ -96,7 +102,8 @@ export class Fetcher {
     let one = this.#partitions.get(replica.key);
     if (one?.replica !== replica) {
       if (one !== undefined) this.remove(one.replica);
-      this.#partitions.set(replica.key, (one = new FollowedPartition(replica, this.parts.signal, this.#onMove)));
+      one = new FollowedPartition(replica, this.parts.signal, this.#onMove, this.#backlog);
+      this.#partitions.set(replica.key, one);
     }
     one.delayedUntilMs = -Infinity;
     if (one.slot === null) this.#list(one);
@@ -173,7 +180,8 @@ export class Fetcher {
         if (this.#stopped) break;
         const hurried = this.#hurryFailed;
         this.#hurryFailed = false;
-        if (!hurried && this.#attempt === 0) this.#logFailure(error);
+        this.#timeouts.onFailure(error);
+        if (!hurried) this.#logFailure(error);
         await this.#pause(hurried ? REDIAL_HURRIED_MS : this.#backoffMs());
       }
     }
@@ -183,8 +191,9 @@ export class Fetcher {
 
   #onFetched(): void {
     this.#attempt = 0;
-    if (this.#isUnreachable) this.parts.world.events.note({ kind: "leader-reached", leader: this.leader });
-    this.#isUnreachable = false;
+    this.#timeouts.onSuccess();
+    if (this.#faults.size > 0) this.parts.world.events.note({ kind: "leader-reached", leader: this.leader });
+    this.#faults.clear();
   }
 
   /** A leader that is starting comes back by itself. A certificate that is not trusted needs an operator. */
@@ -192,8 +201,9 @@ export class Fetcher {
     const { events, logger } = this.parts.world;
     const fault =
       error instanceof NetworkFault ? error.code : error instanceof ConnectionLost ? error.reason : "invalid";
-    events.note({ kind: "leader-unreachable", leader: this.leader, fault });
-    this.#isUnreachable = true;
+    if (this.#faults.has(fault)) return;
+    if (this.#faults.size === 0) events.note({ kind: "leader-unreachable", leader: this.leader, fault });
+    this.#faults.add(fault);
     const facts = { leader: this.leader, partitions: this.#partitions.size, detail: error.message };
     if (error instanceof NetworkFault && error.code === "untrusted")
       logger.error(facts, "cannot fetch from leader: certificate not trusted by one of the two brokers");
@@ -239,7 +249,7 @@ export class Fetcher {
     this.#fetching = true;
     let reply: FetchReply;
     try {
-      reply = await client.fetch(request, boundedDelayMs(request.maxWaitMs + FETCH_SLACK_MS));
+      reply = await this.#send(client, request);
     } finally {
       this.#fetching = this.#hasHurried = false;
       this.#hurry?.cancel();
@@ -260,6 +270,18 @@ export class Fetcher {
     return true;
   }
 
+  async #send(client: ReplicaClient, request: FollowerFetch): Promise<FetchReply> {
+    const { world, settings } = this.parts;
+    const maxBytes = Math.min(request.maxBytes, this.#responseBytes);
+    const silenceMs = request.maxWaitMs + this.#timeouts.silenceMs(settings.number("replica.socket.timeout.ms"));
+    const sentMs = world.clock.nowMs();
+    const reply = await client.fetch({ ...request, maxBytes }, boundedDelayMs(silenceMs));
+    const bytes = reply.partitions.reduce((sum, { records }) => sum + (records?.length ?? 0), 0);
+    const tookMs = world.clock.nowMs() - sentMs;
+    this.#responseBytes = nextResponseBytes(maxBytes, { bytes, tookMs, roundTripMs: client.roundTripMs });
+    return reply;
+  }
+
   async #connect(): Promise<ReplicaClient | null> {
     const { world, coordination, listener, nodeId, tls = null } = this.parts;
     const where = coordination.image.broker(this.leader)?.listeners.find((one) => one.name === listener);
@@ -270,6 +292,7 @@ export class Fetcher {
       token,
       frames: this.#frames,
       tls,
+      timeoutMs: this.#timeouts.connectMs,
     });
     if (this.#stopped) {
       client.close();
@@ -325,13 +348,15 @@ export class Fetcher {
       replica.role.name === "follower" &&
       replica.role.leader === this.leader &&
       (replica.epoch === sent.epoch || sent.epoch === UNCOUNTED);
-    if (!isCurrent || replica.nextFetch?.offset !== sent.offset) {
+    const expected = sent.isUnsynced === true ? replica.log.intact.end : replica.nextFetch?.offset;
+    if (!isCurrent || expected !== sent.offset) {
       this.#session.listAgain(key);
       return null;
     }
     const processed = this.#apply(one, reply, sent);
     if (processed === "delay") {
       one.onRejected(this.parts.world.logger, this.leader, reply.error);
+      one.requireSync();
       one.delay(this.parts.world.clock.nowMs());
       this.#session.forget(key);
       return null;

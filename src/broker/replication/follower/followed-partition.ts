@@ -3,6 +3,8 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Logger } from "../../../platform/world/logger.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica, Role } from "../replica.js";
+import type { FetchPosition } from "./next-fetch.js";
+import { WriteBacklog } from "./write-backlog.js";
 
 /** How long a partition is left out after the leader rejected it, or its records could not be appended. */
 const DELAY_MS = 50;
@@ -34,8 +36,13 @@ export class FollowedPartition {
   /** Set while the tail has it in place of the fetch session. */
   slot: TailSlot | null = null;
   detachedMs = -Infinity;
+  /** The log start offset in the last fetch that the leader counted. */
+  reportedStart = -1;
   #rejections = 0;
-  #syncing: { readonly end: number; readonly done: () => void } | null = null;
+  /** Set while the replica catches up without waiting for its syncs. */
+  #isSyncDeferred = false;
+  /** The write or sync that the fetcher waits for. */
+  #wait: { readonly isOver: () => boolean; readonly done: () => void } | null = null;
   readonly #unsubscribe: () => void;
 
   /** @param onMove called each time that the replica moves, until `leave` */
@@ -43,10 +50,12 @@ export class FollowedPartition {
     readonly replica: Replica,
     signal: ReplicaSignal,
     onMove: (moved: FollowedPartition) => void,
+    readonly backlog = new WriteBacklog(),
   ) {
     this.#unsubscribe = signal.on(replica.key, () => {
       onMove(this);
-      if (this.#syncing !== null) this.#checkSync();
+      if (this.#isSyncDeferred) backlog.update(replica.log);
+      if (this.#wait?.isOver() === true) this.#endWait();
     });
   }
 
@@ -57,7 +66,8 @@ export class FollowedPartition {
   /** It is no longer followed from this leader. */
   leave(): void {
     this.#unsubscribe();
-    this.#endSync();
+    if (this.#isSyncDeferred) this.requireSync();
+    this.#endWait();
   }
 
   delay(nowMs: number): void {
@@ -73,12 +83,37 @@ export class FollowedPartition {
 
   /** Resolves when everything below `end` is synced, or the partition is no longer followed. */
   synced(end: number): Promise<void> {
+    this.requireSync();
+    return this.#until(() => this.replica.countedEnd >= end);
+  }
+
+  /** The partition is not fetched again until its log is synced to the end. */
+  requireSync(): void {
+    this.#isSyncDeferred = false;
+    this.backlog.remove(this.replica.log);
     if (this.replica.rules.durable) this.replica.log.requestSync();
-    this.#endSync(); // the fetcher no longer waits for the one before
-    return new Promise((resolve) => {
-      this.#syncing = { end, done: resolve };
-      this.#checkSync();
-    });
+  }
+
+  /** The partition may be fetched again without a sync. @returns what to wait for if the disk is too far behind */
+  deferSync(): Promise<void> | null {
+    this.#isSyncDeferred = true;
+    this.backlog.update(this.replica.log);
+    return this.#isBacklogged ? this.#until(() => !this.#isBacklogged) : null;
+  }
+
+  /** Where to fetch ahead of the sync; null if the next fetch has to wait for the disk. Ends a deferral that is over. */
+  fetchAhead(): FetchPosition | null {
+    if (!this.#isSyncDeferred || this.#isBacklogged) return null;
+    const { busy, isCorrupt, lacksCommitted, epoch, log } = this.replica;
+    if (busy || isCorrupt || !lacksCommitted) {
+      this.requireSync();
+      return null;
+    }
+    return { offset: log.end, epoch, lastEpoch: log.intact.lastEpoch, logStart: log.durableStart, isUnsynced: true };
+  }
+
+  get #isBacklogged(): boolean {
+    return this.backlog.isFull && this.replica.log.queuedBytes > 0;
   }
 
   /** Logs a warning if the leader keeps rejecting the partition. */
@@ -96,13 +131,14 @@ export class FollowedPartition {
     this.#rejections = 0;
   }
 
-  #checkSync(): void {
-    if (this.#syncing !== null && this.replica.countedEnd >= this.#syncing.end) this.#endSync();
+  #until(isOver: () => boolean): Promise<void> {
+    this.#endWait(); // the fetcher no longer waits for the one before
+    return isOver() ? Promise.resolve() : new Promise((done) => (this.#wait = { isOver, done }));
   }
 
-  #endSync(): void {
-    const syncing = this.#syncing;
-    this.#syncing = null;
-    syncing?.done();
+  #endWait(): void {
+    const wait = this.#wait;
+    this.#wait = null;
+    wait?.done();
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Decides what a followed partition does in the next fetch from its leader. The leader takes a follower's fetch offset as its synced end. So a partition that
- * is not synced to the end of its log is left out of the request, and delays no other.
+ * is not synced to the end of its log is left out of the request, and delays no other. The exception is a replica that is catching up: it fetches ahead
+ * of its syncs, and those fetches do not count.
  */
 
 /** A partition's position, as a fetch names it. */
@@ -11,6 +12,8 @@ export interface FetchPosition {
   /** Epoch of the record before the offset. */
   readonly lastEpoch: number;
   readonly logStart: number;
+  /** The log is not synced up to the offset, so the request carries UNCOUNTED instead of the epoch. */
+  readonly isUnsynced?: true;
 }
 
 /**
@@ -67,5 +70,6 @@ function atLeast(ms: number): number {
 }
 
 function isSame(a: FetchPosition, b: FetchPosition): boolean {
+  if (a.isUnsynced !== b.isUnsynced) return false;
   return a.offset === b.offset && a.epoch === b.epoch && a.lastEpoch === b.lastEpoch && a.logStart === b.logStart;
 }

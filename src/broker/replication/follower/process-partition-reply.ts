@@ -32,7 +32,8 @@ export function processPartitionReply(
   const { log } = replica;
   const step = onReply(new OwnLog(parts, replica, sent.lastEpoch), reply);
   if (step.do === "append") return append(parts, followed, reply, sent);
-  if (step.do === "delay") return "delay";
+  // The leader has not checked the epoch of an unsynced fetch, so its response must not delete anything.
+  if (step.do === "delay" || sent.isUnsynced === true) return "delay";
   const where = { topic: log.topic, partition: log.partition, from: log.end, highWatermark: replica.highWatermark };
   switch (step.do) {
     case "reset":
@@ -75,6 +76,9 @@ function append(
   const { replica } = followed;
   const { log } = replica;
   let synced: Promise<void> | null = null;
+  // DeleteRecords waits until a counted fetch reports the new log start offset.
+  const mustReport = logStart > followed.reportedStart;
+  if (mustReport) followed.requireSync();
   const hasRecords = records !== null && records.length > 0;
   if (hasRecords && !takesRecords(coordination, nodeId, log)) followed.waitForRoom(world.clock.nowMs());
   else if (hasRecords) {
@@ -92,7 +96,7 @@ function append(
     }
     // If nothing was appended, the leader would not send it again before the partition is listed again.
     if (log.end === sent.offset) return "delay";
-    synced = followed.synced(log.end);
+    synced = log.end < highWatermark && !mustReport ? followed.deferSync() : followed.synced(log.end);
   }
   replica.onLeaderHighWatermark(highWatermark);
   if (logStart <= log.start) return synced;

@@ -56,19 +56,21 @@ export class ReplicaClient {
       readonly tls: PeerTls;
       /** What the connection is for, if not for fetches of a replica. */
       readonly software?: string;
+      readonly timeoutMs?: number;
     },
   ): Promise<ReplicaClient> {
     const { host, port, anew = false } = to;
+    const { timeoutMs = CONNECT_MS } = who;
     const tls = diallingOf(to, who.tls);
     const connection = await BrokerConnection.open(
       world,
-      { host, port, timeoutMs: CONNECT_MS, anew, ...(tls === null ? {} : { tls }) },
+      { host, port, timeoutMs, anew, ...(tls === null ? {} : { tls }) },
       { clientId: who.clientId, responseMaxBytes: RESPONSE_MAX_BYTES, memory: who.frames },
     );
     const software: ClientSoftware = { name: who.software ?? REPLICA_SOFTWARE, version: tokenAsVersion(who.token) };
     const begunMs = world.clock.nowMs();
     try {
-      await handshake(connection, software, CONNECT_MS);
+      await handshake(connection, software, timeoutMs);
     } catch (error) {
       if (tls === null || !(error instanceof ConnectionLost)) throw error;
       // With TLS 1.3 the client's handshake ends before the server has verified the client's certificate.

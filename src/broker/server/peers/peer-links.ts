@@ -7,6 +7,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { ProtocolError } from "../../../protocol/wire/frame.js";
 import type { Message } from "../../../protocol/wire/schema.js";
+import { PeerTimeouts } from "../../replication/follower/link-limits.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "../../replication/follower/replica-client.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { NetworkFault } from "../../../platform/world/network.js";
@@ -51,6 +52,7 @@ export class PeerLinks {
   readonly #frames = new BufferPool(FRAMES);
   /** The newest incoming link of each broker and purpose. */
   readonly #newest = new Map<string, { readonly brokerEpoch: bigint; readonly link: number }>();
+  readonly #timeouts = new Map<NodeId, PeerTimeouts>();
   #opened = 0;
   #closed = false;
 
@@ -80,7 +82,9 @@ export class PeerLinks {
     } catch (error) {
       if (!(error instanceof NetworkFault || error instanceof ConnectionLost || error instanceof ProtocolError))
         throw error;
-      if (this.#links.get(key) === link) this.#drop(key);
+      if (this.#links.get(key) !== link) return null;
+      if (link.client === null) this.#timeouts.get(to)?.onFailure(error);
+      this.#drop(key);
       return null;
     }
   }
@@ -122,13 +126,17 @@ export class PeerLinks {
     const token = coordination.sessionToken(to);
     if (where === undefined || token === null || brokerEpoch === null || this.#closed) return null;
     const number = ++this.#opened;
+    const timeouts = this.#timeouts.get(to) ?? new PeerTimeouts();
+    this.#timeouts.set(to, timeouts);
     const connected = ReplicaClient.connect(this.world, where, {
       clientId: `broker-${nodeId}`,
       software: PEER_SOFTWARE,
       token: claimAsText({ from: nodeId, brokerEpoch, purpose, link: number, token }),
       frames: this.#frames,
       tls,
+      timeoutMs: timeouts.connectMs,
     }).then((client) => {
+      timeouts.onSuccess();
       if (this.#links.get(key) !== link) client.close(); // dropped meanwhile
       return (link.client = client);
     });
