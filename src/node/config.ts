@@ -13,7 +13,13 @@ import type { ListenerSecurity, SecurityProtocol } from "../protocol/security/li
 import { readQuorum, type Voter } from "./quorum-config.js";
 import { accessConfig } from "./security/access-settings.js";
 import { interBrokerListener, listenerProtocols, listenerSecurity } from "./security/listener-security.js";
-import { type NodeSecurity, readNodeSecurity, readPeerTls } from "./security/node-security.js";
+import {
+  type NodeSecurity,
+  nodesOnlyListeners,
+  readNodeSecurity,
+  readPeerTls,
+  restrictToNodes,
+} from "./security/node-security.js";
 import { SettingsError, type Settings } from "./settings.js";
 
 export interface BrokerConfig {
@@ -209,6 +215,7 @@ function readBrokerListeners(
       "advertised.listeners: a listener for clients is missing, for instance PLAINTEXT://host:9092",
     );
   }
+  const nodesOnly = nodesOnlyListeners(settings, protocols);
   const listeners = own.map((one): ListenerConfig => {
     const shown = advertised.find((other) => other.name === one.name) ?? one;
     const isDialled =
@@ -218,11 +225,12 @@ function readBrokerListeners(
         `listeners: clients cannot connect to ${one.host}: add advertised.listeners=${one.name}://HOST:${one.port} with the name of this machine`,
       );
     const protocol = protocols.get(one.name) ?? "PLAINTEXT";
+    const security = listenerSecurity(settings, one.name, protocol);
     return {
       name: one.name,
       bind: { host: one.host, port: one.port },
       advertised: { name: one.name, host: isDialled ? "" : shown.host, port: shown.port, protocol },
-      security: listenerSecurity(settings, one.name, protocol),
+      security: nodesOnly.includes(one.name) ? restrictToNodes(settings.of(one.name), security) : security,
       ...(isDialled ? { isDialled } : {}),
     };
   });

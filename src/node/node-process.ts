@@ -24,6 +24,7 @@ import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
 import { addressText } from "../platform/world/address.js";
 import type { Logger } from "../platform/world/logger.js";
+import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
 import type { BrokerRole } from "./broker-role.js";
 import { CatchingUp } from "./catching-up.js";
 import type { ConsoleConfig } from "./console/config.js";
@@ -67,6 +68,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
   const lines = log.logger({ node: config.nodeId }, null);
   for (const warning of warnings) lines.warn({ detail: warning }, "setting");
   warnOfOutdatedRuntime(lines);
+  warnOfAuthenticationBypass(lines, config);
   const running: Running = {
     thread,
     world: null,
@@ -216,6 +218,13 @@ export async function joinRoles(roles: Roles): Promise<void> {
   } catch (error) {
     if (!stopping) throw error; // errors are expected if the start was abandoned
   }
+}
+
+function warnOfAuthenticationBypass(lines: Logger, { settings }: ProcessConfig): void {
+  const setting = (name: string) => settings.text(name);
+  if (!authenticatesClients(setting)) return;
+  for (const found of unauthenticatedListeners(setting))
+    lines.warn({ event: "authentication-bypass", ...found }, "listener bypasses authentication");
 }
 
 function warnOfOutdatedRuntime(lines: Logger): void {

@@ -160,3 +160,18 @@ test("only who may alter the cluster sees what a partition has lost, or gives it
   expect((await as("frank", "one", "PLAIN", look))?.errorCode).toBe(errorCode("CLUSTER_AUTHORIZATION_FAILED"));
   expect((await asAdmin(look))?.errorCode).toBe(errorCode("UNKNOWN_TOPIC_OR_PARTITION"));
 });
+
+test("check warns of a listener that bypasses authentication, and fails on it with --require-auth", async () => {
+  const shown = await asAdmin((client) => check(client));
+  expect(shown.text).toContain("warning: broker 1: listener CONTROLLER accepts any peer as a node");
+  expect(shown).toMatchObject({ exitCode: 0, data: { authentication: { bypasses: [{ listener: "CONTROLLER" }] } } });
+  const strict = await asAdmin((client) => check(client, { requireAuth: true }));
+  expect(strict).toMatchObject({ exitCode: 2, data: { healthy: false } });
+});
+
+test("check --require-auth fails if the user may not read the brokers' settings", async () => {
+  await give("guest", "new", "one");
+  const shown = await as("guest", "one", "PLAIN", (client) => check(client, { requireAuth: true }));
+  expect(shown.text).toContain("note: broker 1: not checked");
+  expect(shown).toMatchObject({ exitCode: 2, data: { authentication: { bypasses: [], unchecked: [1] } } });
+});

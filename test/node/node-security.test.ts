@@ -128,3 +128,34 @@ test("rules of access go with an open port on loopback, or one that people vouch
   expect(securityOf({ ...GUARDED, ...voters, listeners })).toBeNull();
   expect(securityOf({ ...GUARDED, "kontiki.controller.accepts": "PLAINTEXT" })).toBeNull();
 });
+
+describe("a listener in kontiki.nodes.only.listeners", () => {
+  const RESTRICTED = {
+    ...NODE,
+    ...CERTIFICATES,
+    listeners: "REPLICATION://10.0.0.1:9091,CONTROLLER://10.0.0.1:9093",
+    [MAP]: "REPLICATION:SSL,CONTROLLER:SSL",
+    "ssl.client.auth": "required",
+    "kontiki.nodes.only.listeners": "replication",
+  };
+  function admitted(more: { readonly [name: string]: string }): readonly string[] {
+    const { listeners } = nodeConfig(readSettings(new Map(Object.entries({ ...RESTRICTED, ...more }))).settings);
+    return ["node-1", "node-2", "alice"].filter((name) => listeners[0]?.security.tls?.admits?.(`CN=${name},O=Example`));
+  }
+
+  test("accepts nodes, and rejects other certificates from the same CA", () => {
+    expect(admitted({ "kontiki.nodes.only.listeners": "" })).toEqual(["node-1", "node-2", "alice"]);
+    expect(admitted({})).toEqual(["node-1"]);
+    expect(admitted({ "super.users": "User:CN=node-2,O=Example" })).toEqual(["node-1", "node-2"]);
+  });
+
+  test("accepts the node's own subject even if no mapping rule matches it", () => {
+    expect(admitted({ "ssl.principal.mapping.rules": "RULE:^CN=(alice),.*$/$1/" })).toEqual(["node-1"]);
+  });
+
+  test("prevents the start if the restriction cannot be enforced", () => {
+    expect(() => admitted({ "kontiki.nodes.only.listeners": "REPLICA" })).toThrow("REPLICA must be an SSL listener");
+    expect(() => admitted({ [MAP]: "REPLICATION:PLAINTEXT,CONTROLLER:SSL" })).toThrow("must be an SSL listener");
+    expect(() => admitted({ "ssl.client.auth": "requested" })).toThrow("replication.ssl.client.auth=required");
+  });
+});

@@ -2,6 +2,7 @@
  * Authentication between nodes, on the listener of the controllers or, with ZooKeeper, on the RPC listener of brokers. With TLS both sides present a certificate. A peer is accepted as
  * a node of the cluster if its certificate maps to the same principal as our own, or to one of `super.users`.
  */
+import { assert } from "../../platform/base/assert.js";
 import { subjectOfChain } from "../../platform/host/tls/subject.js";
 import type { RpcSecurity } from "../../platform/host/rpc/security.js";
 import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
@@ -19,6 +20,7 @@ import { SettingsError, type Settings } from "../settings.js";
 import { checkServing, principalRules, tlsSecurity } from "./tls-security.js";
 
 const ACCEPTS = "kontiki.controller.accepts";
+const NODES_ONLY = "kontiki.nodes.only.listeners";
 
 export interface NodeSecurity extends Omit<RpcSecurity, "onUntrusted"> {
   /** The listener that the certificates belong to. */
@@ -45,27 +47,66 @@ export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecuri
   if (!accepts.tls) return null;
   const own = settings.of(name);
   const tls = checkServing({ ...tlsSecurity(own, name), clients: "required" }, name); // required between nodes, whatever the setting for clients
-  const principals = principalRules(own);
-  const superUsers = readSuperUsers(settings.text("super.users") ?? "");
-  if ("wrong" in superUsers) throw new SettingsError(`super.users: ${superUsers.wrong}`);
-  const nameOfOwn = remembered(
-    (material) => certificateNames(principals, subjectOfChain(material.own?.chain ?? ""))?.name,
-  );
   return {
     accepts,
     serving: tls,
     listener: { name, tls },
     dialling: (host) => (protocol === "SSL" ? tlsClientOptions(tls, host) : null),
-    isNode(subject) {
-      if (subject === null) return false;
-      const shown = certificateNames(principals, subject);
-      if (shown === null) return false;
-      return (
-        shown.name === nameOfOwn(tls.current()) ||
-        principalTexts({ type: "User", ...shown }).some((text) => superUsers.has(text))
-      );
-    },
+    isNode: nodeMatcher(own, tls),
   };
+}
+
+/** Decides whether the subject of a trusted certificate is a node's. @param settings of the listener */
+function nodeMatcher(settings: Settings, tls: ListenerTls): NodeSecurity["isNode"] {
+  const principals = principalRules(settings);
+  const superUsers = readSuperUsers(settings.text("super.users") ?? "");
+  if ("wrong" in superUsers) throw new SettingsError(`super.users: ${superUsers.wrong}`);
+  const nameOfOwn = remembered((material) => certificateNames(principals, ownSubject(material))?.name);
+  return (subject) => {
+    if (subject === null) return false;
+    const shown = certificateNames(principals, subject);
+    if (shown === null) return false;
+    return (
+      shown.name === nameOfOwn(tls.current()) ||
+      principalTexts({ type: "User", ...shown }).some((text) => superUsers.has(text))
+    );
+  };
+}
+
+function ownSubject(material: TlsMaterial): string {
+  return subjectOfChain(material.own?.chain ?? "");
+}
+
+/** @param protocols by listener. @throws SettingsError, so that a misspelled name cannot leave a listener open */
+export function nodesOnlyListeners(
+  settings: Settings,
+  protocols: ReadonlyMap<string, SecurityProtocol>,
+): readonly string[] {
+  const names = settings.list(NODES_ONLY).map((name) => name.toUpperCase());
+  for (const name of names) {
+    if (protocols.get(name) !== "SSL")
+      throw new SettingsError(`${NODES_ONLY}: ${name} must be an SSL listener in listener.security.protocol.map`);
+    if (settings.of(name).text("ssl.client.auth") !== "required")
+      throw new SettingsError(`${NODES_ONLY}: add listener.name.${name.toLowerCase()}.ssl.client.auth=required`);
+  }
+  return names;
+}
+
+/**
+ * Restricts a broker listener to nodes. Otherwise any certificate from the same CA would replace the password that the
+ * other listeners require.
+ *
+ * @param settings of the listener
+ */
+export function restrictToNodes(settings: Settings, security: ListenerSecurity): ListenerSecurity {
+  const { tls } = security;
+  assert(tls !== null, "a listener for nodes has TLS");
+  const isNode = nodeMatcher(settings, tls);
+  const subjectOfOwn = remembered(ownSubject);
+  // Mapping rules that were written for clients may not match the nodes' own subject.
+  const admits = (subject: string) => subject === subjectOfOwn(tls.current()) || isNode(subject);
+  const rejection = `the listener is in ${NODES_ONLY}, and this certificate is not a node's`;
+  return { ...security, tls: { ...tls, admits, rejection } };
 }
 
 function readAccepts(settings: Settings, { name, protocol }: NodePort): NodeSecurity["accepts"] {

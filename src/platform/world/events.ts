@@ -42,6 +42,8 @@ export const EVENTS = {
   "access-denied": "A request was denied: its client is not authorized.",
   "access-denials-left-out": "This many more requests were denied within a second, and are not logged one by one.",
   "certificates-renewed": "Changed certificate files were loaded for new connections to `listener`.",
+  "authentication-bypass":
+    "The cluster authenticates clients, but `listener` accepts peers without credentials. `detail` has the fix.",
   "runtime-outdated": "This version of Node.js has known memory errors in HTTP/2. `use` is the release to upgrade to.",
   "node-ready": "The node serves clients.",
   "node-stopping": "The node is shutting down, and hands over its leadership first.",

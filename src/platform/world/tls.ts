@@ -23,6 +23,8 @@ export interface TlsServerOptions extends TlsIdentity {
   readonly clients: "none" | "requested" | "required";
   /** Whether a client with this certificate subject is accepted. Default: every trusted one. */
   readonly admits?: (subject: string) => boolean;
+  /** For the log: why `admits` rejects a certificate. Default: no principal mapping rule matches it. */
+  readonly rejection?: string;
 }
 
 export interface TlsClientOptions extends TlsIdentity {

@@ -9,6 +9,7 @@ import { isLoopback } from "../../node/addresses.js";
 import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/probe-listener.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { sharedLines } from "./broker-states.js";
+import { authenticationLines, checkAuthentication, isAuthenticationVerified } from "./check-authentication.js";
 import { runningBrokers } from "./running-brokers.js";
 
 const ANSWER_MS = 5_000;
@@ -32,7 +33,8 @@ const DIALLED: readonly string[] = [
   ),
 ];
 
-export async function check(client: KafkaClient): Promise<CommandResult> {
+/** @param options `requireAuth`: also fail unless every listener is known to authenticate its clients */
+export async function check(client: KafkaClient, { requireAuth = false } = {}): Promise<CommandResult> {
   const { brokers, clusterId } = await client.metadata([]);
   if (brokers.length === 0)
     throw new UserError(`${addressText(client.address)} knows no broker that is up: "kontiki status" shows why`);
@@ -55,6 +57,12 @@ export async function check(client: KafkaClient): Promise<CommandResult> {
     return { ...one, result, running, advice: running === false ? DOWN : toDo };
   });
   const wrong = results.filter((one) => one.advice !== null);
+  const authentication = await checkAuthentication(
+    client.reach,
+    results.map((one) => ({ ...one, isReachable: one.advice === null })),
+  );
+  const showsAuthentication = requireAuth || (authentication.enabled ?? client.reach.security !== undefined);
+  const healthy = wrong.length === 0 && (!requireAuth || isAuthenticationVerified(authentication));
   const by = listener === null ? "the listener that you connected through" : `listener ${listener}`;
   const rows = results.map((one) => [one.id, addressText(one), one.result]);
   const text = [
@@ -64,6 +72,7 @@ export async function check(client: KafkaClient): Promise<CommandResult> {
       ? `${advertised.length === 1 ? "the broker is" : `all ${advertised.length} brokers are`} reachable from here`
       : summary(wrong, advertised.length, by),
     ...sharedLines(wrong.map(({ id, advice }) => ({ id, text: advice ?? "" }))),
+    ...(showsAuthentication ? authenticationLines(authentication) : []),
     ...(isDialled && advertised.length === 1 ? DIALLED : []),
   ];
   const data = {
@@ -71,7 +80,8 @@ export async function check(client: KafkaClient): Promise<CommandResult> {
     bootstrap: addressText(client.address),
     listener,
     dialled: isDialled && advertised.length === 1,
-    healthy: wrong.length === 0,
+    healthy,
+    authentication,
     brokers: results.map(({ id, result, running, advice: toDo, ...at }) => ({
       id,
       address: addressText(at),
@@ -81,7 +91,7 @@ export async function check(client: KafkaClient): Promise<CommandResult> {
       advice: toDo,
     })),
   };
-  return { text: text.join("\n"), data, exitCode: wrong.length === 0 ? 0 : UNHEALTHY };
+  return { text: text.join("\n"), data, exitCode: healthy ? 0 : UNHEALTHY };
 }
 
 const DOWN = 'it is down: start it again; "kontiki status" shows more';

@@ -191,7 +191,7 @@ function handshake(
 /** OpenSSL's code for a missing certificate. */
 const NONE_SHOWN = Object.assign(new Error("no certificate"), { code: "UNABLE_TO_GET_CERT" });
 
-function verifyPeer(socket: tls.TLSSocket, { clients, admits }: TlsServerOptions): TlsPeer | NetworkFault {
+function verifyPeer(socket: tls.TLSSocket, { clients, admits, rejection }: TlsServerOptions): TlsPeer | NetworkFault {
   const peer = peerOf(socket);
   if (peer instanceof NetworkFault || clients === "none") return peer;
   const { subject } = peer;
@@ -199,7 +199,10 @@ function verifyPeer(socket: tls.TLSSocket, { clients, admits }: TlsServerOptions
   const wrong = verifyError(socket);
   if (wrong !== null) return tlsFault(wrong);
   return admits?.(subject) === false
-    ? new NetworkFault("untrusted", `no rule of ssl.principal.mapping.rules matches its certificate, ${subject}`)
+    ? new NetworkFault(
+        "untrusted",
+        `${rejection ?? "no rule of ssl.principal.mapping.rules matches its certificate"}, ${subject}`,
+      )
     : peer;
 }
 

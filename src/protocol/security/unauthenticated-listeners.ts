@@ -1,0 +1,126 @@
+/**
+ * Finds the listeners through which a client can bypass authentication. It reads only settings, so that a starting node
+ * and `kontiki check` reach the same result.
+ */
+import { ANONYMOUS, readSuperUsers } from "./principal.js";
+
+/** A node's effective value of a setting, or null. */
+export type SettingLookup = (name: string) => string | null;
+
+export interface UnauthenticatedListener {
+  readonly listener: string;
+  /** What a client without credentials can do there, and how to prevent it. */
+  readonly detail: string;
+}
+
+interface Listener {
+  readonly name: string;
+  readonly protocol: string;
+}
+
+const MAP = "listener.security.protocol.map";
+const ACCEPTS = "kontiki.controller.accepts";
+const PROCEDURE = 'see "Listeners that bypass authentication" in docs/operate/security.md';
+
+/** Whether the node's settings show that the cluster authenticates clients. */
+export function authenticatesClients(setting: SettingLookup): boolean {
+  const listeners = brokerListeners(setting);
+  if (listeners.length > 0) return listeners.some((listener) => authentication(setting, listener) !== "none");
+  // A dedicated controller has no client listener, but often shares the brokers' security settings.
+  return (
+    items(setting, "sasl.enabled.mechanisms").some((mechanism) => mechanism !== "GSSAPI") ||
+    (setting("ssl.client.auth") ?? "none") !== "none"
+  );
+}
+
+/** The listeners that accept peers without credentials, whether or not another listener authenticates. */
+export function unauthenticatedListeners(setting: SettingLookup): readonly UnauthenticatedListener[] {
+  const open = brokerListeners(setting)
+    .filter((listener) => authentication(setting, listener) !== "required")
+    .map(({ name, protocol }) => {
+      const fix =
+        protocol === "SSL" ? `set ${clientAuthSetting(name)}=required` : "replace it with a SASL_SSL listener";
+      return {
+        listener: name,
+        detail: `listener ${name} accepts clients without credentials, with ${anonymousPermissions(setting)}: ${fix}; ${PROCEDURE}`,
+      };
+    });
+  return [...open, ...openNodePort(setting)];
+}
+
+/** The port for RPC between nodes: the controller listener or, with ZooKeeper, the control plane. */
+function openNodePort(setting: SettingLookup): readonly UnauthenticatedListener[] {
+  const reserved = nodeListenerNames(setting);
+  const name = listenerNames(setting).find((one) => reserved.includes(one)) ?? reserved[0];
+  // With ZooKeeper and no control plane listener, RPC has TLS if the inter-broker listener has.
+  const port = name === undefined ? interBrokerListener(setting) : { name, protocol: protocolOf(setting, name) };
+  if (port === undefined) return [];
+  const accepts = items(setting, ACCEPTS);
+  const isMigrating = accepts.includes("PLAINTEXT") && accepts.includes("SSL");
+  // PLAINTEXT alone is the operator's declaration that only nodes can reach the port.
+  if (!isMigrating && (accepts.length > 0 || port.protocol.endsWith("SSL"))) return [];
+  const subject = name === undefined ? `the RPC port next to listener ${port.name}` : `listener ${name}`;
+  const fix = isMigrating
+    ? `once all nodes use TLS there, set ${ACCEPTS}=SSL`
+    : `enable TLS on ${port.name}, or set ${ACCEPTS}=PLAINTEXT if only nodes can reach it`;
+  return [
+    { listener: port.name, detail: `${subject} accepts any peer as a node of the cluster: ${fix}; ${PROCEDURE}` },
+  ];
+}
+
+/** `none`, `requested` or `required`, as in `ssl.client.auth`. */
+function authentication(setting: SettingLookup, { name, protocol }: Listener): string {
+  if (protocol.startsWith("SASL")) return "required";
+  if (protocol !== "SSL") return "none";
+  return setting(clientAuthSetting(name)) ?? setting("ssl.client.auth") ?? "none";
+}
+
+function anonymousPermissions(setting: SettingLookup): string {
+  const principal = `${ANONYMOUS.type}:${ANONYMOUS.name}`;
+  const superUsers = readSuperUsers(setting("super.users") ?? "");
+  const isSuperUser = !("wrong" in superUsers) && superUsers.has(principal);
+  if ((setting("authorizer.class.name") ?? "") === "" || isSuperUser) return "full permissions";
+  return setting("allow.everyone.if.no.acl.found") === "true"
+    ? "full permissions on every resource without ACLs"
+    : `the permissions that ACLs grant to ${principal} or User:*`;
+}
+
+function brokerListeners(setting: SettingLookup): readonly Listener[] {
+  if (items(setting, "process.roles").join() === "CONTROLLER") return [];
+  const reserved = nodeListenerNames(setting);
+  return listenerNames(setting)
+    .filter((name) => !reserved.includes(name))
+    .map((name) => ({ name, protocol: protocolOf(setting, name) }));
+}
+
+function interBrokerListener(setting: SettingLookup): Listener | undefined {
+  const listeners = brokerListeners(setting);
+  const [protocol = "PLAINTEXT"] = items(setting, "security.inter.broker.protocol");
+  const [name = protocol] = items(setting, "inter.broker.listener.name");
+  return (
+    listeners.find((one) => one.name === name) ?? listeners.find((one) => one.protocol === protocol) ?? listeners[0]
+  );
+}
+
+function nodeListenerNames(setting: SettingLookup): readonly string[] {
+  const usesZooKeeper = items(setting, "kontiki.coordination").includes("ZOOKEEPER");
+  return items(setting, usesZooKeeper ? "control.plane.listener.name" : "controller.listener.names");
+}
+
+function listenerNames(setting: SettingLookup): readonly string[] {
+  return items(setting, "listeners").map((listener) => listener.split(":")[0] ?? "");
+}
+
+function protocolOf(setting: SettingLookup, listener: string): string {
+  const pairs = items(setting, MAP).map((pair) => pair.split(":"));
+  return pairs.findLast(([name]) => name === listener)?.[1] ?? "PLAINTEXT";
+}
+
+function clientAuthSetting(listener: string): string {
+  return `listener.name.${listener.toLowerCase()}.ssl.client.auth`;
+}
+
+function items(setting: SettingLookup, name: string): readonly string[] {
+  const text = (setting(name) ?? "").toUpperCase().replace(/\s/g, "");
+  return text.split(",").filter((item) => item !== "");
+}
