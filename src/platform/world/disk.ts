@@ -5,8 +5,8 @@
  */
 export interface Disk {
   /**
-   * How long awaited calls have been pending without any of them completing; 0 while none is pending. This tells a
-   * hung disk from a slow one.
+   * The age of the oldest running sync or read, or the time for which calls have been pending without any of them
+   * completing, whichever is longer; 0 while none is pending. This tells a hung disk from a busy one.
    */
   readonly silentMs: number;
   /** Names are case-insensitive, as on most disks of macOS and Windows. Default: false. */
@@ -152,11 +152,24 @@ export function isFull(error: unknown): error is DiskFault {
 export class PendingCalls {
   #owed = 0;
   #sinceMs = 0;
+  /** In the order in which they began. */
+  readonly #running = new Set<{ readonly beganMs: number }>();
 
   constructor(readonly nowMs: () => number) {}
 
   get ms(): number {
-    return this.#owed === 0 ? 0 : this.nowMs() - this.#sinceMs;
+    const [oldest] = this.#running;
+    return this.#owed === 0 ? 0 : this.nowMs() - Math.min(this.#sinceMs, oldest?.beganMs ?? Infinity);
+  }
+
+  /**
+   * Times a pending call of bounded size from the moment at which it reaches the device. Other calls can complete
+   * while it hangs: on another disk, or from the kernel's caches. @returns what to call when it has completed
+   */
+  watch(): () => void {
+    const call = { beganMs: this.nowMs() };
+    this.#running.add(call);
+    return () => void this.#running.delete(call);
   }
 
   asked(): void {

@@ -102,7 +102,9 @@ export class MachineDisk {
       };
       if (work === "names" && this.seeded.chance(0.5)) carryOut();
       life.disk.asked();
+      const unwatch = work === "names" ? null : life.disk.watch();
       this.#wait(life, work, this.volume(path), () => {
+        unwatch?.();
         life.disk.answered();
         if (outcome === null) carryOut();
         life.run(outcome ?? (() => undefined));

@@ -115,7 +115,7 @@ export class HostDisk implements Disk {
   }
 
   makeDirectory(name: string): Promise<void> {
-    return this.#run(name, async (full) => void (await makeFolder(full, FOLDER_MODE)));
+    return this.#run(name, async (full) => void (await makeFolder(full, FOLDER_MODE)), "bounded");
   }
 
   rename(from: string, to: string): Promise<void> {

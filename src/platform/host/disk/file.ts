@@ -77,7 +77,7 @@ export class HostFile implements DiskFile {
   }
 
   read(position: number, into: Uint8Array): Promise<number> {
-    return this.#pooled("other", async () => {
+    return this.#pooled("bounded", async () => {
       let filled = 0;
       while (filled < into.length && !this.life.halted) {
         const count = await readOnce(this.fd, into, filled, position + filled);
@@ -146,7 +146,7 @@ export class HostFile implements DiskFile {
     fs.closeSync(this.fd);
   }
 
-  #pooled<T>(kind: "sync" | "other", work: () => Promise<T>): Promise<T> {
+  #pooled<T>(kind: "sync" | "bounded", work: () => Promise<T>): Promise<T> {
     if (this.life.halted) return never();
     if (this.#state !== "open") return Promise.reject(this.#closedFault());
     this.#pending++;

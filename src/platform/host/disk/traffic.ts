@@ -11,8 +11,11 @@ import { dataGate, type PoolWork } from "../threads/thread-pool.js";
 
 export type SyncClass = "raft" | "data";
 
-/** "space": the kernel knows it without the device, so a response does not show that the disk still works. */
-export type DiskWork = PoolWork | "space";
+/**
+ * "space": the kernel knows it without the device, so a response does not show that the disk still works.
+ * "bounded": like a sync, it is quick on a working disk. "other" work, such as removing a tree, may take any time.
+ */
+export type DiskWork = PoolWork | "space" | "bounded";
 
 export class DiskTraffic {
   readonly silence = new PendingCalls(() => realNowMs());
@@ -34,12 +37,14 @@ export class DiskTraffic {
     const silence = kind === "space" ? null : this.silence;
     silence?.asked();
     const gate = this.syncClass === "raft" ? null : dataGate;
-    const pooled = kind === "space" ? "other" : kind;
+    const pooled = kind === "sync" ? kind : "other";
+    let unwatch: (() => void) | null = null;
     // One promise, and no async function: each produce request waits for this three times.
     return new Promise((resolve, reject) => {
       const end = <Value>(settle: (value: Value) => void, value: Value) => {
         gate?.leave(pooled);
         this.#running--;
+        unwatch?.();
         silence?.answered();
         try {
           after();
@@ -49,11 +54,13 @@ export class DiskTraffic {
           if (!this.life.halted) reject(diskFault(error, path));
         }
       };
-      const begin = () =>
+      const begin = () => {
+        if (kind === "sync" || kind === "bounded") unwatch = this.silence.watch();
         void this.#whileAlive(work).then(
           (value) => end(resolve, value),
           (error: unknown) => end(reject, diskFault(error, path)),
         );
+      };
       if (gate === null) begin();
       else gate.enter(pooled, begin);
     });

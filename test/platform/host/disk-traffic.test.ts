@@ -1,0 +1,29 @@
+import { expect, test, vi } from "vitest";
+import { DiskGuard } from "../../../src/broker/replication/disks/guarded-world.js";
+import { DiskTraffic } from "../../../src/platform/host/disk/traffic.js";
+import type { Life } from "../../../src/platform/host/process/life.js";
+import { hostMaking } from "./making.js";
+
+test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while other calls complete", async (kind) => {
+  const traffic = new DiskTraffic({ halted: false, check: () => undefined } as unknown as Life, "raft");
+  let complete = (): void => undefined;
+  const hanging = traffic.run(kind, "a", () => new Promise<void>((resolve) => (complete = resolve)));
+  await vi.waitUntil(() => traffic.silence.ms >= 50, { timeout: 10_000 });
+  await traffic.run("sync", "b", () => Promise.resolve());
+  expect(traffic.silence.ms).toBeGreaterThanOrEqual(50);
+  complete();
+  await hanging;
+  expect(traffic.silence.ms).toBe(0);
+});
+
+test("one of several log directories does not use sendfile, whose read errors would stop the broker", async () => {
+  const making = await hostMaking();
+  try {
+    const world = await making.world({ disk: "d" });
+    const guarded = new DiskGuard(world, ".", 2, () => undefined).world;
+    const files = [world, guarded].map(({ disk }) => disk.open("segment", { create: true }));
+    expect(files.map((file) => "lend" in file)).toEqual([true, false]);
+  } finally {
+    await making.end();
+  }
+});
