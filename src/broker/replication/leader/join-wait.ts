@@ -10,7 +10,7 @@
 /** A follower that reaches the previous high watermark this quickly is waited for immediately. */
 const QUICK_ROUND_MS = 1_000;
 /** A slower follower is waited for once its rounds no longer shrink below this fraction of the previous round. */
-const SHRINKING = 0.75;
+const SHRINKING = 0.9;
 const WAIT = { rounds: 3, minMs: 1_000 };
 
 /** The interval between two fetches, in which a follower synced everything that was committed at the first. */

@@ -252,7 +252,9 @@ export class Reader {
     const skipsEmpty = options.replica === null; // some clients never get past a batch without records
     try {
       const plan = replica.log.plan(toOffset(from), { maxBytes, upTo, wholeFirstBatch, roughNext, skipsEmpty });
-      return served(replica, ends, plan, null, throttled ? "counted" : "no");
+      // A follower would reject a corrupt batch forever. If the leader finds it, an intact replica takes over.
+      const isVerified = options.replica !== null && from < ends.highWatermark;
+      return served(replica, ends, isVerified ? { ...plan, fromDisk: true } : plan, null, throttled ? "counted" : "no");
     } catch (error) {
       if (error instanceof LogError && error.code === "offset-out-of-range")
         return failed("OFFSET_OUT_OF_RANGE", null, { replica });
