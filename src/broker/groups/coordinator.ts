@@ -107,6 +107,7 @@ export class GroupCoordinator {
     const history = new BrokerHistory();
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: OFFSETS_TOPIC,
+      spansEpochs: true,
       shard: () => new GroupCoordinatorShard(world, limits, options, history),
       loadBytes: LOAD_BYTES,
       batchMaxBytes: BATCH_MAX_BYTES,
@@ -146,6 +147,11 @@ export class GroupCoordinator {
   find(groupId: string, listener: string): CoordinatorLocation {
     const place = findCoordinator(this.#coordination.image, OFFSETS_TOPIC, groupId, listener);
     return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#offsetsTopic.begin());
+  }
+
+  /** See `CoordinatorRuntime.whenLoaded`. */
+  whenLoaded(groupIds: readonly string[], self: number): Promise<void> | null {
+    return this.#runtime.whenLoaded(groupIds, self);
   }
 
   // ---- members

@@ -23,7 +23,7 @@ import type { LocalReplicas } from "./local-replicas.js";
 import type { ReplicaManagerParts } from "./parts.js";
 import { keyOf, type Replica } from "./replica.js";
 
-/** @param leadership null when this broker leads the partition no longer */
+/** Called for each leader epoch. @param leadership null when this broker leads the partition no longer */
 export type LeadershipListener = (partition: number, leadership: { readonly epoch: Epoch } | null) => void;
 
 export class ReplicaAssignments {
@@ -209,7 +209,6 @@ export class ReplicaAssignments {
       },
       "became leader",
     );
-    if (role.name === "leader") this.#announce(replica, null); // of the epoch before
     this.#announce(replica, { epoch });
   }
 

@@ -245,7 +245,7 @@ export class ReplicaManager {
   }
 
   /** The log of a partition led here, for coordinators. Null when not leading in that epoch. */
-  leaderLog(topic: string, partition: number, epoch: Epoch): LeaderLog | null {
+  leaderLog(topic: string, partition: number, epoch: Epoch, { spansEpochs = false } = {}): LeaderLog | null {
     const found = this.#replicas.findLeader({ topic, partition });
     return found.ok && found.replica.epoch === epoch
       ? new LedPartitionLog(
@@ -255,6 +255,7 @@ export class ReplicaManager {
           this.purgatory,
           this.parts.verifier ?? NO_TRANSACTIONS,
           this.directories,
+          spansEpochs,
         )
       : null;
   }

@@ -3,6 +3,7 @@ import type { Eventually } from "../../platform/base/later.js";
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../protocol/wire/apis.js";
 import { encodeResponse } from "../../protocol/wire/frame.js";
 import type { Infer, Input } from "../../protocol/wire/schema.js";
+import { COORDINATOR_WAITS } from "./coordinator-wait.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
 import type { HandlerResult, Reply } from "./reply.js";
@@ -28,10 +29,15 @@ export function handler<Name extends ApiName | OwnApiName>(
   handle: Handle<Infer<Messages<Name>["request"]>, Input<Messages<Name>["response"]>>,
 ): Handler {
   const { request, response } = messagesOf(api);
+  const waitFor = COORDINATOR_WAITS[api];
   return {
     key: request.key,
     speaks: (version) => request.speaks(version),
-    handle: (services, body, context) => handle(services, request.decode(body, context.version), context),
+    handle(services, body, context) {
+      const decoded = request.decode(body, context.version);
+      const wait = waitFor?.(services, decoded) ?? null;
+      return wait === null ? handle(services, decoded, context) : wait.then(() => handle(services, decoded, context));
+    },
     reply(result, { version, throttleMs }, correlationId) {
       const release = result.release ?? null;
       if (result.drop === true) return { parts: [], release, drop: true, throttleMs: 0 };

@@ -1,4 +1,4 @@
-/** One shard during one leader epoch of its partition: loaded from the log, then written through it. */
+/** One shard while this broker leads its partition: loaded from the log, then written through it. */
 import { assert } from "../../platform/base/assert.js";
 import { offset, type Epoch, type Offset } from "../../platform/base/ids.js";
 import type { TransactionEnd, VerificationGuard } from "../log/partition-log.js";
@@ -44,6 +44,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   readonly partition: number;
   readonly shard: Shard;
   readonly options: ContextOptions;
+  readonly createdMs: number;
   readonly #log: LeaderLog;
   readonly #topic: string;
   #loaded = false;
@@ -66,6 +67,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     },
   ) {
     this.partition = from.partition;
+    this.createdMs = world.clock.nowMs();
     this.shard = from.shard;
     this.#topic = from.topic;
     this.#log = from.log;
@@ -84,9 +86,14 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     return this.#loaded;
   }
 
-  /** Checked before every reply: once another leader epoch has begun, this shard must not respond. */
+  /** Checked before every reply: once its leadership has ended, this shard must not respond. */
   get leading(): boolean {
     return !this.#closed && this.#log.leading;
+  }
+
+  /** Whether the state stays valid in a new leader epoch. An unreadable log is loaded again: it may be repaired. */
+  continuesIn(epoch: Epoch): boolean {
+    return this.leading && this.epoch === epoch && !this.#unreadable;
   }
 
   /** Replays the whole log in pieces, and waits until all of it is committed: only committed state is served. */

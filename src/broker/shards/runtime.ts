@@ -21,6 +21,7 @@ import { LogError } from "../log/partition-log.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
+import { Signal } from "../../platform/world/signal.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import { CoordinatorContext, type ContextOptions } from "./context.js";
@@ -33,6 +34,11 @@ export interface RuntimeOptions<Shard extends CoordinatorShard> extends ContextO
   readonly topic: string;
   /** Called each time that this broker becomes the leader of a partition. */
   readonly shard: () => Shard;
+  /**
+   * The shard is kept while this broker leads consecutive leader epochs, as it does when followers are reassigned.
+   * Transaction coordinators reload, as in Kafka, because their pending markers carry the epoch.
+   */
+  readonly spansEpochs?: boolean;
 }
 
 export type Found<Shard extends CoordinatorShard> =
@@ -47,6 +53,8 @@ export type Outcome<Value, Error extends ErrorName = ErrorName> =
 
 /** For a broker without a lease: how long it asks whether it still leads. */
 const CONFIRM_MS = 5_000;
+/** How long a request waits for its shard to load, and for a topic that is not in this broker's metadata yet. */
+const HOLD_MS = { loading: 3_000, unknownTopic: 500 };
 
 export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   readonly #contexts = new Map<number, CoordinatorContext<Shard>>();
@@ -54,6 +62,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   readonly #lease: Coalesced<boolean>;
   /** For those who read in one turn. */
   #asking: Promise<boolean> | null = null;
+  readonly #loads: Signal;
   #closed = false;
 
   constructor(
@@ -62,6 +71,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     readonly coordination: Pick<Coordination, "image" | "undisputed" | "confirmLease">,
     readonly options: RuntimeOptions<Shard>,
   ) {
+    this.#loads = new Signal(world);
     this.#lease = new Coalesced(() => coordination.confirmLease(CONFIRM_MS));
     replicas.onLeadership(options.topic, (partition, leadership) => this.#onLeadership(partition, leadership));
     replicas.onTransactionEnd(
@@ -76,6 +86,32 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     const context = topic === null ? undefined : this.#contexts.get(coordinatorPartition(name, topic.partitionCount));
     if (context === undefined || !context.leading) return { ok: false, error: "NOT_COORDINATOR" };
     return context.loaded ? { ok: true, context } : { ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" };
+  }
+
+  /**
+   * Waits briefly for the shards of these names that the metadata assigns to broker `self`.
+   * @returns null if there is nothing to wait for
+   */
+  whenLoaded(names: readonly string[], self: number): Promise<void> | null {
+    const { clock } = this.world;
+    const fromMs = clock.nowMs();
+    const leftMs = () =>
+      names.reduce((ms, name) => Math.max(ms, this.#holdUntilMs(name, self, fromMs)), -Infinity) - clock.nowMs();
+    const wait = async () => {
+      for (let ms = leftMs(); ms >= 1; ms = leftMs()) await this.#loads.wait(ms);
+    };
+    return leftMs() >= 1 ? wait() : null;
+  }
+
+  #holdUntilMs(name: string, self: number, fromMs: number): number {
+    if (this.#closed) return -Infinity;
+    const topic = this.coordination.image.topic(this.options.topic);
+    if (topic === null) return fromMs + HOLD_MS.unknownTopic;
+    const partition = coordinatorPartition(name, topic.partitionCount);
+    const context = this.#contexts.get(partition);
+    if (context?.loaded === true || topic.partition(partition)?.leader !== self) return -Infinity;
+    // A load that is long or stuck must not block every connection that asks for it.
+    return Math.min(fromMs, context?.createdMs ?? fromMs) + HOLD_MS.loading;
   }
 
   /** What `read` returns, once it may leave. */
@@ -131,6 +167,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     this.#closed = true;
     for (const context of this.#contexts.values()) context.close();
     this.#contexts.clear();
+    this.#loads.notify();
   }
 
   /** A corrupt partition is not served; all others are. */
@@ -146,11 +183,14 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
 
   #onLeadership(partition: number, leadership: { readonly epoch: Epoch } | null): void {
     if (this.#closed) return;
-    this.#contexts.get(partition)?.close();
+    const { topic, spansEpochs = false } = this.options;
+    const present = this.#contexts.get(partition);
+    if (leadership !== null && present?.continuesIn(leadership.epoch) === true) return;
+    present?.close();
     this.#contexts.delete(partition);
+    this.#loads.notify();
     if (leadership === null) return;
-    const { topic } = this.options;
-    const log = this.replicas.leaderLog(topic, partition, leadership.epoch);
+    const log = this.replicas.leaderLog(topic, partition, leadership.epoch, { spansEpochs });
     if (log === null) return; // a newer leader epoch has begun already
     const context = new CoordinatorContext(this.world, {
       topic,
@@ -161,7 +201,10 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     });
     this.#contexts.set(partition, context);
     this.world.own(
-      context.load().catch((error: unknown) => this.#onLoadFailed(context, error)),
+      context.load().then(
+        () => this.#loads.notify(),
+        (error: unknown) => this.#onLoadFailed(context, error),
+      ),
       `loading ${topic}-${partition}`,
     );
   }

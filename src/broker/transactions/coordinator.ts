@@ -127,6 +127,11 @@ export class TransactionCoordinator {
     return topic?.partition(coordinatorPartition(transactionalId, topic.partitionCount))?.leader ?? null;
   }
 
+  /** See `CoordinatorRuntime.whenLoaded`. */
+  whenLoaded(transactionalIds: readonly string[], self: number): Promise<void> | null {
+    return this.#runtime.whenLoaded(transactionalIds, self);
+  }
+
   // ---- producers
 
   /** InitProducerId: fences the producer that had the id before, and aborts what it left open. */

@@ -1,5 +1,5 @@
-/** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
-import { offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
+/** The log of a partition that a coordinator keeps its state in, while this broker leads it. */
+import { epoch as toEpoch, offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -23,7 +23,6 @@ import { verifyTransaction } from "./transaction-gate.js";
 /** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
 const COMMIT_WAIT_MS = 24 * 3_600_000;
 
-/** The log of a partition that a coordinator keeps its state in, during one leader epoch. */
 export type LeaderLog = Omit<LedPartitionLog, "world" | "replica" | "waiting" | "verifier" | "directories">;
 
 export type LeaderLogAppend =
@@ -31,14 +30,30 @@ export type LeaderLogAppend =
   | { readonly ok: false; readonly error: ErrorName };
 
 export class LedPartitionLog {
+  #epoch: Epoch;
+  readonly #spansEpochs: boolean;
+
+  /** @param spansEpochs it stays usable while this broker leads consecutive epochs; otherwise only in `epoch` */
   constructor(
     readonly world: World,
     readonly replica: Replica,
-    readonly epoch: Epoch,
+    epoch: Epoch,
     readonly waiting: Purgatory,
     readonly verifier: TransactionVerifier,
     readonly directories: Pick<LogDirectories, "absorbs" | "attend">,
-  ) {}
+    spansEpochs = false,
+  ) {
+    this.#epoch = epoch;
+    this.#spansEpochs = spansEpochs;
+  }
+
+  /** A skipped epoch may have had another leader, so only the next one is followed. */
+  get epoch(): Epoch {
+    const { role } = this.replica;
+    if (this.#spansEpochs && role.name === "leader" && role.since <= this.#epoch && role.view.epoch === this.#epoch + 1)
+      this.#epoch = toEpoch(role.view.epoch);
+    return this.#epoch;
+  }
 
   get start(): Offset {
     return this.replica.log.start;

@@ -67,6 +67,7 @@ export class ShareCoordinator {
     this.commitTimeoutMs = settings.number("share.coordinator.write.timeout.ms");
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: SHARE_STATE_TOPIC,
+      spansEpochs: true,
       shard: () => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes)),
       loadBytes: settings.number("share.coordinator.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,
