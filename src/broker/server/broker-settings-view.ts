@@ -10,6 +10,9 @@ import {
 } from "../../controller/metadata/setting-layers.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 
+/** Read-only, but described, so that tools can tell whether an SSL listener authenticates its clients. */
+const LISTENER_CLIENT_AUTH = /^listener\.name\..+\.ssl\.client\.auth$/;
+
 /** The static settings, from the node's file and environment. */
 export interface StaticSettings {
   has(name: string): boolean;
@@ -49,7 +52,7 @@ export class BrokerSettings {
 
   /** Every layer that has a value, the effective one first. */
   layers(name: string): readonly SettingValue[] {
-    const setting = brokerSetting(name);
+    const setting = this.definition(name);
     if (setting === null) return [];
     const layers = brokerLayers(this.image(), this.defaults);
     const effective = setting.update === "read-only" ? layers.filter(({ source }) => source === "static") : layers; // the metadata may have a value from an earlier build
@@ -57,7 +60,8 @@ export class BrokerSettings {
   }
 
   definition(name: string): BrokerSetting | null {
-    return brokerSetting(name);
+    const clientAuth = LISTENER_CLIENT_AUTH.test(name) ? brokerSetting("ssl.client.auth") : null;
+    return clientAuth === null ? brokerSetting(name) : { ...clientAuth, name, default: null };
   }
 
   /** The names of all settings that apply under this node's coordinator, sorted. */
@@ -70,7 +74,7 @@ export class BrokerSettings {
       ...image.config("broker", "").keys(),
       ...this.fixed.given().map(([name]) => name),
     ];
-    const ofListeners = given.filter((name) => name.startsWith("listener.name.") && brokerSetting(name) !== null);
+    const ofListeners = given.filter((name) => name.startsWith("listener.name.") && this.definition(name) !== null);
     return [...ofAll, ...new Set(ofListeners)].sort();
   }
 

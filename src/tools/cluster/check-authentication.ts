@@ -41,14 +41,17 @@ export async function checkAuthentication(reach: Reach, brokers: readonly Broker
   return { enabled: true, bypasses, unchecked };
 }
 
-/** Null without permission, and for other implementations of Kafka, whose nodes authenticate differently. */
+/**
+ * Null without permission, for other implementations of Kafka, whose nodes authenticate differently, and for Kontiki
+ * before 0.4.0, which does not describe a listener's own `ssl.client.auth`.
+ */
 async function readSettings(reach: Reach, { id, host, port }: Broker): Promise<ConfigValues | null> {
   const client = await KafkaClient.connect(reach, [{ host, port }], CONNECT_MS);
   try {
     if (!canDescribeConfigs(client) || !(await client.may("describe-configs"))) return null;
     const [{ configs }] = await describeConfigs(client, "broker", [String(id)]);
     const values = valuesOf(configs);
-    return values.has("kontiki.controller.accepts") ? values : null;
+    return values.has("kontiki.nodes.only.listeners") ? values : null;
   } finally {
     client.close();
   }
@@ -62,7 +65,7 @@ export function authenticationLines(report: AuthenticationReport): readonly stri
   if (report.enabled === false) return ["warning: no listener authenticates its clients: see docs/operate/security.md"];
   if (isAuthenticationVerified(report)) return ["the brokers' settings show no listener that bypasses authentication"];
   const text =
-    "not checked for listeners that bypass authentication: that needs a reachable Kontiki broker, and the DescribeConfigs permission on the cluster";
+    "not checked for listeners that bypass authentication: that needs a reachable broker with Kontiki 0.4.0 or later, and the DescribeConfigs permission on the cluster";
   const warnings = sharedLines(report.bypasses.map(({ broker, detail }) => ({ id: broker, text: detail })));
   const notes = sharedLines(report.unchecked.map((id) => ({ id, text })));
   return [...warnings.map((line) => `warning: ${line}`), ...notes.map((line) => `note: ${line}`)];
