@@ -1,0 +1,79 @@
+/** The leader's side of tail replication, against a follower and a connection that the test controls. */
+import { afterEach, expect, test } from "vitest";
+import { decodeDelivery } from "../../../src/protocol/wire/internal/tail.js";
+import { HandCluster } from "./brokers.js";
+
+const LENGTH_BYTES = 4;
+let cluster: HandCluster;
+afterEach(() => cluster.end());
+
+/** Each partition has the slot with its own number. */
+async function stage(partitions: number) {
+  cluster = await HandCluster.make([1, 2]);
+  const topicId = cluster.topic("t", { replicas: [1, 2], partitions });
+  const { manager } = cluster.broker(1);
+  const replicaEpoch = cluster.broker(2).coordination.brokerEpoch ?? -1n;
+  cluster.kill(2);
+  const led = () => [...manager.held].filter(({ role }) => role.name === "leader");
+  await cluster.until(() => led().length === partitions, "broker 1 leads");
+  /** `deliveries` lists the slots with records in each frame. Each such frame congests the connection. */
+  const link = { isCongested: false, deliveries: [] as number[][] };
+  const feed = manager.feedTail({
+    isCongested: () => link.isCongested,
+    onDelivered: () => undefined,
+    proves: () => true,
+    send(parts, release) {
+      const delivery = decodeDelivery(Buffer.concat(parts).subarray(LENGTH_BYTES));
+      const slots = (delivery?.partitions ?? []).flatMap(({ slot, records }) => (records?.length ? [slot] : []));
+      release?.();
+      if (slots.length === 0) return;
+      link.deliveries.push(slots);
+      link.isCongested = true;
+    },
+  });
+  const at = { replicaId: 2, replicaEpoch, topicId, leaderEpoch: 0, end: 0, lastEpoch: -1, logStart: 0 };
+  const attached = led().map(({ partition }) => ({ ...at, slot: partition, partition, maxBytes: 1 << 20 }));
+  feed.onReport({ attached, detached: [], synced: [] });
+  const settle = () => cluster.sim.sleep(200);
+  await settle();
+  return {
+    link,
+    append: (partition: number, bytes = 10) =>
+      cluster.produce(1, topicId, ["x".repeat(bytes)], { acks: 1, partition }).then(settle),
+    drain: () => ((link.isCongested = false), feed.onDrain(), settle()),
+    report: (slot: number, end: number) => (
+      feed.onReport({ attached: [], detached: [], synced: [{ slot, end }] }),
+      settle()
+    ),
+  };
+}
+
+test("a congested connection gets no records until it has drained", async () => {
+  const { link, append, drain } = await stage(1);
+  link.isCongested = true;
+  await append(0);
+  expect(link.deliveries).toEqual([]);
+  await drain();
+  expect(link.deliveries).toEqual([[0]]);
+});
+
+test("a follower gets no more of a partition until it has synced the last delivery", async () => {
+  const { link, append, drain, report } = await stage(1);
+  await append(0);
+  await drain();
+  await append(0);
+  expect(link.deliveries).toEqual([[0]]);
+  await report(0, 1);
+  expect(link.deliveries).toEqual([[0], [0]]);
+});
+
+test("a backlog leaves in deliveries of about 1 MiB, and a busy partition does not overtake the others", async () => {
+  const { link, append, drain, report } = await stage(4);
+  link.isCongested = true;
+  for (const partition of [0, 1, 2, 3, 0]) await append(partition, 600_000);
+  await drain();
+  await report(0, 1);
+  await drain();
+  await drain();
+  expect(link.deliveries).toEqual([[0, 1], [2, 3], [0]]);
+});
