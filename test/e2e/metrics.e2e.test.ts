@@ -117,10 +117,16 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(20);
+  expect(rules).toHaveLength(23);
   expect(used.size).toBeGreaterThan(20);
-  // `up` is Prometheus' own, and this cluster has no share group.
-  const absent = ["kafka_sharegroup_lag", "kontiki_dead_letters_blocked_partitions", "up"];
+  // `up` is Prometheus' own, and this cluster has no share group and no follower that is catching up.
+  const absent = [
+    "kafka_sharegroup_lag",
+    "kontiki_dead_letters_blocked_partitions",
+    "kontiki_catch_up_idle_seconds",
+    "kontiki_catch_up_receiving_seconds",
+    "up",
+  ];
   expect([...used].filter((name) => !served.has(name) && !absent.includes(name))).toEqual([]);
 });
 

@@ -33,6 +33,31 @@ groups:
           summary: '{{ $value }} partitions are under min.insync.replicas and refuse writes with acks=all'
           runbook: 'kontiki status lists the missing brokers; start them. Lowering min.insync.replicas allows writes, with fewer replicas of each record.'
 
+      - alert: KontikiPartitionsStalled
+        expr: kontiki_partitions_stalled{job="JOB"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} partitions led by {{ $labels.pod }} are stalled: records wait, and the high watermark does not advance'
+          runbook: 'kontiki status names the disk or follower that they wait for. Check that volume and the network between the brokers.'
+
+      # The leader sees no progress while one large response crosses a slow link. The follower reports that case.
+      - alert: KontikiCatchUpStalled
+        expr: kontiki_catch_up_idle_seconds{job="JOB"} > 30 unless on (leader, follower) kontiki_catch_up_receiving_seconds{job="JOB"}
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Broker {{ $labels.follower }} is behind broker {{ $labels.leader }}, and has made no progress for {{ $value | humanizeDuration }}'
+          runbook: 'kontiki status shows the lag. Check the log and the volume of the follower, its connection to the replication port of the leader, and any replication throttle.'
+
+      - alert: KontikiLeadershipSkewed
+        expr: kontiki_partitions_not_preferred{job="JOB"} >= 2 and kontiki_partitions_not_preferred{job="JOB"} >= 0.2 * kontiki_replicas_leaders{job="JOB"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.pod }} leads {{ $value }} partitions whose preferred replica is another broker and is in sync'
+          runbook: 'kontiki brokers elect-leaders moves leadership to the preferred replicas. With auto.leader.rebalance.enable=true the controller does that automatically.'
+
       - alert: KontikiUnderReplicated
         expr: sum(kafka_server_replicamanager_underreplicatedpartitions{job="JOB"}) > 0
         for: 15m

@@ -37,6 +37,7 @@ import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
 import type { LogDirectories } from "./log-directories.js";
 import { LogMoves } from "./log-moves.js";
+import { ReplicationProgress } from "./progress.js";
 import { Purgatory } from "./purgatory.js";
 import { RackReads } from "./rack-reads.js";
 import { ReplicaAssignments, type LeadershipListener } from "./replica-assignments.js";
@@ -68,6 +69,7 @@ export class ReplicaManager {
   readonly moves: LogMoves;
   /** Makes room on disks that are near their reserve. */
   readonly pressure: DiskPressure;
+  readonly progress: ReplicationProgress;
   readonly #signal = new ReplicaSignal();
   readonly #replicas: LocalReplicas;
   readonly #fetchers: FetcherManager;
@@ -110,6 +112,11 @@ export class ReplicaManager {
       signal,
       throttle: new FollowerThrottle(throttle, coordination),
     });
+    this.progress = new ReplicationProgress(world, {
+      replicas: () => this.held,
+      image: () => coordination.image,
+      incoming: () => this.#fetchers.incoming(),
+    });
     this.#assignments = new ReplicaAssignments(world, parts, this.#replicas, this.#fetchers, this.#proposals);
     const { disks } = this.#assignments;
     this.moves = new LogMoves(world, {
@@ -150,6 +157,7 @@ export class ReplicaManager {
       );
       coordination.reportLost(lost);
     }
+    this.progress.start();
     coordination.onImage((image, previous, changes) => this.#assignments.onImage(image, previous, changes));
   }
 
@@ -331,6 +339,7 @@ export class ReplicaManager {
   async close(): Promise<void> {
     assert(!this.#closed, "closed once");
     this.#closed = true;
+    this.progress.close();
     this.#proposals.close();
     this.#appender.close();
     this.#assignments.stop();

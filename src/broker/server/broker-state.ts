@@ -14,7 +14,7 @@ const SILENT_DISK_MS = 3_000;
  * `troubles` may name addresses, so they are only sent to clients that may describe the cluster.
  */
 export function brokerStateOf(
-  { admission, authorizer, coordination, nodeId, settings, world }: BrokerServices,
+  { admission, authorizer, coordination, nodeId, replicas, settings, world }: BrokerServices,
   { connection }: Pick<RequestContext, "connection">,
 ) {
   const { silentMs } = world.disk;
@@ -30,6 +30,7 @@ export function brokerStateOf(
     controllerId: coordination.controller ?? -1,
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["its log has the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
+    hasReplicationReport: replicas.progress.hasReport,
   };
 }
 

@@ -84,6 +84,7 @@ import { replaceLogDir } from "./disks/replace-log-dir.js";
 import { giveUpPartition } from "./give-up/give-up-partition.js";
 import { describeRebalances } from "./groups/describe-rebalances.js";
 import { describeActivity } from "./activity/describe-activity.js";
+import { describeReplication } from "./activity/describe-replication.js";
 import { describeMetrics } from "./metrics/describe-metrics.js";
 import { callRegistry } from "./schemas/call-registry.js";
 import { describeHeld } from "./share/describe-held.js";
@@ -181,6 +182,7 @@ const OWN: { readonly [api in OwnApiName]: Handler } = {
   DescribeEvents: describeEvents,
   DescribeRebalances: describeRebalances,
   DescribeActivity: describeActivity,
+  DescribeReplication: describeReplication,
   CallRegistry: callRegistry,
 };
 

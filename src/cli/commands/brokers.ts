@@ -9,6 +9,7 @@ import { confirmation } from "../output/confirm.js";
 import { note } from "../output/note.js";
 import type { BalanceOptions } from "../../tools/reassign/balance.js";
 import type { DrainOptions } from "../../tools/reassign/drain.js";
+import type { ElectOptions } from "../../tools/reassign/elect-leaders.js";
 import { type CautionGiven, settings } from "./topics.js";
 
 const brokerId = parsed((text) => {
@@ -84,7 +85,7 @@ export function brokersCommands(program: Command): void {
     .command("balance")
     .summary("Spread replicas evenly over all brokers")
     .description(
-      "Spread replicas evenly over all brokers, for instance after adding some. Only as many replicas move as necessary.",
+      'Spread replicas evenly over all brokers, for instance after adding some. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
     )
     .addOption(throttleOption())
     .option("--dry-run", "Show what would move, and move nothing")
@@ -96,6 +97,22 @@ export function brokersCommands(program: Command): void {
         const { balanceBrokers } = await import("../../tools/reassign/balance.js");
         return withProgress((line) => balanceBrokers(client, { ...line, ...options }));
       }),
+    );
+
+  brokers
+    .command("elect-leaders")
+    .summary("Move leadership to the preferred replicas")
+    .description(
+      "Run a preferred leader election: each partition's first replica becomes its leader, if it is in sync. No data is copied.\n\nThe exit code is 0 once the metadata shows every partition with its preferred leader, and 1 otherwise.",
+    )
+    .option("--topic <topic>", "Only this topic; repeatable (default: all)", repeatable)
+    .option("--dry-run", "Show which leaders would change, and change nothing")
+    .examples("kontiki brokers elect-leaders", "kontiki brokers elect-leaders --topic orders --dry-run")
+    .clusterOptions()
+    .action((options: ClusterOptions & ElectOptions) =>
+      runOnCluster(options, options.dryRun ? "read" : "write", async (client) =>
+        (await import("../../tools/reassign/elect-leaders.js")).electLeaders(client, options),
+      ),
     );
 
   brokers

@@ -4,6 +4,7 @@ import { OWN_ZOOKEEPER } from "../../node/folders.js";
 import { hideFromGit } from "../../platform/host/disk/hide-from-git.js";
 import { startNodeProcess, type Child } from "../../platform/host/process/child.js";
 import type { NodeEvents } from "../../platform/host/process/node-events.js";
+import { isPaused } from "../../platform/host/process/paused.js";
 import { pathBeside, pause, print, uptimeMs } from "../../platform/host/process/process.js";
 import { planRestart, restartText } from "./restarts.js";
 import type { Revived } from "./revive.js";
@@ -100,13 +101,14 @@ export class DevProcesses {
   }
 
   /**
-   * Starts those that are down, and waits until they are ready or down again.
+   * Resumes those that are paused, starts those that are down, and waits until they are ready or down again.
    * @param ids null: all. The ZooKeeper server is always included, since no node can start without it
    */
   async revive(ids: readonly number[] | null, waitMs: number): Promise<readonly Revived[]> {
-    const missing = this.#members.filter(
-      ({ id, state }) => state.is !== "ready" && (id === null || ids === null || ids.includes(id)),
-    );
+    const wanted = this.#members.filter(({ id }) => id === null || ids === null || ids.includes(id));
+    const paused = wanted.filter((member) => childOf(member).some(({ pid }) => isPaused(pid)));
+    for (const child of paused.flatMap(childOf)) child.signal("SIGCONT");
+    const missing = wanted.filter((member) => member.state.is !== "ready" || paused.includes(member));
     for (const member of missing) {
       member.restarts = 0;
       if (member.state.is === "down" && !this.stopping) this.#start(member);
@@ -114,7 +116,12 @@ export class DevProcesses {
     const starting = missing.filter(({ state }) => state.is === "starting");
     const settled = starting.map(({ waiters }) => new Promise<void>((resolve) => waiters.push(resolve)));
     await Promise.race([Promise.all(settled), pause(waitMs)]);
-    return missing.map((one) => ({ name: one.name, state: one.state.is, pid: childOf(one)[0]?.pid ?? null }));
+    return missing.map((one) => ({
+      name: one.name,
+      state: one.state.is,
+      pid: childOf(one)[0]?.pid ?? null,
+      ...(paused.includes(one) && { wasPaused: true }),
+    }));
   }
 
   stop(): void {

@@ -12,6 +12,7 @@ export interface Revived {
   readonly name: string;
   readonly state: "ready" | "starting" | "down";
   readonly pid: number | null;
+  readonly wasPaused?: boolean;
 }
 
 type Answer = { readonly revived: readonly Revived[] } | { readonly error: string };
@@ -54,7 +55,8 @@ export async function revive(bootstrap: string, ids: readonly number[] | null): 
   };
 }
 
-function revivedText({ name, state, pid }: Revived): string {
+function revivedText({ name, state, pid, wasPaused }: Revived): string {
+  if (state === "ready" && wasPaused) return `${name} was paused: resumed process ${pid}`;
   if (state === "ready") return `${name} is back as process ${pid}`;
   if (state === "down") return `${name} did not start: the output of "kontiki dev" says why`;
   return `${name} runs as process ${pid}, but is not ready after ${READY_MAX_MS / 1_000} s: it needs most of the nodes`;

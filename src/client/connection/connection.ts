@@ -85,6 +85,8 @@ export class BrokerConnection {
   /** Of `#writtenBytes`, how many had reached the broker at the last poll. */
   #uploadedBytes = 0;
   #progressMs = -Infinity;
+  /** When the first byte of the incomplete frame arrived. */
+  #frameBeganMs = 0;
   #lost: { readonly reason: LossReason; readonly detail: string } | null = null;
 
   /** To be made in the turn in which the connection was opened. */
@@ -121,6 +123,11 @@ export class BrokerConnection {
   /** Part of a response has come. */
   get isReceiving(): boolean {
     return this.#splitter.isWithinFrame;
+  }
+
+  /** For how long the current response has been arriving; 0 between responses. */
+  get receivingMs(): number {
+    return this.isOpen && this.isReceiving ? this.#progressMs - this.#frameBeganMs : 0;
   }
 
   /** Includes incomplete responses. */
@@ -226,8 +233,10 @@ export class BrokerConnection {
     if (this.#receivedBytes === 0 && isTlsAlert(chunk)) return this.#close("speaks-tls");
     this.#receivedBytes += chunk.length;
     this.#progressMs = this.clock.nowMs();
+    if (!this.isReceiving) this.#frameBeganMs = this.#progressMs;
     try {
       for (const frame of this.#splitter.push(chunk)) {
+        this.#frameBeganMs = this.#progressMs;
         if (this.#lost !== null) return; // a callback has closed it
         if (this.onFrame?.(frame) !== true) this.#respond(frame);
       }

@@ -18,6 +18,7 @@ import { observeDisks } from "./disk-metrics.js";
 import { EndOffsets } from "./end-offsets.js";
 import { observeGroups } from "./group-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
+import { observeProgress } from "./progress-metrics.js";
 import { observeQuotas } from "./quota-metrics.js";
 import { observeShareLag } from "./share-lag.js";
 import { observeShare } from "./share-metrics.js";
@@ -61,6 +62,7 @@ export function observeBroker(broker: ObservedBroker): void {
   observeAsKafka(broker);
   observeAuthentication(meter, services.authenticator.counts);
   observeReplicas(broker);
+  observeProgress(meter, nodeId, replicas);
   observeRequests(broker);
   observeQuotas(meter, services.quotas, world.clock);
   observeDisks(world, replicas);

@@ -18,7 +18,9 @@ export type Cause =
   // Of a partition.
   | "no-leader"
   | "too-few-replicas"
+  | "partition-stalled"
   | "replica-behind"
+  | "catch-up-stalled"
   | "damaged-record"
   | "open-transaction"
   // Of a group.

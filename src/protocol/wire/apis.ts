@@ -123,6 +123,7 @@ import { DescribeEventsRequest, DescribeEventsResponse } from "./internal/descri
 import { DescribeCoordinationRequest, DescribeCoordinationResponse } from "./internal/describe-coordination.js";
 import { DescribeRebalancesRequest, DescribeRebalancesResponse } from "./internal/describe-rebalances.js";
 import { DescribeActivityRequest, DescribeActivityResponse } from "./internal/describe-activity.js";
+import { DescribeReplicationRequest, DescribeReplicationResponse } from "./internal/describe-replication.js";
 import { DescribeMetricsRequest, DescribeMetricsResponse } from "./internal/describe-metrics.js";
 import { CallRegistryRequest, CallRegistryResponse } from "./internal/call-registry.js";
 import { DescribeHeldRequest, DescribeHeldResponse } from "./internal/describe-held.js";
@@ -228,6 +229,7 @@ const OWN_APIS = [
   api("DescribeEvents", DescribeEventsRequest, DescribeEventsResponse),
   api("DescribeRebalances", DescribeRebalancesRequest, DescribeRebalancesResponse),
   api("DescribeActivity", DescribeActivityRequest, DescribeActivityResponse),
+  api("DescribeReplication", DescribeReplicationRequest, DescribeReplicationResponse),
   api("CallRegistry", CallRegistryRequest, CallRegistryResponse),
 ] as const;
 export type OwnApiName = (typeof OWN_APIS)[number]["name"];

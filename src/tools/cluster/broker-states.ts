@@ -18,6 +18,10 @@ export async function brokerStates(
   return new Map(found);
 }
 
+export function hasHungDisk(state: ReportedState | null | undefined): boolean {
+  return state?.troubles.some((text) => text.includes("its disk has not responded")) ?? false;
+}
+
 /** One line for each problem, with all brokers that report it. */
 export function brokerProblems(states: ReadonlyMap<number, ReportedState>): readonly string[] {
   return sharedLines([...states].flatMap(([id, { troubles }]) => troubles.map((text) => ({ id, text }))));

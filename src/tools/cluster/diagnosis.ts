@@ -27,11 +27,14 @@ import {
   damageReason,
   firstStranded,
   NO_ROOM,
+  stallReason,
   strandedNote,
   type UnhealthyPartition,
   whyUnhealthy,
 } from "./health.js";
 import type { Layout, Placement, TopicLayout } from "./layout.js";
+import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
+import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
 import {
   deletesByStoredDefault,
   exposureNotes,
@@ -61,12 +64,13 @@ export interface Conditions {
   readonly alive: readonly number[];
   readonly hasQuorum: boolean;
   readonly disks: DiskFindings;
+  readonly replication?: Replication;
 }
 
 export type Assessment = ReturnType<typeof assess>;
 
 export function assess(layout: Layout, conditions: Conditions) {
-  const { connections, alive, disks } = conditions;
+  const { connections, alive, disks, replication = NOTHING_REPORTED } = conditions;
   const infos = brokerInfos(connections, { topics: layout, brokers: alive.map((nodeId) => ({ nodeId })) });
   const brokers = infos.filter((one) => one.state !== "unregistered");
   const unhealthy = unhealthyPartitions(layout, brokers, conditions);
@@ -80,6 +84,11 @@ export function assess(layout: Layout, conditions: Conditions) {
     partitions,
     unhealthy,
     impact: reasons.length === 0 ? [] : [clientImpact(reasons, partitions)],
+    stalled:
+      replication.stalled.size === 0 ? [] : unhealthy.flatMap((one) => stallOf(replication, one, one.leader) ?? []),
+    skew: conditions.hasQuorum
+      ? leaderSkew(layout, new Set(brokers.filter((one) => one.state === "up").map((one) => one.id)))
+      : null,
     stranded: firstStranded(unhealthy),
     moving: layout.filter(({ moving }) => moving > 0),
     internal: layout.map(({ name }) => name).filter((name) => INTERNAL.some(({ topic }) => topic === name)),
@@ -89,7 +98,7 @@ export function assess(layout: Layout, conditions: Conditions) {
 function unhealthyPartitions(
   layout: Layout,
   brokers: readonly BrokerInfo[],
-  { alive, hasQuorum, disks: { replicas: onDisks } }: Conditions,
+  { alive, hasQuorum, disks: { replicas: onDisks }, replication = NOTHING_REPORTED }: Conditions,
 ): readonly UnhealthyPartition[] {
   const states = {
     alive: new Set(alive),
@@ -101,10 +110,13 @@ function unhealthyPartitions(
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id)); // a replica that is still being copied is not missed
     const damagedFrom = onDisks?.damaged.get(replicaKey(one.leaderId, topic.name, partition));
     const troubleOn = (broker: number) => onDisks?.troubleOf(broker, topic, partition) ?? null;
+    const lacksProgress = (broker: number) => catchUpOf(replication, one.leaderId, broker)?.state === "no-progress";
+    const stall = stallOf(replication, { topic: topic.name, partition }, one.leaderId);
     const reasons = [
       damagedFrom === undefined ? null : damageReason(damagedFrom, one),
-      whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn }, topic.minIsr),
+      whyUnhealthy({ ...one, replicaNodes: replicas }, { ...states, troubleOn, lacksProgress }, topic.minIsr),
       one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
+      stall === null ? null : stallReason(stall),
     ];
     return { minIsr: topic.minIsr, replicas, reason: reasons.filter((reason) => reason !== null).join("; ") };
   };
@@ -112,7 +124,7 @@ function unhealthyPartitions(
   const unhealthy: UnhealthyPartition[] = [];
   for (const topic of layout)
     topic.partitions.forEach((one, partition) => {
-      let found = onDisks === null ? judged.get(one) : undefined;
+      let found = onDisks === null && replication.stalled.size === 0 ? judged.get(one) : undefined;
       if (found?.minIsr !== topic.minIsr) judged.set(one, (found = judge(topic, one, partition)));
       const { replicas, reason } = found;
       if (reason !== "")
@@ -138,6 +150,8 @@ interface Reports {
   /** Why brokers that run were not admitted. */
   readonly refused: ReadonlyMap<number, string>;
   readonly settings: SettingFindings;
+  /** Rates change with every poll, while an assessment may be cached. */
+  readonly replication?: Replication;
   /** The command that brings back a broker, where `kontiki dev` runs the cluster. */
   readonly revive: string | null;
   /** Words the commands in notes; left out: as they are. */
@@ -145,7 +159,15 @@ interface Reports {
 }
 
 export function diagnose(assessment: Assessment, reports: Reports) {
-  const { answer, states, refused, settings, revive, adviser = adviserFor(null) } = reports;
+  const {
+    answer,
+    states,
+    refused,
+    settings,
+    revive,
+    adviser = adviserFor(null),
+    replication = NOTHING_REPORTED,
+  } = reports;
   const { layout, disks, infos, brokers, partitions, stranded } = assessment;
   const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
@@ -154,6 +176,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
     ...(quorum === null ? [] : laggingVoters(quorum)),
     ...diskProblems(disks.statuses),
+    ...replication.unanswered.map((id) => `broker ${id} did not report whether its partitions are stalled`),
     ...assessment.impact,
   ];
   const notes = [
@@ -163,6 +186,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
       ({ name, moving }) =>
         `${counted(moving, "partition")} of ${name} ${moving === 1 ? "is" : "are"} moving to other brokers`,
     ),
+    ...replicationNotes(assessment.stalled, replication.catchUps, adviser),
+    ...(assessment.skew === null ? [] : [leaderSkewNote(assessment.skew, adviser)]),
     ...learnerNotes(quorum?.members ?? [], adviser),
     ...deletedEarlyNotes(disks.deletedEarly, adviser),
     ...(storedDefault ? [storedDefaultNote(adviser)] : []),

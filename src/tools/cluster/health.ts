@@ -7,6 +7,7 @@ import type { PartitionHealth } from "../../protocol/reports/topics.js";
 import { type Adviser, commandOn } from "../common/advice.js";
 import type { ReplicaTrouble } from "./disk-status.js";
 import type { Placement } from "./layout.js";
+import { blockerText, type Stall } from "./replication.js";
 
 export interface UnhealthyPartition {
   readonly topic: string;
@@ -26,6 +27,7 @@ const BELOW_MIN_ISR = "too few in-sync replicas for acks=all";
 const STUCK_ISR = "acks=all waits until the quorum has a leader";
 /** Such a replica stays in the ISR where too few others have room, and its leader refuses producers. */
 export const NO_ROOM = "no room on a replica in sync";
+const STALLED = "stalled: writes wait for";
 const DAMAGED = "damaged records";
 const ONLY_COPY = "no other replica is in sync";
 /** Reasons that last only for a moment after a start. */
@@ -36,6 +38,8 @@ export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNod
   const copies = isrNodes.length > 1 ? "they are being fetched from another replica" : ONLY_COPY;
   return `${DAMAGED} from offset ${from} on: ${copies}`;
 }
+
+export const stallReason = (stall: Stall): string => `${STALLED} ${blockerText(stall)}`;
 
 export const isPassing = (reason: string): boolean => PASSING.test(reason);
 
@@ -51,6 +55,8 @@ interface BrokerStates {
   readonly hasQuorum?: boolean;
   /** Of this partition's replica on that broker. */
   readonly troubleOn?: (broker: number) => ReplicaTrouble | null;
+  /** Whether that broker's catch-up with this partition's leader has stopped. */
+  readonly lacksProgress?: (broker: number) => boolean;
 }
 
 /**
@@ -59,7 +65,14 @@ interface BrokerStates {
  */
 export function whyUnhealthy(
   partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes">,
-  { alive, silent = new Set(), registered, hasQuorum = true, troubleOn = () => null }: BrokerStates,
+  {
+    alive,
+    silent = new Set(),
+    registered,
+    hasQuorum = true,
+    troubleOn = () => null,
+    lacksProgress = () => false,
+  }: BrokerStates,
   minIsr: number,
 ): string | null {
   const { leaderId, isrNodes, replicaNodes } = partition;
@@ -93,7 +106,11 @@ export function whyUnhealthy(
     ...state([...outside.filter((id) => silent.has(id)), ...lost], NOT_ANSWERING),
     ...(failed.length === 0 ? [] : [failedDisk]),
     ...state(late("no-room"), "out of room"),
-    ...state(late(null), "catching up"),
+    ...state(late(null).filter(lacksProgress), "behind and making no progress"),
+    ...state(
+      late(null).filter((id) => !lacksProgress(id)),
+      "catching up",
+    ),
     ...(isStuck ? [STUCK_ISR] : []),
   ];
   if (isrNodes.length < Math.min(minIsr, replicaNodes.length)) reasons.push(BELOW_MIN_ISR);
@@ -108,7 +125,9 @@ const mayStopWriters = (reason: string) => reason.includes(NOT_ANSWERING);
 
 export function healthOf(reason: string): Exclude<PartitionHealth, "healthy"> {
   if (stopsReaders(reason)) return "offline";
-  return stopsWriters(reason) || reason.includes(NO_ROOM) || reason.includes(DAMAGED) ? "impaired" : "degraded";
+  return stopsWriters(reason) || [NO_ROOM, DAMAGED, STALLED].some((part) => reason.includes(part))
+    ? "impaired"
+    : "degraded";
 }
 
 /** How many partitions are unhealthy, and what clients notice of it. */
@@ -123,13 +142,17 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
     ...(refusing === 0 ? [] : [`${refusing} of them cannot be written with acks=all`]),
   ];
   const damaged = count((one) => one.includes(DAMAGED));
-  const lacking = count((one) => !one.startsWith(DAMAGED) && one !== NO_ROOM);
+  const stalled = count((one) => one.includes(STALLED));
+  const lacking = count((one) => ![DAMAGED, NO_ROOM, STALLED].some((part) => one.startsWith(part)));
   const full = count((one) => one.includes(NO_ROOM));
   const able =
-    full > 0 || count(mayStopWriters) > 0 ? [] : [damaged > 0 ? "all can be written" : "all can be read and written"];
+    full + stalled > 0 || count(mayStopWriters) > 0
+      ? []
+      : [damaged > 0 ? "all can be written" : "all can be read and written"];
   const of = `of ${counted(partitions, "partition")}`;
   const lack = `${lacking} ${of} ${lacking === 1 ? "is" : "are"} under-replicated`;
   return [
+    ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
     ...(damaged === 0 ? [] : [`${damaged} ${of} ${damaged === 1 ? "has" : "have"} records that cannot be read`]),
     ...(full === 0 ? [] : [`${full} ${of} cannot be written until there is room`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
@@ -151,7 +174,7 @@ const NAMED_TOPICS = 3;
 /** One line for each reason, those that stop clients first: a broker that is down is one reason, however many partitions it had. */
 export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
   const weight = (reason: string) =>
-    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(NO_ROOM) ? 1 : 0;
+    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(NO_ROOM) || reason.includes(STALLED) ? 1 : 0;
   const reasons = [...groupBy(unhealthy, ({ reason }) => reason)];
   reasons.sort(([a, ones], [b, others]) => weight(b) - weight(a) || others.length - ones.length);
   const rows = reasons.map(([reason, ones]) => {

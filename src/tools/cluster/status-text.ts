@@ -57,10 +57,11 @@ export function missingBrokerNotes(
       return [
         `${offer("kontiki check")} shows whether broker ${id} has stopped, or clients get a wrong address for it (${address})`,
       ];
-    if (state === "down" && revive !== null) return [`${offer(revive)} brings broker ${id} back now`];
+    if (state === "down" && revive !== null)
+      return [`${offer(revive)} brings broker ${id} back now; if its process hangs, kill that first`];
     if (state === "down")
       return [
-        `start broker ${id} again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
+        `start broker ${id} again, or resume it if it is frozen; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
       ];
     if (state !== "unregistered") return [];
     const [first, ...more] = remainingReplicas(topics, id);

@@ -1,16 +1,19 @@
 /** `kontiki status`: brokers, the quorum, and everything that is not healthy, with the reason. */
 import { table } from "../../platform/base/table.js";
+import { describeReplication } from "../../client/admin/replication.js";
+import { answered } from "../../client/cluster/errors.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { adviserFor } from "../common/advice.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { askQuorum, waitForElection } from "../voters/election.js";
-import { brokerStates, refusedBrokers } from "./broker-states.js";
+import { brokerStates, hasHungDisk, refusedBrokers } from "./broker-states.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
 import { disksText } from "./disk-status.js";
 import { disksOf } from "./disk-usage.js";
 import { isPassing, partitionsTable, reasonsTable } from "./health.js";
 import { readLayout } from "./layout.js";
+import { readReplication } from "./replication.js";
 import { controllerText, quorumText } from "./status-text.js";
 
 /** How long problems that pass by themselves, as after a start, are looked at again before they are reported. */
@@ -58,6 +61,9 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
     quorum: null,
     partitions: 0,
     unhealthy: [],
+    stalled: [],
+    catchUps: [],
+    leaderSkew: null,
     disks: [],
     notes: [],
   };
@@ -79,16 +85,16 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
   const { layout, metadata } = await readLayout(client, null);
   const alive = metadata.brokers;
   const down = cluster.brokers.filter(({ brokerId, isFenced }) => isFenced || !alive.includes(brokerId));
-  const [states, found, refused] = await Promise.all([
-    brokerStates(clients),
-    disksOf(clients).then(diskFindings),
-    refusedBrokers(client, down),
-  ]);
-  const assessment = assess(layout, { connections, alive, disks: found, hasQuorum: answer.kind !== "leaderless" });
+  const [states, refused] = await Promise.all([brokerStates(clients), refusedBrokers(client, down)]);
+  // DescribeLogDirs would wait for a disk that hangs.
+  const found = diskFindings(await disksOf(new Map([...clients].filter(([id]) => !hasHungDisk(states.get(id))))));
+  const replication = await readReplication(states, (id) => answered(brokerClients.atBroker(id, describeReplication)));
+  const hasQuorum = answer.kind !== "leaderless";
+  const assessment = assess(layout, { connections, alive, disks: found, hasQuorum, replication });
   const { brokers, partitions, unhealthy } = assessment;
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);
-  const reports = { answer, states, refused, settings, revive, adviser };
+  const reports = { answer, states, refused, settings, revive, adviser, replication };
   const { quorum, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
@@ -116,6 +122,9 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     quorum,
     partitions,
     unhealthy,
+    stalled: assessment.stalled,
+    catchUps: replication.catchUps,
+    leaderSkew: assessment.skew,
     disks,
     notes,
   };

@@ -6,7 +6,7 @@ import type { Finding } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
 import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
-import { damage, diagnosePartition, noQuorum, openTransaction, unreadable } from "./diagnose-partition.js";
+import { damage, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
 import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
@@ -76,7 +76,8 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
   const found =
     (damagedFrom !== null && position <= damagedFrom ? damage(cluster, reading) : null) ??
-    (isAtStable ? openTransaction(cluster, reading) : null);
+    (isAtStable ? openTransaction(cluster, reading) : null) ??
+    (position >= offsets.end - 1 ? stalled(cluster, reading) : null);
   return found && { ...found, evidence: [where, ...found.evidence] };
 }
 

@@ -5,6 +5,8 @@ import { named } from "../../platform/format/lists.js";
 import type { Cause, Finding, Remedy, Severity } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { damageReason } from "../cluster/health.js";
+import { ELECT_LEADERS } from "../cluster/leader-skew.js";
+import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "../cluster/replication.js";
 import { adviserFor, commandOn } from "../common/advice.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
@@ -31,6 +33,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     damage(cluster, partition),
     unread?.cause === "too-few-replicas" ? null : tooFewReplicas(partition, troubles),
     ...others,
+    stalled(cluster, partition),
     openTransaction(cluster, partition),
   ]);
   const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
@@ -97,7 +100,7 @@ export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severi
       isOnZooKeeper
         ? remedy("see that most ZooKeeper servers run, and that the brokers reach them", "kontiki status")
         : remedy(
-            "start or reconnect the missing controllers, on their disks: a majority is enough",
+            "start, resume or reconnect the missing controllers, on their disks: a majority is enough",
             revive ?? "kontiki status",
           ),
     ],
@@ -181,6 +184,30 @@ export function damage(cluster: ClusterFacts, partition: PartitionFacts): Findin
   };
 }
 
+export function stalled(cluster: ClusterFacts, partition: PartitionFacts): Finding | null {
+  const { leader, isr } = partition;
+  const stall = stallOf(cluster.replication ?? NOTHING_REPORTED, partition, leader);
+  if (stall === null) return null;
+  const blocker = blockerText(stall);
+  const failover =
+    isr.length > 1
+      ? "if you stop that broker, another in-sync replica takes over"
+      : "no other replica is in sync, so writes resume only when the disk does";
+  const advice = stall.waitsFor.includes(leader)
+    ? `check ${blocker} and its kernel log; ${failover}`
+    : `check the disk and network of ${blocker}; a follower leaves the ISR after replica.lag.time.max.ms`;
+  return {
+    cause: "partition-stalled",
+    severity: "error",
+    summary: `${partitionKey(partition)} is stalled, because writes wait for ${blocker}`,
+    brief: `${partitionKey(partition)} is stalled`,
+    evidence: [
+      `the high watermark has not advanced for ${durationText(stall.stalledMs)}, with ${records(stall.records)} waiting`,
+    ],
+    remedies: [remedy(advice)],
+  };
+}
+
 function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number, Trouble>): Finding | null {
   const { topic, leader, isr, replicas, minIsr } = partition;
   if (leader < 0 || minIsr === null || isr.length >= Math.min(minIsr, replicas.length)) return null;
@@ -240,9 +267,11 @@ export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFac
   };
 }
 
-function healthy({ events, nowMs }: ClusterFacts, partition: PartitionFacts): Finding {
+function healthy({ events, nowMs, replication = NOTHING_REPORTED }: ClusterFacts, partition: PartitionFacts): Finding {
   const { leader, isr, adding, offsets } = partition;
   const last = events.findLast((one) => concerns(one, partition));
+  const [preferred = leader] = partition.replicas;
+  const isDisplaced = preferred !== leader && isr.includes(preferred);
   const copies = isr.length === 1 ? "as its only replica" : `and ${isr.length} replicas are in sync`;
   return {
     cause: "healthy",
@@ -251,11 +280,15 @@ function healthy({ events, nowMs }: ClusterFacts, partition: PartitionFacts): Fi
     brief: "healthy",
     evidence: [
       ...(adding.length === 0 ? [] : [`it is being copied to ${named("broker", adding)}`]),
+      ...adding.flatMap((id) => catchUpOf(replication, leader, id) ?? []).map(catchUpText),
+      ...(isDisplaced ? [`its preferred leader, broker ${preferred}, is in sync but does not lead`] : []),
       ...(offsets !== null && offsets.stable < offsets.end
         ? [`a transaction is open from offset ${thousands(offsets.stable)} on`]
         : []),
       ...(last === undefined ? [] : [`last change, ${pastEvent(last, nowMs)}`]),
     ],
-    remedies: [],
+    remedies: isDisplaced
+      ? [remedy("to balance the load, move leadership to the preferred replicas", ELECT_LEADERS)]
+      : [],
   };
 }

@@ -4,7 +4,9 @@ import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import type { Cause, Remedy } from "../../protocol/reports/explanation.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { hasHungDisk } from "../cluster/broker-states.js";
 import { diskAdvice, diskProblems } from "../cluster/disk-status.js";
+import { catchUpOf, catchUpText, noProgressAdvice } from "../cluster/replication.js";
 import { adviserFor } from "../common/advice.js";
 import type { BrokerFacts, ClusterFacts, PartitionFacts } from "./facts.js";
 import { pastEvent, remedy } from "./words.js";
@@ -120,7 +122,12 @@ function unanswered(replica: Replica): Trouble {
       cause: "broker-frozen",
       clause: `${name} is frozen`,
       evidence,
-      remedies: [remedy(`resume or restart ${name}: its process or machine is paused, swapping, or out of CPU`)],
+      remedies: [
+        remedy(
+          `resume or restart ${name}: its process or machine is paused, swapping, or out of CPU`,
+          cluster.revive ?? null,
+        ),
+      ],
     };
   return {
     cause: "broker-down",
@@ -158,7 +165,7 @@ function apart(replica: Replica): Trouble | null {
   const name = `broker ${id}`;
   const says = (state?.troubles ?? []).map((text) => `${name} says: ${text}`);
   const silentMs = broker.byPeer?.state?.diskSilentMs ?? 0;
-  if (silentMs >= SILENT_DISK_MS || says.some((text) => text.includes("its disk has not responded")))
+  if (silentMs >= SILENT_DISK_MS || hasHungDisk(state))
     return slow(id, "hangs", [
       ...(says.length > 0 ? says : [`it has not responded for ${durationText(silentMs)}`]),
       ...replica.departure.map((one) => pastEvent(one, cluster.nowMs)),
@@ -193,8 +200,10 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
     .filter((one) => concerns(one, partition))
     .filter((one) => "replica" in one && one.replica === id);
   const since = past.slice(past.findLastIndex(({ kind }) => kind === "isr-grew") + 1);
+  const catchUp = cluster.replication && catchUpOf(cluster.replication, partition.leader, id);
   const evidence = [
     `broker ${id} answers, and is not in sync`,
+    ...(catchUp ? [catchUpText(catchUp)] : []),
     ...since.slice(-2).map((one) => pastEvent(one, cluster.nowMs)),
   ];
   const lagged = since.findLast((one) => one.kind === "replica-lagged");
@@ -203,6 +212,10 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
   );
   if (lagged !== undefined && link?.kind === "leader-unreachable" && link.atMs >= lagged.atMs - lagged.unfetchedMs)
     return cutOff(id, `the leader, broker ${partition.leader}`, [...evidence, pastEvent(link, cluster.nowMs)]);
+  if (catchUp?.state === "no-progress") {
+    const remedies = [remedy(noProgressAdvice(catchUp))];
+    return { cause: "catch-up-stalled", clause: `broker ${id} is behind and making no progress`, evidence, remedies };
+  }
   return {
     cause: "replica-behind",
     clause: `broker ${id} is behind`,

@@ -6,6 +6,7 @@ import type { GivenUp, HeldPartition } from "../../client/admin/share-groups.js"
 import type { ReportedState } from "../../client/cluster/kafka-client.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 import type { DiskStatus, ReplicaTrouble } from "../cluster/disk-status.js";
+import type { Replication } from "../cluster/replication.js";
 
 /** Twice the interval at which clients commit by default: a record or transaction that is younger has not waited. */
 export const PATIENCE_MS = 10_000;
@@ -37,6 +38,7 @@ export interface ClusterFacts extends ExplainOptions {
   /** Why there is no active controller; null if there is one, as far as is known. */
   readonly noQuorum: string | null;
   readonly isOnZooKeeper: boolean;
+  readonly replication?: Replication;
   /** The oldest first. */
   readonly events: readonly ClusterEvent[];
 }

@@ -7,12 +7,14 @@ import { configValues } from "../../client/admin/configs.js";
 import { describeLogDirs } from "../../client/admin/log-dirs.js";
 import { listKnownOffsets } from "../../client/admin/offsets.js";
 import { listPartitionReassignments } from "../../client/admin/reassignments.js";
+import { describeReplication } from "../../client/admin/replication.js";
 import { eligibleLeaderReplicas, type Metadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { gather } from "../../client/cluster/gather.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { damagedReplicas, diskStatuses, replicaKey, replicaTroubles } from "../cluster/disk-status.js";
 import type { ClusterDisks } from "../cluster/disk-usage.js";
+import { readReplication } from "../cluster/replication.js";
 import { missingTexts } from "../events/event-text.js";
 import type { BrokerFacts, ClusterFacts, LocatedPartition } from "./facts.js";
 import { holdingTransactions } from "./gather-transactions.js";
@@ -68,7 +70,7 @@ export async function inspect(
   survey: Survey,
   { metadata, partitions, events: filters }: Inspection,
 ): Promise<{ readonly cluster: ClusterFacts; readonly partitions: readonly LocatedPartition[] }> {
-  const [noQuorum, views, directories, settings, adding, elr, transactions] = await Promise.all([
+  const [noQuorum, views, directories, settings, adding, elr, transactions, replication] = await Promise.all([
     survey.noQuorum(),
     eventsOf(survey, filters),
     directoriesOf(survey, partitions),
@@ -76,7 +78,13 @@ export async function inspect(
     addedReplicas(survey, partitions),
     eligibleReplicas(survey, partitions),
     holdingTransactions(survey, partitions),
+    readReplication(
+      Array.from(survey.probes, ([id, { state }]) => [id, state] as const),
+      (id) => survey.at(id, describeReplication),
+    ),
   ]);
+  for (const id of replication.unanswered)
+    survey.unknown.add(`broker ${id} did not report whether its partitions are stalled`);
   const [damaged, troubleOf, disks] = [
     damagedReplicas(directories),
     replicaTroubles(directories),
@@ -96,6 +104,7 @@ export async function inspect(
       nowMs: views[0]?.nowMs ?? survey.first.reach.clock.wallMs(),
       brokers: new Map(brokers.map((one) => [one.id, one])),
       noQuorum,
+      replication,
       isOnZooKeeper: survey.isOnZooKeeper,
       events: events.sort((a, b) => a.atMs - b.atMs),
       ...survey.options,

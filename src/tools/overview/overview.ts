@@ -49,6 +49,7 @@ export async function overview(
     });
     const { quorum, problems, sentence, notes } = diagnose(assessment, {
       answer: seen.quorum,
+      replication: seen.replication,
       states,
       refused,
       settings,

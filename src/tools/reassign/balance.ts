@@ -1,6 +1,6 @@
 /** `kontiki brokers balance`: gives new brokers their share of the replicas, while clients write and read them. As few as possible move. */
 import { reassign, type ReassignOptions } from "./reassign.js";
-import { withClusterClient } from "../../client/cluster/cluster-client.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { clusterState, possibleMoves } from "./cluster-state.js";
 import { counted } from "../../platform/base/counted.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -9,6 +9,7 @@ import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { planBalance } from "./placement.js";
 import { table } from "../../platform/base/table.js";
+import { leaderSkew, leaderSkewNote } from "../cluster/leader-skew.js";
 import type { CommandResult } from "../common/result.js";
 export interface BalanceOptions extends Omit<ReassignOptions, "wait"> {
   /** Shows what would move, and moves nothing. */
@@ -35,7 +36,7 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
     const what = `${counted(replicas, "replica")} (${sizeText(bytes)})`;
     if (moves.length === 0) {
       if (!options.dryRun) await clearThrottles(cluster);
-      return { text: `nothing to move: the replicas are balanced${kept}`, data };
+      return { text: `nothing to move: the replicas are balanced${kept}${await skewNote(cluster)}`, data };
     }
     if (options.dryRun) {
       const rows = moves.map((one) => [one.topic, one.partition, one.before.join(","), one.replicas.join(",")]);
@@ -44,6 +45,13 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
     options.note?.(`moving ${what}`);
     await reassign(cluster, moves, options);
     const ids = candidates.map(({ id }) => id).join(", ");
-    return { text: `${what} moved: brokers ${ids} hold about as much each${kept}`, data };
+    return { text: `${what} moved: brokers ${ids} hold about as much each${kept}${await skewNote(cluster)}`, data };
   });
+}
+
+/** Balanced replicas do not imply balanced leadership. */
+async function skewNote(cluster: ClusterClient): Promise<string> {
+  const { topics, brokers } = await cluster.anyBroker((client) => client.metadata(null));
+  const skew = leaderSkew(topics, new Set(brokers.map(({ nodeId }) => nodeId)));
+  return skew === null ? "" : `\nnote: ${leaderSkewNote(skew, { offer: (command) => `"${cluster.aim(command)}"` })}`;
 }

@@ -13,6 +13,8 @@ export const SECTIONS: readonly MetricSection[] = [
       [/^kafka_(brokers|exporter_build_info)$|^kafka_server_replicamanager_/],
       [/^kafka_broker_info$/, "id", "address"],
       [/^kontiki_(broker_leased|metadata_position|replicas_.*|partitions_under_replicated|acks_durable)$/, "role"],
+      [/^kontiki_partitions_(stalled|not_preferred)$/, "role"],
+      [/^kontiki_catch_up_/, "leader", "follower"],
     ],
   },
   {

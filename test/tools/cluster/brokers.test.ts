@@ -149,7 +149,7 @@ test("a broker that is gone for good is unregistered, with its remaining replica
   const before = await run(status);
   expect(before.exitCode).toBe(2);
   expect(before.text).toContain(
-    'note: start broker 3 again; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, "kontiki brokers unregister 3" removes it',
+    'note: start broker 3 again, or resume it if it is frozen; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, "kontiki brokers unregister 3" removes it',
   );
 
   const shown = await run((client) => unregisterBroker(client, 3));

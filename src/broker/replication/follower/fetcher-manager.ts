@@ -23,6 +23,11 @@ export class FetcherManager {
     return count;
   }
 
+  /** For how long the current response of each leader has been arriving. */
+  incoming(): readonly { readonly leader: NodeId; readonly receivingMs: number }[] {
+    return Array.from(this.#fetchers.values(), ({ leader, receivingMs }) => ({ leader, receivingMs }));
+  }
+
   /** Does nothing after `stop`: a log that was being opened then may still call it. */
   follow(replica: Replica, leader: NodeId): void {
     if (this.#stopped) return;

@@ -93,6 +93,10 @@ export class Fetcher {
     return this.#tail?.size ?? 0;
   }
 
+  get receivingMs(): number {
+    return this.#client?.connection.receivingMs ?? 0;
+  }
+
   respondedMs({ key }: Replica): number {
     return this.#partitions.get(key)?.isRejected === false ? this.#respondedMs : -Infinity;
   }

@@ -43,6 +43,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
     controllerId: int32(), // as this broker knows it; -1: none
     troubles: array(string()), // what keeps it from its cluster, each in a sentence
     registry: tagged(0, string()), // the schema registry on this broker: "on" or "off"; empty from a build that has none
+    hasReplicationReport: tagged(1, bool()), // DescribeReplication is supported and may have something to report
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

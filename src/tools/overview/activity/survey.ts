@@ -3,6 +3,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import type { LogDir } from "../../../client/admin/log-dirs.js";
 import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity.js";
+import { describeReplication } from "../../../client/admin/replication.js";
 import { Retriable } from "../../../client/cluster/errors.js";
 import { gather } from "../../../client/cluster/gather.js";
 import { askQuorum, type QuorumAnswer } from "../../voters/election.js";
@@ -10,6 +11,7 @@ import { assess, type Assessment, type DiskFindings, diskFindings } from "../../
 import { disksOf } from "../../cluster/disk-usage.js";
 import { healthOf } from "../../cluster/health.js";
 import { type Layout, readLayout, type TopicLayout } from "../../cluster/layout.js";
+import { readReplication, type Replication } from "../../cluster/replication.js";
 import type { Loaded } from "./cache.js";
 import type { Census, KnownLayout } from "./memory.js";
 import { answeredWithin, type BrokerActivities, COSTS, type Visit } from "./visit.js";
@@ -25,6 +27,7 @@ export const HEALTHS: readonly PartitionHealth[] = ["healthy", "degraded", "impa
 
 export interface Survey extends Census {
   readonly quorum: QuorumAnswer;
+  readonly replication: Replication;
   /** With the disks, and what else was asked. */
   readonly answers: BrokerActivities;
 }
@@ -45,12 +48,26 @@ export async function survey(visit: Visit, topic: string | null, also: ActivityQ
   const connections = await visit.connections;
   const alive = cluster.brokers.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId);
   const hasQuorum = quorum.kind !== "leaderless";
-  const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum]);
+  const replication = await replicationOf(visit);
+  const stalled = Array.from(replication.stalled, ([partition, one]) => [partition, one.leader, one.waitsFor]);
+  const stuck = replication.catchUps.flatMap((one) => (one.state === "no-progress" ? [one.leader, one.follower] : []));
+  const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum, stalled, stuck]);
   const known = memory.census?.key === key ? memory.census.value : null;
   const isSame = known?.assessment.layout === layout && known.assessment.disks === disks;
-  const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks }));
+  const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks, replication }));
   if (topic === null) memory.census = { key, value: census };
-  return { ...census, quorum, answers };
+  return { ...census, quorum, answers, replication };
+}
+
+async function replicationOf(visit: Visit): Promise<Replication> {
+  const { clients } = await visit.connections;
+  const states = Array.from(clients, ([id, { broker }]) => [id, broker.greeting.state] as const);
+  const replication = await readReplication(states, async (id) => {
+    const client = clients.get(id);
+    return client === undefined ? null : visit.at(id, describeReplication(client));
+  });
+  visit.spend(replication.stalled.size * PARTITION_COSTS.summary);
+  return replication;
 }
 
 async function layoutOf(visit: Visit, topic: string | null): Promise<Layout> {

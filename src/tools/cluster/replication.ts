@@ -1,0 +1,112 @@
+/** Combines what leaders and followers report about replication, for `status`, `explain` and the console. */
+import { counted } from "../../platform/base/counted.js";
+import { durationText } from "../../platform/format/durations.js";
+import { named } from "../../platform/format/lists.js";
+import { sizeText } from "../../platform/format/sizes.js";
+import type { ReplicationReport } from "../../client/admin/replication.js";
+import { gather } from "../../client/cluster/gather.js";
+import type { ReportedState } from "../../client/cluster/kafka-client.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { type Adviser, commandOn } from "../common/advice.js";
+
+/** Several fetch timeouts and reconnects fit into this time. */
+export const NO_PROGRESS_MS = 30_000;
+
+export type Stall = ReplicationReport["stalled"][number] & { readonly leader: number };
+
+export interface CatchUp extends Omit<ReplicationReport["catchUps"][number], "remainingMs"> {
+  readonly leader: number;
+  /** receiving: the fetch offset stands still because one response is still arriving. */
+  readonly state: "copying" | "receiving" | "no-progress";
+  /** Null while the lag is not shrinking. */
+  readonly remainingMs: number | null;
+}
+
+export interface Replication {
+  /** By `partitionKey`. */
+  readonly stalled: ReadonlyMap<string, Stall>;
+  readonly catchUps: readonly CatchUp[];
+  /** Brokers that announced a report, but did not send it. */
+  readonly unanswered: readonly number[];
+}
+
+export const NOTHING_REPORTED: Replication = { stalled: new Map(), catchUps: [], unanswered: [] };
+
+/** Asks only brokers that announce a report, so none in a healthy cluster, and no older build. */
+export async function readReplication(
+  states: Iterable<readonly [id: number, state: Pick<ReportedState, "hasReplicationReport"> | null]>,
+  describe: (id: number) => Promise<ReplicationReport | null>,
+): Promise<Replication> {
+  const ids = [...states].flatMap(([id, state]) => (state?.hasReplicationReport ? [id] : [])).sort((a, b) => a - b);
+  const reports = new Map(await gather(ids, async (id) => [[id, await describe(id)] as const]));
+  const stalled = new Map<string, Stall>();
+  const catchUps: CatchUp[] = [];
+  for (const [leader, report] of reports) {
+    for (const one of report?.stalled ?? []) stalled.set(partitionKey(one), { ...one, leader });
+    for (const one of report?.catchUps ?? []) {
+      const isReceiving = reports.get(one.follower)?.incoming.some((from) => from.leader === leader) ?? false;
+      const isIdle = one.idleMs >= NO_PROGRESS_MS;
+      if (isReceiving && (isIdle || one.bytesPerSecond === 0))
+        catchUps.push({ ...one, leader, state: "receiving", remainingMs: null });
+      else if (isIdle) catchUps.push({ ...one, leader, state: "no-progress", remainingMs: null });
+      else
+        catchUps.push({ ...one, leader, state: "copying", remainingMs: one.remainingMs < 0 ? null : one.remainingMs });
+    }
+  }
+  return { stalled, catchUps, unanswered: ids.filter((id) => reports.get(id) === null) };
+}
+
+/** Ignores the report of a broker that has lost the leadership without knowing it. */
+export function stallOf({ stalled }: Replication, partition: TopicPartition, leader: number): Stall | null {
+  const stall = stalled.get(partitionKey(partition));
+  return stall?.leader === leader ? stall : null;
+}
+
+export function catchUpOf({ catchUps }: Replication, leader: number, follower: number): CatchUp | null {
+  return catchUps.find((one) => one.leader === leader && one.follower === follower) ?? null;
+}
+
+/** What the high watermark waits for. */
+export function blockerText({ leader, waitsFor }: Stall): string {
+  if (waitsFor.includes(leader)) return `the disk of broker ${leader}`;
+  return waitsFor.length === 0
+    ? "a replica that is joining the ISR"
+    : named(
+        "broker",
+        waitsFor.toSorted((a, b) => a - b),
+      );
+}
+
+export function catchUpText(catchUp: CatchUp): string {
+  const { follower, leader, partitions, lagBytes, bytesPerSecond, remainingMs, idleMs, state } = catchUp;
+  const lag = lagBytes === 0 ? "" : `${sizeText(lagBytes)} `;
+  const behind = `broker ${follower} is ${lag}behind broker ${leader} in ${counted(partitions, "partition")}`;
+  if (state === "no-progress") return `${behind}, and has made no progress for ${durationText(idleMs)}`;
+  if (state === "receiving") return `${behind}: a large response is still arriving`;
+  if (bytesPerSecond === 0) return `${behind}: its rate is not known yet`;
+  const outlook =
+    remainingMs === null
+      ? "which is no faster than producers write"
+      : `about ${durationText(Math.max(1_000, remainingMs))} remaining`;
+  return `${behind}: copying ${sizeText(bytesPerSecond)}/s, ${outlook}`;
+}
+
+export const noProgressAdvice = ({ follower, leader }: CatchUp): string =>
+  `check the log and the disk of broker ${follower}, its connection to the inter-broker listener of broker ${leader}, and any replication throttle`;
+
+const CATCH_UP_NOTES_MAX = 6;
+
+/** Catch-ups without progress come first, then those with the largest lag. */
+export function replicationNotes(stalls: readonly Stall[], catchUps: readonly CatchUp[], { offer }: Adviser): string[] {
+  const isStuck = (one: CatchUp) => one.state === "no-progress";
+  const sorted = catchUps.toSorted((a, b) => Number(isStuck(b)) - Number(isStuck(a)) || b.lagBytes - a.lagBytes);
+  const omitted = sorted.splice(CATCH_UP_NOTES_MAX).length;
+  return [
+    ...stalls.slice(0, 1).map((one) => {
+      const explain = offer(commandOn("explain partition", `${one.topic}:${one.partition}`));
+      return `${explain} shows why ${partitionKey(one)} is stalled, and what to do`;
+    }),
+    ...sorted.map((one) => (isStuck(one) ? `${catchUpText(one)}: ${noProgressAdvice(one)}` : catchUpText(one))),
+    ...(omitted === 0 ? [] : [`${offer("kontiki status --json")} lists ${counted(omitted, "more catch-up")}`]),
+  ];
+}

@@ -1,0 +1,114 @@
+/** `kontiki brokers elect-leaders`: a preferred leader election, verified against the metadata afterwards. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import { someNames } from "../../platform/format/lists.js";
+import { electPreferredLeaders } from "../../client/admin/elections.js";
+import { describeMetadata, type PartitionDescription } from "../../client/admin/topics.js";
+import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
+import { UnknownTopic } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { errorOf, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { retryFor, SHORT } from "../../client/cluster/retry.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import type { CommandResult } from "../common/result.js";
+
+/** Bounds the work of the controller for one request. */
+const PARTITIONS_PER_REQUEST = 1_000;
+/** Verification ends after this long without another new leader in the metadata. */
+const VERIFY_MS = 10_000;
+const POLL_MS = 200;
+
+export interface ElectOptions {
+  /** Default: all topics that the user may describe. */
+  readonly topic?: readonly string[];
+  readonly dryRun?: boolean;
+}
+
+interface Move extends TopicPartition {
+  /** -1: it had no leader. */
+  readonly from: number;
+  readonly to: number;
+}
+
+export function electLeaders(client: KafkaClient, options: ElectOptions = {}): Promise<CommandResult> {
+  const { topic: topics = null, dryRun = false } = options;
+  return withClusterClient(client, async (cluster) => {
+    const partitions = await partitionsOf(cluster, topics);
+    const moves: Move[] = [];
+    const failures = new Map<string, string>();
+    for (const { topic, partition, leader: from, replicas, isr } of partitions) {
+      const move = { topic, partition, from, to: replicas[0] ?? from };
+      if (move.to === from) continue;
+      moves.push(move);
+      if (!isr.includes(move.to)) failures.set(partitionKey(move), `broker ${move.to} is not in sync`);
+    }
+    const viable = () => moves.filter((move) => !failures.has(partitionKey(move)));
+    if (!dryRun) {
+      for (const [key, reason] of await elect(cluster, viable())) failures.set(key, reason);
+      for (const move of await unconfirmed(cluster, topics, viable()))
+        failures.set(partitionKey(move), `broker ${move.to} was elected, but the metadata does not show it as leader`);
+    }
+    const failed = moves.flatMap((move) => {
+      const reason = failures.get(partitionKey(move));
+      return reason === undefined ? [] : { ...move, reason };
+    });
+    const data = { dryRun, partitions: partitions.length, moved: viable(), failed };
+    const lines = [
+      moves.length === 0 ? "nothing to do: every partition has its preferred leader" : movedText(data.moved, dryRun),
+      ...Array.from(
+        groupBy(failed, (one) => one.reason),
+        ([reason, some]) => `cannot move ${someNames(some.map(partitionKey), 3)}: ${reason}`,
+      ),
+      ...(failed.length === 0 ? [] : [`run this again when "${client.aim("kontiki status")}" reports no problems`]),
+    ];
+    return { text: lines.join("\n"), data, exitCode: failed.length === 0 ? 0 : 1 };
+  });
+}
+
+async function partitionsOf(cluster: ClusterClient, names: readonly string[] | null): Promise<PartitionDescription[]> {
+  const { topics } = await cluster.anyBroker((client) => describeMetadata(client, names), SHORT.forMs);
+  return topics.flatMap((topic) => {
+    if (topic.error === "UNKNOWN_TOPIC_OR_PARTITION") throw new UnknownTopic(`topic ${topic.name} does not exist`);
+    if (topic.error !== "NONE") throw refusalOf(`topic ${topic.name}`, topic, rightTo(cluster, "Metadata", topic.name));
+    return topic.partitions;
+  });
+}
+
+/** @returns why elections failed, by `partitionKey` */
+async function elect(cluster: ClusterClient, moves: readonly Move[]): Promise<ReadonlyMap<string, string>> {
+  const failures = new Map<string, string>();
+  for (let i = 0; i < moves.length; i += PARTITIONS_PER_REQUEST) {
+    const results = await retryFor(cluster.clock, SHORT, async () => {
+      const result = await electPreferredLeaders(
+        await cluster.controller(),
+        moves.slice(i, i + PARTITIONS_PER_REQUEST),
+      );
+      if (result.error !== "NONE") throw errorOf("cannot elect leaders", result, rightOn(cluster, "cluster", "alter"));
+      return result.partitions;
+    });
+    for (const one of results)
+      if (one.error !== "NONE" && one.error !== "ELECTION_NOT_NEEDED") failures.set(partitionKey(one), one.error);
+  }
+  return failures;
+}
+
+async function unconfirmed(cluster: ClusterClient, topics: readonly string[] | null, moves: readonly Move[]) {
+  const { clock } = cluster;
+  let pending = moves;
+  for (let progressMs = clock.nowMs(); pending.length > 0 && clock.nowMs() - progressMs < VERIFY_MS;) {
+    await clock.sleep(POLL_MS);
+    const leaders = new Map((await partitionsOf(cluster, topics)).map((one) => [partitionKey(one), one.leader]));
+    const left = pending.filter((move) => leaders.get(partitionKey(move)) !== move.to);
+    if (left.length < pending.length) progressMs = clock.nowMs();
+    pending = left;
+  }
+  return pending;
+}
+
+function movedText(moves: readonly Move[], dryRun: boolean): string {
+  const what = `leadership of ${counted(moves.length, "partition")} ${dryRun ? "would move" : "moved"}`;
+  if (!dryRun || moves.length === 0) return what;
+  const rows = moves.map(({ topic, partition, from, to }) => [topic, partition, from < 0 ? "none" : from, to]);
+  return `${table(["TOPIC", "PARTITION", "LEADER", "PREFERRED"], rows)}\n${what}`;
+}
