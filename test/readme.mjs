@@ -4,6 +4,7 @@
 // beginning to its end, by docs/runbook.mjs.
 //
 //   node test/readme.mjs [README]     another text instead, for trying this file itself
+//   --no-runbook                      does not follow docs/operate/security.md, which takes minutes
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import {
   appendFileSync,
@@ -19,14 +20,20 @@ import { createServer } from "node:net";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
 import { followSecurity } from "./docs/runbook.mjs";
+import { collectLogsUntilExit, recordOutput } from "./node-logs.mjs";
 
 const REPOSITORY = resolve(import.meta.dirname, "..");
 const WAIT_MS = 30_000;
 const INSTALL_MS = 240_000;
 const DOCS = readdirSync(join(REPOSITORY, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
 const PAGES = ["README.md", ...DOCS.map((name) => `docs/${name}`)];
-const text = (process.argv[2] === undefined ? PAGES.map((page) => join(REPOSITORY, page)) : [process.argv[2]])
+const {
+  values: options,
+  positionals: [otherPage],
+} = parseArgs({ allowPositionals: true, options: { "no-runbook": { type: "boolean" } } });
+const text = (otherPage === undefined ? PAGES.map((page) => join(REPOSITORY, page)) : [otherPage])
   .map((page) => readFileSync(page, "utf8"))
   .join("\n");
 const work = mkdtempSync(join(tmpdir(), "kontiki-readme-"));
@@ -153,6 +160,7 @@ function launch(line, folder = clone) {
   const child = spawn("sh", ["-c", `exec ${line}`], { cwd: folder, detached: true, stdio: ["ignore", "pipe", "pipe"] });
   const one = { child, output: "", ended: null };
   running.add(one);
+  recordOutput(line, child);
   child.stdout.on("data", (bytes) => (one.output += bytes));
   child.stderr.on("data", (bytes) => (one.output += bytes));
   child.on("exit", (code, signal) => {
@@ -442,7 +450,7 @@ async function main() {
     (block) => kindOf(block) === "program" && /from "kontiki(\/testing)?"/.test(block.lines[0]),
   );
   await check("clusters in a test process", () => Promise.resolve(program(programs.flatMap(({ lines }) => lines))));
-  if (process.argv[2] === undefined)
+  if (otherPage === undefined && !options["no-runbook"])
     await followSecurity(
       readFileSync(join(clone, "docs/operate/security.md"), "utf8"),
       join(clone, "dist/main.js"),
@@ -450,6 +458,7 @@ async function main() {
     );
 }
 
+collectLogsUntilExit("readme");
 try {
   await main();
 } finally {

@@ -22,7 +22,8 @@ const needsOwnProcess = (file: string) =>
 
 function project(name: string, include: string[], testTimeout: number, isolate = true): TestProjectInlineConfiguration {
   const hookTimeout = Math.min(testTimeout, 120_000);
-  return { extends: true, test: { name, include, isolate, testTimeout, hookTimeout } };
+  // 0 defers to the root. An inherited number would override --maxWorkers.
+  return { extends: true, test: { name, include, isolate, testTimeout, hookTimeout, maxWorkers: 0 } };
 }
 
 /** These files share a process, so that modules are loaded and optimised once. Only the host has module state. */
@@ -34,6 +35,10 @@ function sharing(kind: string, testTimeout: number): TestProjectInlineConfigurat
   ];
 }
 
+function withRealNodes({ test, ...rest }: TestProjectInlineConfiguration): TestProjectInlineConfiguration {
+  return { ...rest, test: { ...test, setupFiles: ["test/keep-logs.mts"] } };
+}
+
 export default defineConfig({
   test: {
     pool: "forks",
@@ -42,10 +47,10 @@ export default defineConfig({
     experimental: { fsModuleCache: true }, // or each project would transform the sources again
     projects: [
       ...sharing("quick", 60_000),
-      project("quick-smoke", ofKind("smoke"), 180_000),
+      withRealNodes(project("quick-smoke", ofKind("smoke"), 180_000)),
       ...sharing("slow", 300_000),
-      project("cluster", ofKind("cluster"), 60_000),
-      project("e2e", ofKind("e2e"), 180_000),
+      ...sharing("cluster", 60_000).map(withRealNodes),
+      withRealNodes(project("e2e", ofKind("e2e"), 180_000)),
     ],
   },
 });

@@ -221,6 +221,7 @@ async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surrounding
       syncClass: role === "controller" ? "raft" : "data",
       rpc: hub,
       log: shared.log,
+      logFields: { node: config.nodeId, role },
       jobs,
       onHalt: (halt) => void (halt.cause !== undefined && shared.onFault(halt.cause)),
     });

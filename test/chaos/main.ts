@@ -1,4 +1,5 @@
 /** `npm run chaos`: real processes under faults, and the simulator's oracle over what clients saw. */
+import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,6 +79,10 @@ async function main(): Promise<number> {
 
   const drawn = schedule(kinds);
   live.say(describe(drawn));
+  // Also after an exception. The logs stay with the disks, and standard output may be JSON.
+  process.on("exit", (code) => {
+    if (code === 1) spawnSync(process.execPath, ["test/node-logs.mjs", folder], { stdio: ["ignore", 2, 2] });
+  });
   const result = await run({
     schedule: drawn,
     nodes: NODES,

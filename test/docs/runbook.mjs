@@ -6,8 +6,9 @@ import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import * as tls from "node:tls";
+import { collectLogsUntilExit, logWriter } from "../node-logs.mjs";
 import * as secrets from "./secrets.mjs";
 
 const NODES = [1, 2, 3];
@@ -159,6 +160,10 @@ class Play {
       } catch {
         // it has ended meanwhile
       }
+    for (const n of NODES) {
+      const log = join(this.folderOf(n), "log");
+      if (existsSync(log)) logWriter(`${basename(this.folder)}-node-${n}`)(readFileSync(log));
+    }
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
@@ -315,6 +320,7 @@ export async function followSecurity(page, program, check) {
 }
 
 if (process.argv[1] === import.meta.filename) {
+  collectLogsUntilExit("runbook");
   const root = resolve(import.meta.dirname, "../..");
   const check = async (what, body) => {
     const began = Date.now();

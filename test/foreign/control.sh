@@ -4,6 +4,8 @@ set -u
 cd "$(dirname "$0")"
 . ./lib.sh
 said=$(mktemp)
+[ -z "${TEST_KONTIKI_LOG_DIR:-}" ] || ln -sf "$TEST_KONTIKI_LOG_DIR/dev.log" "$said"
+: >"$said"
 node ../../dist/main.js dev --control 0 --port 0 --idle >"$said" 2>&1 &
 dev=$!
 trap 'kill "$dev" 2>/dev/null; rm -f "$said"' EXIT

@@ -6,12 +6,13 @@
  */
 import { execFile, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import kafkajs from "kafkajs";
 import { isPortFree } from "../../dist/platform/host/network/free-ports.js";
 import { nodeSettings, writeSettings } from "../node-files.mjs";
+import { openLogFile } from "../node-logs.mjs";
 
 const KAFKA = process.env.KONTIKI_FOREIGN_NODES === "kafka";
 const MAIN = resolve(import.meta.dirname, "../../dist/main.js");
@@ -132,7 +133,7 @@ export class Nodes {
   }
 
   launch(id) {
-    const log = openSync(this.#log(id), "a");
+    const log = openLogFile(this.#log(id));
     const stdio = ["ignore", log, log];
     const child = this.#isKafka
       ? java("kafka.Kafka", this.#config(id), { stdio })

@@ -43,12 +43,18 @@ fi
 work=$(mktemp -d)
 nodes=
 stop_nodes() { [ -n "$nodes" ] && { kill -TERM "$nodes" 2>/dev/null; wait "$nodes" 2>/dev/null; }; nodes=; }
-trap 'stop_nodes; rm -rf "$work"' EXIT
+# Directories for the nodes' logs, as test/node-logs.mjs describes: one for the shared nodes, and one for each client.
+new_logs() { mktemp -d -p "${TEST_KONTIKI_LOGS:-${TMPDIR:-/tmp}}" "logs-foreign-$1-XXXXXX"; }
+end_logs() { # directory, number of failures
+  if [ "$2" -eq 0 ]; then rm -rf "$1"; else rmdir "$1" 2>/dev/null || node test/node-logs.mjs "$1"; fi
+}
+shared_logs=$(new_logs shared)
+trap 'code=$?; stop_nodes; end_logs "$shared_logs" $code; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
 start_nodes() { # the data stays after they have stopped, for the dump tool
   export KONTIKI_DATA="$work/data"
-  node $here/nodes.mjs hold "$KONTIKI_DATA" >"$work/servers" 2>"$work/fault" &
+  TEST_KONTIKI_LOG_DIR=$shared_logs node $here/nodes.mjs hold "$KONTIKI_DATA" >"$work/servers" 2>"$work/fault" &
   nodes=$!
   until [ -s "$work/servers" ]; do
     kill -0 "$nodes" 2>/dev/null || { echo "the nodes did not start"; cat "$work/fault"; exit 1; }
@@ -92,22 +98,24 @@ for client in "${clients[@]}"; do
     timeout -k 5 120 bash "$here/dump.sh" prepare || echo "FAILED: dump: its records could not be written" | tee -a "$work/results"
     stop_nodes
   fi
-  timeout -k 5 "${minutes}m" bash "$here/${words[0]}" "${words[@]:1}" >"$work/out" 2>"$work/err"
+  logs=$(new_logs "$client")
+  TEST_KONTIKI_LOG_DIR=$logs timeout -k 5 "${minutes}m" bash "$here/${words[0]}" "${words[@]:1}" >"$work/out" 2>"$work/err"
   code=$?
   grep -E '^(ok|FAILED|skipped): ' "$work/out" | tee -a "$work/results"
   if [ "$code" -ne 0 ] || ! grep -qE '^(ok|FAILED|skipped): ' "$work/out"; then
     echo "FAILED: $client ended with code $code" | tee -a "$work/results"
     cat "$work/out" "$work/err" | tail -n 30
+    code=1
   elif [[ "$client" =~ ^(copy-.*|secure.*|migrate-.*|takeover.*|pipeline|streams.*|connect)$ ]] && grep -q '^FAILED: ' "$work/out"; then
     tail -n 150 "$work/err" # their nodes are gone; this is what they said last
   fi
+  end_logs "$logs" $((code + $(grep -c '^FAILED: ' "$work/out")))
   echo "   $client took $((SECONDS - started)) s"
 done
 
 passed=$(grep -c '^ok: ' "$work/results")
 failed=$(grep -c '^FAILED: ' "$work/results")
 skipped=$(grep -c '^skipped: ' "$work/results")
-if [ "$failed" -ne 0 ] && [ -n "${KONTIKI_DATA:-}" ]; then echo "the nodes' last lines:"; tail -qn 10 "$KONTIKI_DATA"/node-*.out | cut -c 1-400; fi
 echo "foreign clients: $passed checks passed, $failed failed, $skipped skipped, in $SECONDS s"
 [ -n "${KONTIKI_CI_COUNTS:-}" ] && echo "$passed $failed $skipped" >>"$KONTIKI_CI_COUNTS"
 [ "$failed" -eq 0 ]

@@ -9,6 +9,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { collectLogsUntilExit, openLogFile, recordOutput } from "../node-logs.mjs";
 
 const port = 20192;
 const lines = new Set();
@@ -93,6 +94,7 @@ async function controlRoutes() {
   const dev = spawn("node", ["dist/main.js", "dev", "--control", "0", "--idle"], {
     stdio: ["ignore", "pipe", "inherit"],
   });
+  recordOutput("dev", dev);
   const gone = once(dev, "exit");
   try {
     for await (const line of createInterface(dev.stdout)) {
@@ -117,9 +119,14 @@ writeFileSync(
   join(folder, "one.properties"),
   `node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@127.0.0.1:${port + 1}\ncontroller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${port + 1}\nlog.dirs=${folder}/data\noffsets.topic.replication.factor=1\noffsets.topic.num.partitions=1\nkontiki.http.listener=127.0.0.1:${port + 2}\n`,
 );
-const node = spawn("node", ["dist/main.js", "node", "--config", join(folder, "one.properties")], { stdio: "ignore" });
+collectLogsUntilExit("surface");
+const log = openLogFile(join(folder, "node.log"));
+const node = spawn("node", ["dist/main.js", "node", "--config", join(folder, "one.properties")], {
+  stdio: ["ignore", log, log],
+});
+const exited = once(node, "exit");
 try {
-  for (let i = 0; i < 100; i++) {
+  for (let i = 0; i < 600 && node.exitCode === null; i++) {
     const ready = await get("/ready").then(
       (one) => one.ok,
       () => false,
@@ -147,7 +154,7 @@ try {
     for (const name of names.split(",")) lines.add(`export ${name.trim()}`);
 } finally {
   node.kill("SIGTERM");
-  await new Promise((resolve) => node.once("exit", resolve));
+  await exited;
   rmSync(folder, { recursive: true, force: true });
 }
 const now = [...lines].sort();

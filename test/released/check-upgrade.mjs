@@ -7,10 +7,11 @@
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, spawn } from "node:child_process";
-import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { collectLogsUntilExit, openLogFile } from "../node-logs.mjs";
 import { builtClone } from "./build.mjs";
 
 const [commit, ...options] = process.argv.slice(2);
@@ -29,7 +30,8 @@ const share = await import("./share-groups.mjs");
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 const old = builtClone(commit);
-const hasJournal = existsSync(join(old, "dist/log/journal"));
+const hasJournal = ["dist/log/journal", "dist/broker/log/journal"].some((path) => existsSync(join(old, path)));
+collectLogsUntilExit(`upgrade-${commit}`);
 
 const SEGMENT_BYTES = 1 << 20;
 const JOBS = 10;
@@ -70,7 +72,7 @@ for (const id of ids)
   );
 
 async function start(id, build) {
-  const log = openSync(join(folder, `${id}.log`), "a");
+  const log = openLogFile(join(folder, `${id}.log`));
   const node = spawn("node", [join(build, "dist/main.js"), "node", "--config", join(folder, `${id}.properties`)], {
     stdio: ["ignore", log, log],
   });
@@ -211,8 +213,8 @@ async function killWithJournal(kafka, id) {
   const producer = kafka.producer();
   await producer.connect();
   const messages = [0, 1, 2].map((partition) => ({ partition, value: "in a journal" }));
-  const file = join(folder, String(id), "kontiki-journal");
-  const hasFrames = () => existsSync(file) && readFileSync(file).includes("in a journal");
+  const halves = ["kontiki-journal", "kontiki-journal-2"].map((name) => join(folder, String(id), name));
+  const hasFrames = () => halves.some((file) => existsSync(file) && readFileSync(file).includes("in a journal"));
   for (const until = Date.now() + 60_000; !hasFrames(); await producer.send({ topic: "small", acks: -1, messages }))
     if (Date.now() > until) throw new Error(`node ${id} begins no journal`);
   await stop(id, "SIGKILL");
@@ -247,7 +249,7 @@ const zookeeper = onZooKeeper
   ? spawn(
       "node",
       [join(here, "dist/main.js"), "zookeeper", "--port", port + 30, "--data", join(folder, "zk"), "--tick", "500"],
-      { stdio: "ignore" },
+      { stdio: ["ignore", "ignore", openLogFile(join(folder, "zookeeper.log"))] },
     )
   : null;
 let code = 1;

@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "../bench/arguments.mjs";
+import { collectLogsUntilExit, logPath, logWriter } from "../node-logs.mjs";
 import { ROWS } from "./rows.mjs";
 
 const ROW_MAX_MS = 90_000;
@@ -86,7 +87,12 @@ function runnerOf({ sample, runner }) {
 
 async function check(row, { command }) {
   const temporary = fs.mkdtempSync(join(work, "tmp-"));
-  const env = { TMPDIR: temporary, DENO_DIR: join(work, "deno-cache"), ...row.env };
+  const env = {
+    TMPDIR: temporary,
+    DENO_DIR: join(work, "deno-cache"),
+    TEST_KONTIKI_LOG_FILE: logPath(row.name),
+    ...row.env,
+  };
   const { code, output } = await run([...command, ...row.given], {
     cwd: join(work, row.sample),
     env,
@@ -102,9 +108,12 @@ async function check(row, { command }) {
     left().length > 0 && `left behind: ${left()}`,
   ].filter(Boolean);
   if (wrong.length > 0) console.log(`${output.slice(-6_000)}\nFAILED: ${row.name}: ${wrong.join("; ")}\n`);
+  if (wrong.length > 0) logWriter(`${row.name} output`)(output);
+  else fs.rmSync(logPath(row.name), { force: true });
   return wrong.length === 0 ? "ok" : "FAILED";
 }
 
+collectLogsUntilExit("runners");
 const began = performance.now();
 const seconds = (since) => ((performance.now() - since) / 1_000).toFixed(1);
 const isInstalled = await install();

@@ -1,5 +1,6 @@
 // What every sample does with the package, whatever its runner. It imports the package by itself, and passes it in.
 const assert = require("node:assert/strict");
+const { appendFileSync } = require("node:fs");
 const http = require("node:http");
 const { Kafka, logLevel, Partitioners } = require("kafkajs");
 const { openQueue } = require("kontiki/queue");
@@ -70,7 +71,9 @@ async function closing(cluster, work) {
   }
 }
 
-const IN_MEMORY = { nodes: 3, schemas: true, topics: { orders: { config: { "retention.ms": 3_600_000 } } } };
+const LOG_FILE = process.env.TEST_KONTIKI_LOG_FILE;
+const log = (line) => LOG_FILE && appendFileSync(LOG_FILE, `${line}\n`);
+const IN_MEMORY = { nodes: 3, log, schemas: true, topics: { orders: { config: { "retention.ms": 3_600_000 } } } };
 
 exports.withRealTimers = ({ startCluster, startTestCluster }) => ({
   "startCluster: two clusters share nothing, and what was written is read": async () => {

@@ -13,6 +13,7 @@ import * as net from "node:net";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CONFIG, writeRoot } from "../../../deploy/image-root.mjs";
+import { recordOutput } from "../../node-logs.mjs";
 
 export const HOST_ADDRESS = "198.51.100.1";
 export const BESIDE = ["nsenter", "--net=/run/netns/beside"];
@@ -157,6 +158,7 @@ class Container {
     this.process = launch([...this.network, ...named, ...confined, ...this.#user, ...words], {
       env: this.#environment,
     });
+    recordOutput("container", this.process);
     await until("its first process", () => !this.isRunning || this.#isConfined());
   }
 

@@ -14,6 +14,7 @@ const lines = {
 export default defineConfig({
   test: {
     include: ["test/foreign/s3/*.checks.{ts,mjs}"],
+    setupFiles: ["test/keep-logs.mts"],
     testTimeout: 120_000,
     hookTimeout: 120_000,
     fileParallelism: false,

@@ -1,11 +1,12 @@
 /** One cluster's folders, settings and ports, on which Apache Kafka and Kontiki run in turn. It ends only what it started. */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { closeSync, mkdirSync, openSync, readdirSync, readFileSync } from "node:fs";
+import { closeSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { writeSettings } from "../../node-files.mjs";
+import { openLogFile } from "../../node-logs.mjs";
 import { ended, freeRow, pause, until } from "../nodes.mjs";
 
 const MAIN = resolve(import.meta.dirname, "../../../dist/main.js");
@@ -153,7 +154,7 @@ export class Site {
   /** Its output goes to the file NAME.out, as far as it is not piped. */
   #spawn(name, command, words, { isPiped = false } = {}) {
     if (this.#isClosed) throw new Error("the site is closed");
-    const log = openSync(join(this.folder, `${name}.out`), "a");
+    const log = openLogFile(join(this.folder, `${name}.out`));
     const child = spawn(command, words, { stdio: isPiped ? ["pipe", "pipe", log] : ["ignore", log, log] });
     closeSync(log);
     this.#children.push(child);

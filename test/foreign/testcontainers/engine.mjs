@@ -7,6 +7,7 @@ import { once } from "node:events";
 import * as http from "node:http";
 import * as net from "node:net";
 import { join } from "node:path";
+import { recordOutput } from "../../node-logs.mjs";
 
 export const SERVER_VERSION = "kontiki-mock";
 /** Of the output in one frame. Odd, so that frames end inside characters. */
@@ -31,6 +32,7 @@ export async function startEngine(socketPath, app) {
       replaced(Cmd, { "--control": "0", "--port": String(first), "--host": "127.0.0.1" }),
       Env,
     );
+    recordOutput("container", container.process);
     container.ended = once(container.process, "close");
     container.log = [];
     container.readers = new Set();
