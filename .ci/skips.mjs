@@ -37,7 +37,7 @@ const BY_MACHINE = [
   { in: "completion.e2e.test.ts", name: /^fish completes/, most: 1, when: lacks("fish"), why: "there is no fish" },
   { in: "host/listening.test.ts", name: /localhost is had whole/, most: 1, when: lacksIpv6, why: "there is no IPv6" },
   { in: "installed.e2e.test.ts", name: /the repository/, most: 1, when: !existsSync(join(root, ".git")), why: "this folder is no repository" },
-  { in: "released-builds", name: /this clone does not hold that commit/, most: 9, when: lacksHistory, why: "the clone is shallow" },
+  { in: "released-upgrades", name: /this clone does not hold that commit/, most: 9, when: lacksHistory, why: "the clone is shallow" },
   { in: "chart", name: /this clone does not hold their commits/, most: 1, when: lacksHistory, why: "the clone is shallow" },
   { in: "kubernetes", name: /no Kubernetes here, nothing was tried/, most: 3, why: "its lab is not built on this machine" },
 ];

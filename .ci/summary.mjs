@@ -4,9 +4,12 @@
 //   node .ci/summary.mjs FOLDER
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { logReport } from "../test/node-logs.mjs";
 import { SKIPS } from "./skips.mjs";
 
 const SLOWEST = 20;
+/** Failures per step whose last log lines are printed. The others only get their path. */
+const LOG_TAILS = 2;
 const folder = process.argv[2];
 const read = (name) => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "");
 const linesOf = (name) => read(name).split("\n").filter(Boolean);
@@ -23,6 +26,7 @@ function readStep(name) {
     name,
     began,
     ended,
+    cpuSeconds: sum((linesOf(`${name}.cpu`).at(-1) ?? "0").split(" ").map(Number)),
     ok: code === 0,
     checks: { passed, failed, skipped },
     files,
@@ -65,11 +69,20 @@ function printFailures({ log, files }) {
   }
 }
 
+function printNodeLogs({ name }) {
+  const parent = join(folder, `${name}.logs`);
+  const reports = readdirSync(parent)
+    .map((directory) => logReport(join(parent, directory)))
+    .filter(Boolean);
+  reports.forEach((report, i) => console.log(i < LOG_TAILS ? report : report.split("\n")[0]));
+}
+
 const steps = readdirSync(folder)
   .filter((name) => name.endsWith(".step"))
   .map((name) => readStep(name.slice(0, -".step".length)))
   .sort((a, b) => a.began - b.began);
-for (const { name, began, ended } of steps) console.log(`  ${name}: from ${began} to ${ended ?? "?"} s`);
+for (const { name, began, ended, cpuSeconds } of steps)
+  console.log(`  ${name}: from ${began} to ${ended ?? "?"} s, ${cpuSeconds} s of CPU`);
 
 const files = steps.flatMap((step) => step.files);
 const seconds = (file) => (file.endTime - file.startTime) / 1_000;
@@ -89,6 +102,8 @@ for (const [skip, count] of listed) console.log(`${String(count).padStart(6)} in
 // What is wrong stands at the end, where nobody has to look for it.
 for (const line of unlisted) console.log(`FAILED: skipped, and not listed in .ci/skips.mjs: ${line}`);
 const broken = steps.filter((step) => !step.ok);
+broken.forEach(printNodeLogs);
+if (broken.length + unlisted.length > 0) console.log(`the reports are kept in ${folder}`);
 if (broken.length > 0) console.log(`steps that failed: ${broken.map((step) => step.name).join(", ")}`);
 broken.forEach(printFailures);
 

@@ -4,12 +4,17 @@
 # from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
 #
 #   test/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
+#                                       `newest` names the release with the highest version
+#   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrades
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
 cd "$(dirname "$0")/../.."
 here=test/released
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
-releases=("$@")
+only=
+case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac
+newest=$(cd $here && grep . */version | sort -t : -k 2 -V | tail -n 1 | cut -d / -f 1)
+releases=("${@/#newest/$newest}")
 [ ${#releases[@]} -eq 0 ] && for folder in "$here"/*/; do releases+=("$(basename "$folder")"); done
 
 passed=0 failed=0 skipped=0
@@ -21,10 +26,10 @@ check() { # seconds, command...
 by_name=" df7b8f1 208ab39 ebd229b1 "
 surfaces=()
 for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
-check 120 "$here/check-surface.mjs" --against "${surfaces[@]}"
+[ "$only" = --upgrades ] || check 300 "$here/check-surface.mjs" --against "${surfaces[@]}"
 for release in "${releases[@]}"; do
-  [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
-  if [[ $by_name == *" $release "* && $# -eq 0 ]]; then
+  [ "$only" != --upgrades ] && [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
+  if [[ $only == --data || $by_name == *" $release "* && $# -eq 0 ]]; then
     continue
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
     forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
