@@ -71,10 +71,12 @@ takeover:
 
 logLevel: info # debug, info, warn, error
 
+# Protocols: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL. Empty means PLAINTEXT, but once any listener authenticates its
+# clients, every enabled listener needs an explicit protocol.
 listeners:
   internal:
     port: 9092
-    protocol: PLAINTEXT # or SSL, SASL_PLAINTEXT, SASL_SSL
+    protocol: ""
   # A second internal port, while clients migrate from one protocol to another.
   next:
     enabled: false
@@ -85,7 +87,7 @@ listeners:
     enabled: false
     type: LoadBalancer # or NodePort
     port: 9094
-    protocol: PLAINTEXT # as above
+    protocol: ""
     # The advertised address. Placeholders: {id}, {ordinal}, {pod}, {hostIP}, {zone}; a number can be added: {id+30000}.
     hostTemplate: "" # LoadBalancer: for example b{id}.kafka.example.com; NodePort: {hostIP} if empty
     portTemplate: "" # LoadBalancer: `port` if empty; NodePort: the broker's node port
@@ -97,7 +99,9 @@ listeners:
 tls:
   existingSecret: "" # with tls.crt, tls.key and ca.crt; deploy/README.md lists the DNS names that it needs
   caSecret: "" # trust the ca.crt of this Secret instead, which can have two CA certificates while you replace the CA
-  nodes: plain # TLS between nodes: plain (none), both (during the migration), only (TLS)
+  # Mutual TLS between nodes: plain (none), both (during the migration), only. If empty, an upgrade keeps the running
+  # mode, and an install uses `only` if clients authenticate, else `plain`. With authentication, `helm template` needs it.
+  nodes: ""
   clientAuth: none # client certificates: none, requested, required
 
 # Authentication, for protocols above that begin with SASL, and authorization.
@@ -206,3 +210,6 @@ metrics:
   podMonitor: false
   rules: false
   dashboard: false
+
+# Do not set this. It is missing if --reuse-values has replaced this file with the defaults of an older chart.
+defaultsVersion: 2

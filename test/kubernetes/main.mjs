@@ -6,13 +6,24 @@ import { lab, missingLab, ROOT } from "./lab.mjs";
 import { LAYOUTS, SCENARIOS as PLAIN } from "./scenarios.mjs";
 import { TEAMS } from "./scenarios-teams.mjs";
 import { NAMES } from "./scenarios-names.mjs";
+import { PORT_SCENARIOS } from "./scenarios-ports.mjs";
 import { RUNBOOKS } from "./scenarios-runbooks.mjs";
 import { SCHEMAS } from "./scenarios-schemas.mjs";
 import { TAKEOVERS } from "./scenarios-takeover.mjs";
 import { UPGRADES } from "./scenarios-upgrades.mjs";
 import { SECURE } from "./secure.mjs";
 
-const SCENARIOS = { ...PLAIN, ...UPGRADES, ...SECURE, ...TEAMS, ...NAMES, ...RUNBOOKS, ...SCHEMAS, ...TAKEOVERS };
+const SCENARIOS = {
+  ...PLAIN,
+  ...UPGRADES,
+  ...SECURE,
+  ...PORT_SCENARIOS,
+  ...TEAMS,
+  ...NAMES,
+  ...RUNBOOKS,
+  ...SCHEMAS,
+  ...TAKEOVERS,
+};
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

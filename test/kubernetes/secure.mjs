@@ -109,6 +109,7 @@ export const SECURE = {
         await step({
           "tls.existingSecret": "kontiki-tls",
           "auth.adminSecret": "kontiki-admin",
+          "listeners.internal.protocol": "PLAINTEXT",
           "listeners.next.enabled": true,
         });
         await step({ "tls.nodes": "both" });

@@ -1,5 +1,6 @@
 # Securing a running cluster: nodes accept plain text and TLS, and clients have a second port to move to.
 listeners:
+  internal: {protocol: PLAINTEXT}
   next: {enabled: true}
 tls: {existingSecret: kontiki-tls, nodes: both}
 auth:

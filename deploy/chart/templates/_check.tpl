@@ -2,6 +2,7 @@
 {{- define "kontiki.check" -}}
 {{- include "kontiki.checkNames" . -}}
 {{- include "kontiki.applyTakeover" . -}}
+{{- include "kontiki.resolveSecurity" . -}}
 {{- include "kontiki.checkImage" . -}}
 {{- include "kontiki.checkAmounts" . -}}
 {{- include "kontiki.checkSecurity" . -}}
@@ -131,6 +132,7 @@
 {{- fail "listeners.next: it needs another protocol and another port than listeners.internal" -}}
 {{- end -}}
 {{- include "kontiki.checkSecrets" . -}}
+{{- include "kontiki.checkOpenPorts" . -}}
 {{- include "kontiki.checkSteps" . -}}
 {{- end -}}
 

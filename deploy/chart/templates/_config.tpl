@@ -2,7 +2,7 @@
 
 {{/* Settings that the chart derives from other values, and that `config` must not override. */}}
 {{- define "kontiki.ownSettings" -}}
-node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener kontiki.console.changes kontiki.schemas.listener kontiki.schemas.login.listener log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
+node.id broker.id process.roles listeners advertised.listeners listener.security.protocol.map inter.broker.listener.name controller.listener.names controller.quorum.voters controller.quorum.bootstrap.servers kontiki.quorum.address kontiki.quorum.size kontiki.quorum.found kontiki.brokers.expected kontiki.http.listener kontiki.console.changes kontiki.schemas.listener kontiki.schemas.login.listener log.dir log.dirs metadata.log.dir broker.rack ssl.keystore.location ssl.truststore.location kontiki.controller.accepts kontiki.nodes.only.listeners sasl.enabled.mechanisms kontiki.admin.user kontiki.admin.password authorizer.class.name super.users config.providers
 {{- end -}}
 
 {{/* Takes (dict "root" $ "pool" "controller" or "broker"). */}}
@@ -72,6 +72,12 @@ min.insync.replicas=2
 {{- $ofBrokers := "listener\\.name\\.(replication|external|(sasl_)?(plaintext|ssl))\\..*" }}
 {{- $security := include "kontiki.securitySettings" .root }}
 {{- $serves | ternary $security (regexReplaceAll (printf "\n%s" $ofBrokers) $security "") }}
+{{- if and $serves (include "kontiki.restrictsReplication" .root) }}
+kontiki.nodes.only.listeners=REPLICATION
+{{- if not (hasKey $values.config "listener.name.replication.ssl.client.auth") }}
+listener.name.replication.ssl.client.auth=required
+{{- end }}
+{{- end }}
 {{- $own := splitList " " (include "kontiki.ownSettings" .) }}
 {{- range $name, $value := $values.config }}
 {{- if has $name $own }}{{ fail (printf "config: %s is set by the chart: see values.yaml for the value that determines it" $name) }}{{ end }}

@@ -157,7 +157,7 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 {{- range $kind, $default := dict "internal" "PLAINTEXT 9092" "external" "PLAINTEXT 9094" -}}
 {{- with get $listeners $kind -}}
 {{- $own := get $given.listeners $kind -}}
-{{- if not (has (printf "%s %d" $own.protocol (int $own.port)) (list $default (printf "%s %d" .protocol (int .port)))) -}}
+{{- if not (has (printf "%s %d" ($own.protocol | default "PLAINTEXT") (int $own.port)) (list $default (printf "%s %d" .protocol (int .port)))) -}}
 {{- fail (printf "listeners.%s: Kafka's clients use %s on port %d. Leave this value out, and change it once takeover.settings is removed" $kind .protocol (int .port)) -}}
 {{- end -}}
 {{- if and (eq $kind "external") (not $own.enabled) -}}

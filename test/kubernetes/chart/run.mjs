@@ -16,6 +16,7 @@ import { layOutElsewhere } from "./processors.mjs";
 import { commandsOf, podOf, templateOf, violations } from "./restricted.mjs";
 import { releasedValues } from "./released.mjs";
 import { checkSchemas } from "./schemas.mjs";
+import { checkSecurity } from "./security.mjs";
 import { commandsKnown, externalOf, layOut, readSettingsOf, startNode } from "./settings.mjs";
 import { checkTakeover } from "./takeover.mjs";
 import { checkTeams } from "./teams.mjs";
@@ -364,8 +365,8 @@ await check(
     ).then((found) => found.flat()),
 );
 
-const SECRETS = ["tls.existingSecret=a", "auth.adminSecret=b"];
-const OPENED = [...SECRETS, "listeners.next.enabled=true"];
+const SECRETS = ["tls.existingSecret=a", "auth.adminSecret=b", "tls.nodes=plain"];
+const OPENED = [...SECRETS, "listeners.internal.protocol=PLAINTEXT", "listeners.next.enabled=true"];
 const CLOSED = [...SECRETS, "tls.nodes=only", "listeners.internal.port=9095", "listeners.internal.protocol=SASL_SSL"];
 const APART = ["controller.combined=false", "broker.replicas=3"];
 /** What runs, what it is to become, and what the answer says; null: it goes. */
@@ -517,6 +518,7 @@ await checkApplied({
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkSchemas({ check, chart, objectsOf, rendered });
+await checkSecurity({ check, chart, objectsOf });
 await checkTakeover({ check, chart, folder: app.folder, objectsOf });
 await checkConsole({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkBackup({

@@ -15,7 +15,7 @@ export async function checkSchemas({ check, chart, objectsOf, rendered }) {
       registry === null ? [] : [`${registry.at.port} ${registry.tls?.clients ?? "http"} ${registry.listener.name}`],
     ).map((line) => line.split(": ")[1]);
   const servedWith = async (values) => served(objectsOf(await on("--set", values))).join();
-  const one = "controller.replicas=1,auth.adminSecret=admin";
+  const one = "controller.replicas=1,auth.adminSecret=admin,listeners.internal.protocol=PLAINTEXT,tls.nodes=plain";
   const tls = `${one},tls.existingSecret=tls`;
   const external = "listeners.external.enabled=true,listeners.external.type=NodePort,listeners.external.protocol";
 

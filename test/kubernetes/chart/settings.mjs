@@ -167,7 +167,7 @@ export async function commandsKnown(folder, commands) {
 }
 
 /** Ports that are free, the first with a 0 at its end, so that a node's id can take its place. */
-async function freePorts() {
+export async function freePorts(count = 4) {
   const isFree = (port) =>
     new Promise((settle) => {
       const server = createServer();
@@ -176,7 +176,7 @@ async function freePorts() {
     });
   for (;;) {
     const first = 10 * (2_000 + Math.floor(Math.random() * 800));
-    if ((await Promise.all([0, 1, 2, 3].map((i) => isFree(first + i)))).every(Boolean)) return first;
+    if ((await Promise.all(Array.from({ length: count }, (_, i) => isFree(first + i)))).every(Boolean)) return first;
   }
 }
 

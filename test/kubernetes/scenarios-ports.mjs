@@ -1,0 +1,123 @@
+/** A cluster with authentication has no open port: after a first install, and after closing those of an older release. */
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
+import { ADMINISTRATOR, authority } from "./certificates.mjs";
+import { CHART, Client, IMAGE, loadReleased, k, NAMESPACE, RELEASE, secret } from "./cluster.mjs";
+import { inLab, lab } from "./lab.mjs";
+import { clientText, identities, same, seconds, SMALL, timed } from "./scenarios.mjs";
+
+/** The last release whose chart left ports open by default. */
+const RELEASED = "f12a120e";
+const NAMES = ["kontiki", "kontiki-nodes", "*.kontiki-nodes", "kontiki-schemas"].map(
+  (name) => `${name}.${NAMESPACE}.svc.cluster.local`,
+);
+const POD = "kontiki-controller-0";
+const PORTS = [9091, 9092, 9093, 9094];
+const VALUES = {
+  ...SMALL,
+  "tls.existingSecret": "kontiki-tls",
+  "auth.adminSecret": "kontiki-admin",
+  "listeners.internal.protocol": "SASL_SSL",
+  "listeners.external.enabled": true,
+  "listeners.external.type": "NodePort",
+};
+
+/** @returns a certificate from the nodes' CA that is not a node's */
+async function createSecrets() {
+  const signer = authority();
+  try {
+    await secret("kontiki-tls", signer.sign("kontiki", NAMES));
+    await secret("kontiki-admin", ADMINISTRATOR);
+    await secret("shop", { username: "shop", password: "of the shop", "ca.crt": signer.certificate });
+    return signer.sign("shop", ["shop"]);
+  } finally {
+    signer.remove();
+  }
+}
+
+async function startWriter(cluster) {
+  await cluster.kontiki(POD, "users", "add", "shop", "--insecure-password", "of the shop");
+  const client = await Client.start({ login: { secret: "shop", port: 9092 } });
+  await client.flows();
+  await client.mark();
+  return client;
+}
+
+/** The lab does not enforce network policies, so this shows what the nodes themselves accept. */
+async function expectOpen(cluster, expected, { ports = PORTS, certificate } = {}) {
+  for (const { name, ip } of await cluster.ready(3)) {
+    const input = JSON.stringify({ host: ip, ports, certificate });
+    const open = JSON.parse(await inLab(["node", `${import.meta.dirname}/probe-ports.mjs`], { input }));
+    assert.deepEqual({ name, open }, { name, open: expected });
+  }
+}
+
+/** As deploy/README.md does it: only the changed values are given. @returns the notes */
+function upgrade({ helm }, values, reuse = "--reset-then-reuse-values") {
+  const options = ["-n", NAMESPACE, reuse, "--set", values, "--wait", "--timeout", "15m"];
+  return lab([helm, "upgrade", RELEASE, CHART, ...options], { forMs: 910_000 });
+}
+
+export const PORT_SCENARIOS = {
+  ports: {
+    layout: "none",
+    what: "a first install with SASL and no ACLs: every port rejects a client without a password",
+    async play({ cluster }) {
+      const certificate = await createSecrets();
+      Object.assign(cluster.values, VALUES, { "schemas.enabled": true });
+      await assert.rejects(cluster.install(), /port 9094 would accept anyone/);
+      cluster.values["listeners.external.protocol"] = "SASL_SSL";
+      assert.doesNotMatch(await cluster.install(), /WARNING/);
+      const client = await startWriter(cluster);
+      const ports = [...PORTS, 8082];
+      await expectOpen(cluster, [], { ports });
+      await expectOpen(cluster, [], { ports, certificate });
+      await cluster.kontiki(POD, "check", "--require-auth");
+      const before = await identities(cluster, "");
+      await upgrade(cluster, "metrics.dashboard=true", "--reuse-values");
+      same("nodes", before, await identities(cluster, ""));
+      const result = await client.finish();
+      await cluster.remove();
+      return `ports ${ports.join(", ")} are closed on all nodes; ${clientText(result)}`;
+    },
+  },
+  "close-ports": {
+    layout: "none",
+    what: "a release of 0.3.0 with SASL is upgraded, and its open ports are closed while a client writes",
+    async play({ cluster }) {
+      const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${RELEASED}`;
+      assert(existsSync(`${root}/dist/main.js`), "there is no released build: test/released/run.sh makes it");
+      await loadReleased(root, RELEASED);
+      const certificate = await createSecrets();
+      Object.assign(cluster.values, VALUES, { "image.tag": RELEASED });
+      cluster.chart = `${root}/deploy/chart`;
+      await cluster.install().finally(() => (cluster.chart = CHART));
+      const client = await startWriter(cluster);
+      await expectOpen(cluster, [9091, 9093, 9094]);
+
+      const image = `image.tag=${IMAGE.tag}`;
+      await assert.rejects(upgrade(cluster, image, "--reuse-values"), /Use --reset-then-reuse-values/);
+      await assert.rejects(upgrade(cluster, image), /It uses PLAINTEXT now/);
+      const times = [];
+      const step = async (values, open) => {
+        let notes = "";
+        times.push(seconds(await timed(async () => (notes = await upgrade(cluster, values)))));
+        await expectOpen(cluster, open);
+        assert.deepEqual((notes.match(/(?<=^ {2}port )\d+/gm) ?? []).map(Number).sort(), open);
+        assert.equal((await k("logs", POD)).match(/authentication-bypass/g)?.length ?? 0, open.length);
+        await client.flows();
+      };
+      await step(`${image},listeners.external.protocol=PLAINTEXT`, [9091, 9093, 9094]);
+      await assert.rejects(cluster.kontiki(POD, "check", "--require-auth"), /listener REPLICATION accepts clients/);
+      await assert.rejects(upgrade(cluster, "tls.nodes=only"), /tls\.nodes=both first/);
+      await step("tls.nodes=both", [9093, 9094]);
+      await step("tls.nodes=only,listeners.external.protocol=SASL_SSL", []);
+      await expectOpen(cluster, [], { certificate });
+      await cluster.kontiki(POD, "check", "--require-auth");
+      const result = await client.finish();
+      await cluster.remove();
+      return `${times.join(", ")}; ${clientText(result)}`;
+    },
+  },
+};
