@@ -19,6 +19,8 @@ interface Planned {
   readonly order: number;
   /** Null once cancelled or fired. */
   fn: (() => void) | null;
+  /** It has left the heap, and runs in this turn of the event loop. */
+  isDue: boolean;
 }
 
 export class HostClock implements Clock {
@@ -49,7 +51,12 @@ export class HostClock implements Clock {
 
   after(delayMs: number, fn: () => void): Timer {
     this.life.check();
-    const planned: Planned = { deadlineMs: realNowMs() + Math.max(0, delayMs), order: this.#created++, fn };
+    const planned: Planned = {
+      deadlineMs: realNowMs() + Math.max(0, delayMs),
+      order: this.#created++,
+      fn,
+      isDue: false,
+    };
     this.#timers.push(planned);
     this.#arm();
     return { cancel: () => this.#cancel(planned) };
@@ -82,32 +89,45 @@ export class HostClock implements Clock {
     if (this.options.unref === true) this.#armed.unref();
   }
 
-  /** Runs one due timer. The next gets its own turn, so that promises resolved by the first run before it. */
+  /**
+   * Runs all due timers in this turn of the event loop, so that none waits a turn for each one before it. Every timer
+   * after the first has its own immediate: promises resolved by one run before the next.
+   */
   #fire(): void {
     this.#armed = null;
     this.#armedForMs = Infinity;
-    this.#firing = false;
     if (this.life.halted) return;
-    const due = this.#nextDue();
-    if (due !== null) this.life.run(due);
-    if (this.life.halted) return;
-    this.#dropCancelledHead();
-    const next = this.#timers.peek();
-    if (next === undefined) return;
-    if (next.deadlineMs > realNowMs()) return this.#arm();
-    this.#firing = true; // no Node timer while an immediate is on its way
-    if (this.#armed !== null) clearTimeout(this.#armed);
-    setImmediate(() => this.#fire());
+    const due = this.#takeDue();
+    this.#firing = due.length > 0; // a new timer must not overtake these
+    this.#arm();
+    due.forEach((planned, i) => {
+      if (i === 0) this.#run(planned, due.length === 1);
+      else setImmediate(() => this.#run(planned, i === due.length - 1));
+    });
   }
 
-  #nextDue(): (() => void) | null {
+  #run(planned: Planned, isLast: boolean): void {
+    const { fn } = planned;
+    planned.fn = null;
+    if (fn !== null) this.life.run(fn);
+    if (!isLast || this.life.halted) return;
     this.#dropCancelledHead();
-    const next = this.#timers.peek();
-    if (next === undefined || next.deadlineMs > realNowMs()) return null;
-    this.#timers.pop();
-    const fn = next.fn;
-    next.fn = null;
-    return fn;
+    this.#firing = (this.#timers.peek()?.deadlineMs ?? Infinity) <= realNowMs();
+    if (this.#firing) setImmediate(() => this.#fire());
+    else this.#arm();
+  }
+
+  #takeDue(): readonly Planned[] {
+    const nowMs = realNowMs();
+    const due: Planned[] = [];
+    for (;;) {
+      this.#dropCancelledHead();
+      const next = this.#timers.peek();
+      if (next === undefined || next.deadlineMs > nowMs) return due;
+      this.#timers.pop();
+      next.isDue = true;
+      due.push(next);
+    }
   }
 
   #dropCancelledHead(): void {
@@ -120,6 +140,7 @@ export class HostClock implements Clock {
   #cancel(planned: Planned): void {
     if (planned.fn === null) return;
     planned.fn = null;
+    if (planned.isDue) return;
     this.#cancelled++;
     if (this.#cancelled < SWEEP_FROM || this.#cancelled * 2 < this.#timers.size) return;
     const kept = new Heap<Planned>(isBefore);
