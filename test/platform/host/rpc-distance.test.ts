@@ -1,10 +1,9 @@
 /** Streams between nodes that are far from each other. */
 import { afterEach, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
-import type { RpcSecurity } from "../../../src/platform/host/rpc/security.js";
-import { Authority } from "../../protocol/security/certificates.js";
 import { FarRelay } from "./far-relay.js";
 import { hostMaking } from "./making.js";
+import { tlsOfNodes } from "./tls-of-nodes.js";
 
 const HOST = "127.0.0.1";
 const METHOD = "kontiki.test.v1.Test/Count";
@@ -13,20 +12,6 @@ const ends: (() => unknown)[] = [];
 afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
-
-function tlsOfNodes(): RpcSecurity {
-  const authority = Authority.create("nodes");
-  const { key, chain } = authority.issue({ subject: "CN=node" });
-  const shown = { own: { key, chain }, authorities: authority.certificate };
-  const identity = { current: () => shown, versions: ["TLSv1.3"] as const, ciphers: null };
-  return {
-    accepts: { plaintext: false, tls: true },
-    serving: { ...identity, clients: "required" },
-    dialling: (host) => ({ ...identity, name: host }),
-    isNode: () => true,
-    onUntrusted: () => undefined,
-  };
-}
 
 test.each([
   ["in plain text", null],

@@ -1,5 +1,5 @@
 /** The server side of gRPC: one generic bidirectional method per name, with messages as bytes. */
-import type { Http2Server } from "node:http2";
+import type { Http2Server, Http2Session } from "node:http2";
 import type { Socket } from "node:net";
 import type * as grpc from "@grpc/grpc-js";
 import { asBuffer } from "../../base/bytes.js";
@@ -9,6 +9,7 @@ import { listenAt, plainHost } from "../network/listening.js";
 import { setImmediate, setTimeout } from "../real-timers.js";
 import { type BoundPort, listenForNodes, type OnStranger } from "./accept.js";
 import { COMMON, FLOW_WINDOW_BYTES, grpcJs, ownBytes, same } from "./grpc.js";
+import { watchSilence } from "./keepalive.js";
 import type { RpcSecurity } from "./security.js";
 
 /** A stream's end counts as a reset if one follows within this time. */
@@ -56,7 +57,7 @@ export class GrpcListener {
     if (this.#running === null) {
       const server = new (grpcJs().Server)(COMMON);
       const injector = server.createConnectionInjector(grpcJs().ServerCredentials.createInsecure());
-      widenWindows(server);
+      configureSessions(server);
       for (const [method, onStream] of this.#served) register(server, method, onStream);
       this.#running = { server, injector };
     }
@@ -77,12 +78,23 @@ function register(server: grpc.Server, method: string, onStream: (stream: RawStr
  * grpc-js applies its flow-control option only to clients. Without this, a server receives HTTP/2's 64 KiB a round trip: half a MiB takes longer than an
  * election at 100 ms. Its HTTP/2 servers are private; its version is pinned, and test/platform/host/rpc-distance.test.ts fails if this no longer has an effect.
  */
-function widenWindows(server: grpc.Server): void {
+function configureSessions(server: grpc.Server): void {
   const { http2Servers } = server as unknown as { readonly http2Servers: ReadonlyMap<Http2Server, unknown> };
   for (const http2 of http2Servers.keys()) {
     http2.updateSettings({ initialWindowSize: FLOW_WINDOW_BYTES }); // for each stream
     http2.on("session", (session) => session.setLocalWindowSize(FLOW_WINDOW_BYTES)); // for all streams of a connection
+    http2.on("session", watchSession);
   }
+}
+
+function watchSession(session: Http2Session): void {
+  let windowBytes = FLOW_WINDOW_BYTES;
+  const stop = watchSilence({
+    counters: () => (session.destroyed ? null : session.socket),
+    acknowledge: () => session.setLocalWindowSize(++windowBytes), // unlike a ping, a WINDOW_UPDATE awaits no response
+    onSilent: () => session.destroy(),
+  });
+  session.once("close", stop);
 }
 
 class ServerStream implements RawStream {

@@ -4,7 +4,7 @@
  * grpc-js would wait for its own backoff. name-resolver.ts resolves names. Reconnecting is up to the callers.
  */
 import type { LookupAddress } from "node:dns";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import type * as grpc from "@grpc/grpc-js";
 import { asBuffer } from "../../base/bytes.js";
 import { addressText } from "../../world/address.js";
@@ -14,8 +14,9 @@ import { NO_HANDLERS, type RawStream } from "../../world/rpc-carrier.js";
 import { HEAD_START_MS, unknownAmong } from "../network/dial-known-address.js";
 import { nameResolver as ownNames, type NameResolver } from "../network/name-resolver.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
+import { PING_EVERY_MS, watchSilence } from "./keepalive.js";
 import { failedStream } from "./pair.js";
-import { type SecureDial, secureDialled } from "./secure-dial.js";
+import { secureDialled } from "./secure-dial.js";
 import type { RpcSecurity } from "./security.js";
 
 /** Limits for connecting and for closing. */
@@ -29,8 +30,8 @@ export const FLOW_WINDOW_BYTES = 4 << 20;
 export const COMMON: grpc.ChannelOptions = {
   "grpc.max_receive_message_length": MESSAGE_MAX_BYTES,
   "grpc.max_send_message_length": MESSAGE_MAX_BYTES,
-  "grpc.keepalive_time_ms": 5_000,
-  "grpc.keepalive_timeout_ms": 5_000,
+  "grpc.keepalive_time_ms": PING_EVERY_MS,
+  "grpc.keepalive_timeout_ms": 0x7fffffff, // never: keepalive.ts decides
   "grpc.keepalive_permit_without_calls": 0,
   "grpc-node.flow_control_window": FLOW_WINDOW_BYTES,
 };
@@ -42,6 +43,9 @@ const CHANNEL: grpc.ChannelOptions = {
   "grpc.enable_retries": 0,
   "grpc.service_config_disable_resolution": 1,
 };
+
+/** Nobody serves this method: the call only shows the server that its data arrives. */
+const KEEPALIVE = "/kontiki.rpc.v1.Connection/Keepalive";
 
 /** Our own URI scheme of targets, and the channel option with its resolver. */
 const SCHEME = "kontiki";
@@ -127,8 +131,8 @@ export const same = (bytes: Buffer) => bytes;
 
 interface Channel {
   readonly client: grpc.Client;
-  /** Null: plaintext. */
-  readonly secure: NodeCredentials | null;
+  /** Why its connection failed, where grpc-js cannot know. */
+  failure: "untrusted" | "silent" | null;
   readonly names: NamesOption;
   streams: number;
   retired: boolean;
@@ -156,8 +160,8 @@ export class GrpcDialer {
     const used = channel;
     used.streams++;
     const call = used.client.makeBidiStreamRequest(`/${method}`, asBuffer, same);
-    const isUntrusted = () => used.secure?.untrusted === true;
-    return new ClientStream(to, call, isUntrusted, (failed) => {
+    const failure = () => used.failure;
+    return new ClientStream(to, call, failure, (failed) => {
       used.streams--;
       if (failed) this.#retire(key, used);
       if (used.retired && used.streams === 0) used.client.close();
@@ -166,15 +170,25 @@ export class GrpcDialer {
 
   /** Certificates and trust are read for each channel, since they change while the node runs. */
   #channel(to: RpcAddress, target: string): Channel {
-    const dialling = this.security?.dialling(to.host) ?? null;
-    const secure =
-      this.security === null || dialling === null
-        ? null
-        : nodeCredentials(this.security, { to, dialling, timeoutMs: OPEN_MAX_MS });
+    const { security } = this;
+    const dialling = security?.dialling(to.host) ?? null;
+    const credentials = nodeCredentials(dialling !== null, async (socket) => {
+      try {
+        const connected =
+          security === null || dialling === null
+            ? { socket, secure: false }
+            : await secureDialled(socket, security, { to, dialling, timeoutMs: OPEN_MAX_MS });
+        watchConnection(channel, connected.socket);
+        return connected;
+      } catch (error) {
+        if (error instanceof NetworkFault && error.code === "untrusted") channel.failure = "untrusted";
+        throw error;
+      }
+    });
     const names: NamesOption = { names: this.names, askAgain: () => undefined };
-    const options = { ...CHANNEL, [NAMES]: names };
-    const client = new (grpcJs().Client)(target, secure ?? grpcJs().credentials.createInsecure(), options);
-    return { client, secure, names, streams: 0, retired: false };
+    const client = new (grpcJs().Client)(target, credentials, { ...CHANNEL, [NAMES]: names });
+    const channel: Channel = { client, failure: null, names, streams: 0, retired: false };
+    return channel;
   }
 
   close(): void {
@@ -192,26 +206,33 @@ export class GrpcDialer {
 
 type Connector = ReturnType<grpc.ChannelCredentials["_createSecureConnector"]>;
 
-interface NodeCredentials extends grpc.ChannelCredentials {
-  /** The other side answered, but one of the two did not accept the other's certificate. */
-  readonly untrusted: boolean;
+function watchConnection(channel: Channel, socket: Socket): void {
+  if (channel.failure === "silent") channel.failure = null;
+  const stop = watchSilence({
+    counters: () => (socket.destroyed ? null : socket),
+    acknowledge: () => {
+      const { client, streams } = channel;
+      if (streams === 0 || client.getChannel().getConnectivityState(false) !== grpcJs().connectivityState.READY) return;
+      const deadline = Date.now() + OPEN_MAX_MS;
+      client.makeUnaryRequest(KEEPALIVE, same, same, Buffer.alloc(0), { deadline }, () => undefined);
+    },
+    onSilent: () => {
+      channel.failure = "silent";
+      socket.destroy();
+    },
+  });
+  socket.once("close", stop);
 }
 
 /** The credentials of one channel. grpc-js passes them each connected socket to secure. */
-function nodeCredentials(security: RpcSecurity, dial: SecureDial): NodeCredentials {
+function nodeCredentials(isSecure: boolean, connect: Connector["connect"]): grpc.ChannelCredentials {
   class Credentials extends grpcJs().ChannelCredentials {
-    untrusted = false;
-
-    override _isSecure = () => true;
+    override _isSecure = () => isSecure;
     override _equals = (other: grpc.ChannelCredentials): boolean => this === other;
 
     override _createSecureConnector(...[, , calls]: Parameters<grpc.ChannelCredentials["_createSecureConnector"]>) {
       return {
-        connect: (socket) =>
-          secureDialled(socket, security, dial).catch((error: unknown) => {
-            this.untrusted ||= error instanceof NetworkFault && error.code === "untrusted";
-            throw error;
-          }),
+        connect,
         waitForReady: () => Promise.resolve(),
         getCallCredentials: () => calls ?? grpcJs().credentials.createEmpty(),
         destroy: () => undefined,
@@ -233,7 +254,7 @@ class ClientStream implements RawStream {
   constructor(
     readonly remote: RpcAddress,
     private readonly call: grpc.ClientDuplexStream<Uint8Array, Buffer>,
-    private readonly isUntrusted: () => boolean,
+    private readonly failure: () => Channel["failure"],
     private readonly onOver: (failed: boolean) => void,
   ) {
     this.#timer = setTimeout(() => this.#giveUp(), OPEN_MAX_MS);
@@ -285,9 +306,9 @@ class ClientStream implements RawStream {
   #endOf(status: grpc.StatusObject): RpcEnd {
     if (status.code === grpcJs().status.OK) return "closed";
     if (this.#closing && this.#established) return "closed"; // closed by us, as intended
-    if (!this.#established && this.isUntrusted()) return "untrusted"; // takes precedence over failures at other addresses
+    if (!this.#established && this.failure() === "untrusted") return "untrusted"; // takes precedence over failures at other addresses
     if (this.#timedOut) return "timed-out";
-    if (this.#established) return /keepalive/i.test(status.details) ? "timed-out" : "reset";
+    if (this.#established) return this.failure() === "silent" ? "timed-out" : "reset";
     return dialEnd(status.details);
   }
 }
