@@ -6,11 +6,13 @@ import { unreachable } from "../../platform/base/assert.js";
 import { RoleHistory } from "../../platform/base/role-history.js";
 import type { RaftRole } from "../../protocol/reports/quorum.js";
 import type { Timer } from "../../platform/world/clock.js";
+import { LeaseClock } from "../../platform/world/lease-clock.js";
 import type { World } from "../../platform/world/world.js";
 import { Applier, type ApplierHooks, type SnapshotEvery } from "./applier.js";
 import type { Effect, Event, Message, Timing } from "./core/messages.js";
 import { heartbeat } from "./core/progress.js";
 import { step } from "./core/raft.js";
+import { mayRenew, renewalMs } from "./core/renewal.js";
 import { makeRaft, nextTickMs, type Raft } from "./core/state.js";
 import type { StateMachine } from "./quorum.js";
 import { roleOf } from "./report.js";
@@ -23,7 +25,7 @@ import type { Index, Member, MemberKey } from "./types.js";
 const NO_CHUNKS_MS = 500;
 /** A timer that is so late shows that this thread did not run. */
 const HELD_UP_MS = 100;
-/** A sync counts as stalled after so many election timeouts. Until then the followers' disks commit without the leader's. */
+/** On a fast disk, a sync counts as stalled after so many election timeouts. Until then the followers' disks commit without the leader's. */
 const STALLED_TIMEOUTS = 1.5;
 
 export interface CoreLoopHooks extends Pick<ApplierHooks, "onApplied" | "onRestored" | "onNotice"> {
@@ -37,6 +39,7 @@ export class CoreLoop {
   readonly raft: Raft;
   readonly roles: RoleHistory<RaftRole>;
   readonly #store: RaftStore;
+  readonly #leaseClock: LeaseClock;
   readonly #events: Event[] = [];
   #stepping = false;
   #timer: Timer | null = null;
@@ -58,6 +61,7 @@ export class CoreLoop {
   ) {
     const { timing, snapshotEvery, machine } = options;
     this.#store = store;
+    this.#leaseClock = new LeaseClock(world);
     this.roles = new RoleHistory(world.clock);
     this.raft = makeRaft(self, restored, timing, () => world.random.fraction(), world.clock.nowMs());
     this.#writes = new WriteLane(world, store, STALLED_TIMEOUTS * timing.electionMs, {
@@ -94,6 +98,12 @@ export class CoreLoop {
 
   get queued(): { readonly events: number; readonly writes: number; readonly deliveries: number } {
     return { events: this.#events.length, writes: this.#writes.queued, deliveries: this.#applier.queued };
+  }
+
+  /** Whether this member may renew brokers' leases now. */
+  mayRenew(): boolean {
+    const oldestRoundMs = this.world.clock.nowMs() - renewalMs(this.raft.timing);
+    return mayRenew(this.raft, this.#leaseClock.nowMs(oldestRoundMs));
   }
 
   /** Processes the event, after those that are queued. */
@@ -168,10 +178,12 @@ export class CoreLoop {
     this.#armedForMs = atMs;
     const dueMs = Math.max(atMs, this.world.clock.nowMs());
     this.#timer = this.world.clock.after(dueMs - this.world.clock.nowMs(), () => {
+      this.#leaseClock.sample();
       const forMs = this.world.clock.nowMs() - dueMs;
       if (forMs >= HELD_UP_MS) this.event({ kind: "held-up", forMs });
       this.#timer = null;
       this.event({ kind: "tick" });
+      if (this.raft.role.name === "leader" && this.raft.log.members.voters.length > 1) this.#writes.probeIfIdle();
     });
   }
 

@@ -15,7 +15,6 @@ import { maySubmit } from "./core/leader.js";
 import { mayChange } from "./core/membership.js";
 import { timingOf, type Event, type Timing } from "./core/messages.js";
 import { nextReplacement, withNewLearner } from "./core/voter-replacement.js";
-import { mayRenew } from "./core/renewal.js";
 import type { Raft } from "./core/state.js";
 import { lockDisk, openDisk, type OpenedDisk, type DiskOptions } from "./store/open-disk.js";
 import type { Identity } from "./store/identity.js";
@@ -89,7 +88,7 @@ class Driver implements Quorum {
   readonly #undialed = new UndialedLeader();
   readonly #gone = new Set<MemberKey>();
   readonly report = () => memberReport(this.#core);
-  readonly mayRenew = () => this.#raft !== null && mayRenew(this.#raft, this.world.clock.nowMs());
+  readonly mayRenew = () => this.#core?.mayRenew() === true;
   readonly earlierRenewalMs = () => (this.#raft?.renewedUntilMs ?? Infinity) - this.world.clock.nowMs();
   #closing = false;
   #closed = false;

@@ -23,16 +23,22 @@ import {
 const RANK_MS = 25;
 /** Followers notice that end at most so far apart. */
 const NOTICE_MS = 100;
+/** A candidate's timeout doubles with each failed election, up to this factor. */
+const BACKOFF_MAX = 8;
+/** The most election timeouts that are added for slow disks. */
+const DISK_TIMEOUTS_MAX = 10;
 
 /** Starts pre-votes, which find out whether an election could be won without changing any term. */
 export function startElection(raft: Raft, out: Out): void {
   raft.leader = null;
+  if (!voteIsDurable(raft)) return restartElectionTimer(raft, out.nowMs); // the current election is still in progress
   if (!mayCampaign(raft)) {
     if (raft.role.name !== "leader") raft.role = { name: "follower" };
     restartElectionTimer(raft, out.nowMs);
     return;
   }
-  raft.role = { name: "prospective", granted: new Set([raft.key]) };
+  const votes = votesOf(raft);
+  raft.role = { name: "prospective", granted: new Set([raft.key]), ...(votes && { votes }) };
   // Pre-votes are cheap, so they are retried after less than an election timeout.
   raft.electionAtMs = out.nowMs + raft.timing.electionMs * (0.3 + 0.3 * raft.draw());
   if (isQuorum(raft.log.members, (key) => key === raft.key)) return becomeCandidate(raft, false, out);
@@ -45,10 +51,25 @@ function becomeCandidate(raft: Raft, transfer: boolean, out: Out): void {
   raft.leaderRenewalMs = null;
   raft.leader = null;
   raft.role = { name: "candidate", granted: new Set() }; // its own vote counts once it is durable
-  raft.electionAtMs = out.nowMs + raft.timing.electionMs * (0.5 + 0.5 * raft.draw());
+  const backoff = Math.min(2 ** raft.candidacies++, BACKOFF_MAX);
+  raft.electionAtMs = out.nowMs + backoff * raft.timing.electionMs * (0.5 + 0.5 * raft.draw());
   out.save();
   for (const voter of others(raft))
     out.promise(voter, { kind: "vote", term: raft.term, last: raft.log.last, transfer });
+}
+
+/**
+ * Term and vote are durable. The time that this took does not count towards the election timeout. Other members are
+ * given twice as long, since they may have to save the term first and then their vote.
+ */
+export function onVoteSaved(raft: Raft, nowMs: number): void {
+  if (raft.leader !== null || raft.votedFor === null) return;
+  raft.electionAtMs += Math.min(3 * (nowMs - raft.writing.savedMs), DISK_TIMEOUTS_MAX * raft.timing.electionMs);
+}
+
+function votesOf({ role }: Raft): Set<MemberKey> | undefined {
+  if (role.name === "candidate") return role.granted;
+  return role.name === "prospective" ? role.votes : undefined;
 }
 
 /** Counts the votes: after each grant, and once its own vote is durable. */
@@ -72,6 +93,7 @@ export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote"
     !hearsLeader(raft, out.nowMs) &&
     isAsComplete(ask.last, raft.log.last) &&
     mayVote(raft) &&
+    voteIsDurable(raft) && // a new term would discard the vote that is being saved
     !raft.stalled; // a stalled disk could not make the vote durable
   raft.earlyPreVote = hearsLeader(raft, out.nowMs) ? { from, ask, atMs: out.nowMs } : null;
   out.send(from, { kind: "pre-vote-answer", term: granted ? ask.term : raft.term, granted });
@@ -108,8 +130,9 @@ export function onPreVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"
 }
 
 export function onVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"vote-answer">, out: Out): void {
-  if (raft.role.name !== "candidate" || !answer.granted) return;
-  raft.role.granted.add(from);
+  const votes = votesOf(raft);
+  if (votes === undefined || !answer.granted) return;
+  raft.role = { name: "candidate", granted: votes.add(from) };
   learnRenewal(raft, answer.renewalMs, out.nowMs);
   countVotes(raft, out);
 }

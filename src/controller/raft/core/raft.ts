@@ -19,6 +19,7 @@ import {
   onVote,
   onVoteAnswer,
   onVoterConnected,
+  onVoteSaved,
   settleTerm,
   startElection,
 } from "./election.js";
@@ -154,6 +155,7 @@ function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): voi
 function onSynced(raft: Raft, writes: number, out: Out): void {
   const { writing } = raft;
   assert(writes >= writing.synced && writes <= writing.count, "a sync covers only requested writes");
+  if (writing.synced < writing.savedAt && writing.savedAt <= writes) onVoteSaved(raft, out.nowMs);
   writing.synced = writes;
   const reached = writing.marks.filter((mark) => mark.count <= writes);
   writing.marks = writing.marks.slice(reached.length);
@@ -184,6 +186,7 @@ function applyCommitted(raft: Raft, out: Out): void {
   const entries = raft.log.slice(raft.applied + 1, raft.commit + 1);
   assert(entries.length === raft.commit - raft.applied, "committed entries are in the log");
   raft.applied = raft.commit;
+  raft.candidacies = 0;
   out.push({ do: "apply", entries });
 }
 

@@ -40,6 +40,8 @@ export interface Raft {
   /** When this log last had all that the leader had committed; -Infinity if never. */
   caughtUpMs: number;
   electionAtMs: number;
+  /** Elections that this member has started since it last saw a commit. */
+  candidacies: number;
   /** Until then a follower keeps to its leader, and a leader counts on its majority. */
   trustUntilMs: number;
   /** Until then it is patient, because it has seen a delay. */
@@ -60,8 +62,8 @@ export interface Raft {
 
 export type Role =
   | { readonly name: "follower" }
-  /** Collects pre-votes, without changing terms. */
-  | { readonly name: "prospective"; readonly granted: Set<MemberKey> }
+  /** Collects pre-votes, without changing terms. `votes`: of its election in this term, which late votes can still win. */
+  | { readonly name: "prospective"; readonly granted: Set<MemberKey>; readonly votes?: Set<MemberKey> }
   | { readonly name: "candidate"; readonly granted: Set<MemberKey> }
   | LeaderRole;
 
@@ -130,6 +132,8 @@ export interface Writing {
   synced: number;
   /** `count` at the last save of term and vote. */
   savedAt: number;
+  /** When that save began. */
+  savedMs: number;
   /** Log ends by the `count` that makes them durable, ascending. */
   marks: { readonly count: number; index: Index }[];
   /** Up to here the log is on the disk. */
@@ -171,12 +175,13 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     signMs: -Infinity,
     caughtUpMs: -Infinity,
     electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
+    candidacies: 0,
     trustUntilMs: -Infinity,
     crowdedUntilMs: -Infinity,
     leaderRenewalMs: null,
     renewedUntilMs: restored.hard.term === 0 ? nowMs : nowMs + 2 * timing.electionMs, // an earlier process may have followed a leader just now
     earlyPreVote: null,
-    writing: { count: 0, synced: 0, savedAt: 0, marks: [], durable: log.last.index, held: [] },
+    writing: { count: 0, synced: 0, savedAt: 0, savedMs: nowMs, marks: [], durable: log.last.index, held: [] },
     stalled: false,
     repair: restored.damaged ? { upTo: null } : null,
     incoming: null,
@@ -222,6 +227,7 @@ export class Out {
     const { raft } = this;
     raft.writing.count++;
     raft.writing.savedAt = raft.writing.count;
+    raft.writing.savedMs = this.nowMs;
     this.push({ do: "save", state: { term: raft.term, votedFor: raft.votedFor } });
   }
 

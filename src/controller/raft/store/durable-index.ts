@@ -2,7 +2,7 @@
  * Stores a lower bound of the log's durable end, written after each sync and synced at intervals, by which recovery distinguishes a torn tail from
  * the loss of acknowledged entries. Writes alternate between two slots, so that a torn one leaves the other.
  */
-import type { DiskFile } from "../../../platform/world/disk.js";
+import { isFull, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { readUint64, sealed, unsealed, writeUint64 } from "./store-format.js";
 import type { Index } from "../types.js";
@@ -42,13 +42,7 @@ export class DurableIndex {
   /** After the log was synced up to here. @throws DiskFault "full": nothing has changed */
   set(index: Index): void {
     if (index === this.value) return;
-    const sequence = this.sequence + 1;
-    const body = Buffer.alloc(BODY_BYTES);
-    writeUint64(body, sequence, 0);
-    writeUint64(body, index, 8);
-    this.file.writeAt((sequence % 2) * SLOT_BYTES, [sealed(body)]);
-    this.value = index;
-    this.sequence = sequence;
+    this.#write(index);
     const now = this.world.clock.nowMs();
     if (this.#syncing || now - this.#syncedAtMs < SYNC_EVERY_MS) return;
     this.#syncedAtMs = now;
@@ -57,6 +51,26 @@ export class DurableIndex {
       this.file.sync().then(() => void (this.#syncing = false)),
       "syncing the durable index",
     );
+  }
+
+  /** Writes and syncs the same value again: a sync of a clean file might not reach the disk. */
+  async rewrite(): Promise<void> {
+    try {
+      this.#write(this.value);
+    } catch (error) {
+      if (!isFull(error)) throw error;
+    }
+    await this.file.sync();
+  }
+
+  #write(index: Index): void {
+    const sequence = this.sequence + 1;
+    const body = Buffer.alloc(BODY_BYTES);
+    writeUint64(body, sequence, 0);
+    writeUint64(body, index, 8);
+    this.file.writeAt((sequence % 2) * SLOT_BYTES, [sealed(body)]);
+    this.value = index;
+    this.sequence = sequence;
   }
 
   /** Before a truncation below it: recovery must not take that for a loss. */

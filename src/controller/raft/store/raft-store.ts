@@ -141,6 +141,11 @@ export class RaftStore {
     await this.room.patiently(() => writeVote(this.world, this.folder, state));
   }
 
+  /** Resolves once the disk has completed a write that changes nothing. */
+  probe(): Promise<void> {
+    return this.durable.rewrite();
+  }
+
   /** The log is repaired. */
   async repaired(): Promise<void> {
     if (!this.repairing) return;

@@ -7,6 +7,11 @@ import { isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RaftStore, Write } from "./raft-store.js";
 
+/** The stall timeout allows for the slowest of this many recent groups, and grows by at most this factor. */
+const RECENT_GROUPS = 8;
+const TIMEOUT_FACTOR_MAX = 10;
+const PROBE_EVERY_MS = 10_000;
+
 export interface WriteLaneHooks {
   /** The first `writes` of all writes are durable. */
   onSynced(writes: number): void;
@@ -18,7 +23,9 @@ export class WriteLane {
   #wanted = 0;
   #syncing: Promise<void> | null = null;
   #begunMs = 0;
+  #recentMs: readonly number[] = [];
   #watchdog: Timer | null = null;
+  #isProbing = false;
   #stalled = false;
   #closed = false;
 
@@ -44,6 +51,13 @@ export class WriteLane {
     this.world.own(this.#syncing, "writing the quorum's log");
   }
 
+  /** Tests an idle disk, whose stall would otherwise go unnoticed until a failover needs it. */
+  probeIfIdle(): void {
+    if (this.#syncing !== null || this.#closed || this.world.clock.nowMs() - this.#begunMs < PROBE_EVERY_MS) return;
+    this.#syncing = this.#sync();
+    this.world.own(this.#syncing, "probing the disk of the quorum's log");
+  }
+
   /** Resolves once all writes so far are on the disk. */
   async written(): Promise<void> {
     this.begin();
@@ -58,22 +72,31 @@ export class WriteLane {
   }
 
   async #sync(): Promise<void> {
-    while (this.#waiting.length > 0) {
+    do {
       const writes = this.#waiting;
       const count = this.#wanted;
       this.#waiting = [];
+      this.#isProbing = writes.length === 0;
       this.#begunMs = this.world.clock.nowMs();
       this.#watchdog ??= this.#watch(this.stalledAfterMs);
       try {
-        await this.store.write(writes);
+        await (this.#isProbing ? this.store.probe() : this.store.write(writes));
       } catch (error) {
         if (!this.#closed || !isFull(error)) throw error;
         return this.store.snapshots.close(); // given up as by a crash: a snapshot must not get ahead of these writes
       }
+      this.#recentMs = [...this.#recentMs, this.world.clock.nowMs() - this.#begunMs].slice(-RECENT_GROUPS);
       if (this.#stalled) this.hooks.onStalled((this.#stalled = false));
       this.hooks.onSynced(count);
-    }
+    } while (this.#waiting.length > 0);
     this.#syncing = null;
+  }
+
+  /** A disk that is always slow has not stalled: if all disks are, no leader would last. */
+  get #timeoutMs(): number {
+    const isUrgent = !this.#isProbing || this.#waiting.length > 0;
+    const expectedMs = isUrgent ? 4 * Math.max(0, ...this.#recentMs) : Infinity;
+    return Math.min(Math.max(this.stalledAfterMs, expectedMs), TIMEOUT_FACTOR_MAX * this.stalledAfterMs);
   }
 
   /** A single timer for all syncs: when it fires, it checks the current one, and waits for the rest of its time. */
@@ -81,13 +104,13 @@ export class WriteLane {
     return this.world.clock.after(delayMs, () => {
       this.#watchdog = null;
       if (this.#syncing === null || this.#closed || this.#stalled) return;
-      const leftMs = this.#begunMs + this.stalledAfterMs - this.world.clock.nowMs();
+      const leftMs = this.#begunMs + this.#timeoutMs - this.world.clock.nowMs();
       if (leftMs > 0) {
-        this.#watchdog = this.#watch(leftMs);
+        this.#watchdog = this.#watch(Math.min(leftMs, this.stalledAfterMs));
         return;
       }
       this.world.logger.warn(
-        { stalledMs: this.stalledAfterMs },
+        { stalledMs: Math.round(this.#timeoutMs) },
         "disk of the metadata log has stalled: this node does not lead until the sync completes",
       );
       this.hooks.onStalled((this.#stalled = true));
