@@ -44,8 +44,10 @@ export class ActiveController {
     const { log, context, host } = parts;
     const lifecycle = new BrokerLifecycle(world, log, context, parts.blockPartitions ?? BLOCK_PARTITIONS, {
       onFenced: (id, epoch, position) => this.sessions.onFenced(id, epoch, position),
-      // The broker may have waited for its turn, and had no lease to lose until now.
-      onUnfenced: (id, epoch) => host.onAlive(id, epoch, null),
+      onUnfenced: (id, epoch) => {
+        host.onAlive(id, epoch, null); // the broker may have waited for its turn, and had no lease to lose until now
+        this.#rebalance.onUnfenced(id, epoch);
+      },
     });
     this.lifecycle = lifecycle;
     this.stops = new ShutdownQueue(world, context, {

@@ -82,15 +82,23 @@ function toAny(
   return next.leader === null ? "ELIGIBLE_LEADERS_NOT_AVAILABLE" : (changed(p, next) ?? "ELECTION_NOT_NEEDED");
 }
 
-/** Leaders that can go back to their preferred replica, at most `limit` at a time. */
+/** Whether the broker is the preferred replica of a partition that it does not lead. */
+export function isDisplaced(image: ClusterImage, broker: NodeId): boolean {
+  const wanted = (row: RowFacts): boolean => row.preferred === broker && row.leader !== broker;
+  for (const topic of image.topics()) if (topic.columns.scan(null, wanted, 1).length > 0) return true;
+  return false;
+}
+
+/** Leaders that can go back to their preferred replica, at most `limit` at a time; with `to`, only to that broker. */
 export function rebalanceRecords(
   image: ClusterImage,
   limit: number,
   context: DecideContext,
+  to: NodeId | null = null,
 ): readonly MetadataRecord[] {
   // The preferred replica is the first of the row, so bit 0 of its ISR.
   const movable = (row: RowFacts): boolean =>
-    row.leader >= 0 && row.leader !== row.preferred && (row.isrBits & 1) !== 0;
+    row.leader >= 0 && row.leader !== row.preferred && (row.isrBits & 1) !== 0 && (to === null || row.preferred === to);
   return changeEach(image, { broker: null, wanted: movable, limit }, context, (p) => {
     const verdict = toPreferred(image, p);
     return typeof verdict === "string" ? null : verdict;

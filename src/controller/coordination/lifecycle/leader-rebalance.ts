@@ -1,12 +1,29 @@
-/** Leaders go back to their preferred replicas now and then, where the settings want it. */
+/**
+ * Moves leadership back to preferred replicas: periodically, as in Kafka, and soon after a broker has restarted.
+ * Otherwise the first broker to return from a full restart would lead everything until the next periodic check.
+ */
+import type { NodeId } from "../../../platform/base/ids.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
-import type { DecideContext } from "../decide/context.js";
-import { rebalanceRecords } from "../decide/elections.js";
+import { isAlive, type DecideContext } from "../decide/context.js";
+import { isDisplaced, rebalanceRecords } from "../decide/elections.js";
 import type { DecisionLog } from "../decision-log.js";
 
 /** Partitions that move at a time. */
 const LIMIT = 1_000;
+/** A restarted broker must stay up this long before it leads again. */
+const STABLE_MS = 10_000;
+/** The pause after a move, and while replicas are still catching up. */
+const PAUSE_MS = { moving: 100, waiting: 5_000 };
+
+interface Returning {
+  readonly epoch: bigint;
+  readonly stableMs: number;
+  /** When leadership last moved to it. */
+  movedMs: number;
+  /** Null once it leads all partitions that prefer it. */
+  timer: Timer | null;
+}
 
 export interface RebalanceSettings {
   number(name: string): number;
@@ -15,6 +32,7 @@ export interface RebalanceSettings {
 
 export class LeaderRebalance {
   #timer: Timer | null = null;
+  readonly #brokers = new Map<NodeId, Returning>();
 
   constructor(
     readonly world: World,
@@ -23,19 +41,75 @@ export class LeaderRebalance {
     readonly settings: RebalanceSettings,
   ) {}
 
+  /** A new controller cannot know which brokers have just restarted, so it assumes that all have. */
   begin(): void {
-    const { settings, world } = this;
-    this.#timer = world.clock.after(settings.number("leader.imbalance.check.interval.seconds") * 1000, () => {
-      if (settings.flag("auto.leader.rebalance.enable"))
-        world.own(
-          this.log.decide((image) => ({ records: rebalanceRecords(image, LIMIT, this.context), reply: null })),
-          "moving leaders to their preferred replicas",
-        );
-      this.begin();
-    });
+    this.#schedulePeriodic();
+    for (const { id, epoch, fenced } of this.log.newest?.brokers() ?? []) if (!fenced) this.onUnfenced(id, epoch);
   }
 
   end(): void {
     this.#timer?.cancel();
+    for (const { timer } of this.#brokers.values()) timer?.cancel();
+    this.#brokers.clear();
+  }
+
+  /**
+   * Two rules prevent flapping. A broker that lost its leaders without a restart waits for the periodic check. One that
+   * fails again soon after it got them back waits twice as long each time.
+   */
+  onUnfenced(id: NodeId, epoch: bigint): void {
+    const image = this.log.newest;
+    const before = this.#brokers.get(id);
+    if (image === null || !this.#isEnabled || (before?.epoch === epoch && before.timer === null)) return;
+    before?.timer?.cancel();
+    const movedMs = before?.movedMs ?? -Infinity;
+    const isFlapping = before !== undefined && this.world.clock.nowMs() - movedMs < this.#intervalMs;
+    const stableMs = isFlapping ? Math.min(2 * before.stableMs, this.#intervalMs) : STABLE_MS;
+    const broker: Returning = { epoch, stableMs, movedMs, timer: null };
+    this.#brokers.set(id, broker);
+    if (isDisplaced(image, id)) this.#scheduleReturn(id, broker, stableMs);
+  }
+
+  get #isEnabled(): boolean {
+    return this.settings.flag("auto.leader.rebalance.enable");
+  }
+
+  get #intervalMs(): number {
+    return this.settings.number("leader.imbalance.check.interval.seconds") * 1000;
+  }
+
+  #schedulePeriodic(): void {
+    this.#timer = this.world.clock.after(this.#intervalMs, () => {
+      if (this.#isEnabled) this.world.own(this.#move(null), "moving leaders to their preferred replicas");
+      this.#schedulePeriodic();
+    });
+  }
+
+  #scheduleReturn(id: NodeId, broker: Returning, delayMs: number): void {
+    broker.timer = this.world.clock.after(delayMs, () =>
+      this.world.own(this.#returnLeaders(id, broker), `moving leaders back to broker ${id}`),
+    );
+  }
+
+  async #returnLeaders(id: NodeId, broker: Returning): Promise<void> {
+    const image = this.log.newest;
+    if (image === null || !isAlive(image, id)) return; // starts over when it is unfenced
+    if (!isDisplaced(image, id)) {
+      broker.timer = null;
+      return;
+    }
+    const hasMoved = await this.#move(id);
+    if (this.#brokers.get(id) !== broker) return;
+    if (hasMoved) broker.movedMs = this.world.clock.nowMs();
+    this.#scheduleReturn(id, broker, hasMoved ? PAUSE_MS.moving : PAUSE_MS.waiting);
+  }
+
+  /** @returns whether any leader has moved */
+  async #move(to: NodeId | null): Promise<boolean> {
+    const outcome = await this.log.decide((image) => {
+      const records = rebalanceRecords(image, LIMIT, this.context, to);
+      return { records, reply: records.length > 0 };
+    });
+    return outcome.ok && outcome.reply;
   }
 }
