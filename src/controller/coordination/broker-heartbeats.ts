@@ -1,5 +1,6 @@
 /** Heartbeats of registered brokers, as the active controller takes them: whether a broker may serve, and when it may shut down. */
 import type { NodeId } from "../../platform/base/ids.js";
+import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import type { Publisher } from "../metadata/publisher.js";
 import type { LogEnd } from "./coordination.js";
@@ -10,6 +11,9 @@ import type { DecisionLog } from "./decision-log.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
 import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 
+/** A heartbeat waits this long for the commit that unfences its broker. On slow disks a later one reports the result. */
+const COMMIT_WAIT_MS = 250;
+
 /** How far a broker has come, in its registration of that epoch. */
 export interface BrokerProgress {
   epoch: bigint;
@@ -19,6 +23,8 @@ export interface BrokerProgress {
   applied: bigint;
   /** "moving" while its leaders move to others, then the position of the last batch of that; null while it is not stopping. */
   stopped: bigint | "moving" | null;
+  /** Set until the decision to unfence it is committed or dropped. */
+  unfencing?: Promise<boolean> | null;
 }
 
 export interface HeartbeatParts {
@@ -74,7 +80,10 @@ export class BrokerHeartbeats {
     const hasCaughtUp = (): boolean => heartbeat.applied >= broker.caughtUpAt;
     if ((known?.fenced === true || known?.stopping === true) && !heartbeat.stopping && hasCaughtUp()) {
       const isDue = (): boolean => this.brokers.get(id) === broker && hasCaughtUp();
-      const unfenced = await lifecycle.unfence(id, broker.epoch, isDue);
+      broker.unfencing ??= lifecycle.unfence(id, broker.epoch, isDue).finally(() => (broker.unfencing = null));
+    }
+    if (broker.unfencing && !heartbeat.stopping) {
+      const unfenced = await within(this.world.clock, COMMIT_WAIT_MS, broker.unfencing, false);
       return { kind: "heartbeat", fenced: !unfenced, safeToStop: false, position };
     }
     // Others lead in its place since it was silent, and it does not know yet: no response may let it believe that it still leads.

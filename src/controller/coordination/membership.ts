@@ -30,6 +30,8 @@ export interface Membership extends Reporter {
   readonly lease: Lease;
   /** The lease rests on heartbeats: they are sent at this rhythm, and its end is the end of the session. Null: they are sent when there is news. */
   readonly heartbeatMs: number | null;
+  /** This node is also a member of the quorum, whose responses show the active controller that it is alive. */
+  readonly hasVoter?: boolean;
   /** What keeps the broker from a session with the active controller, in a sentence; null where nothing does. */
   readonly awaits: string | null;
   /** Too many controllers are known to be gone for any of them to be active. */

@@ -10,14 +10,12 @@ import type { ClusterImage } from "../metadata/cluster-image.js";
 import type { Advance } from "../metadata/followed-image.js";
 import { FEATURE_LEVEL } from "../metadata/records.js";
 import { sessionToken, TokenChecks } from "../metadata/session-token.js";
-import type { Timer } from "../../platform/world/clock.js";
-import { afterNotingPause } from "../../platform/world/late-timer.js";
 import { Reminder } from "../../platform/world/reminder.js";
 import { Signal } from "../../platform/world/signal.js";
 import type { World } from "../../platform/world/world.js";
 import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
 import { AdminCaller } from "./calls/admin-caller.js";
-import type { CallStream } from "./calls/call-stream.js";
+import type { CallStream, TimeoutKind } from "./calls/call-stream.js";
 import type {
   BrokerRegistration,
   ConditionReport,
@@ -28,7 +26,7 @@ import type {
   SessionState,
   TopicIdPartition,
 } from "./coordination.js";
-import { DiskHealth, LogEnds } from "./heartbeat-facts.js";
+import { HeartbeatSender } from "./heartbeat-sender.js";
 import type { Membership, SessionPort } from "./membership.js";
 import { toOlder } from "./older-commands.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
@@ -38,11 +36,8 @@ import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
 const REQUEST_MS = 10_000;
 /** Where the lease does not rest on the controller, a registration may take its time. */
 const REGISTER_MS = 30_000;
-/** How often there is a look for news, where the lease does not rest on heartbeats. */
-const NEWS_MS = 1_000;
-/** How soon the broker asks again whether it may stop, and whether it may end. */
-const ASKING_MS = 50;
-const STOPPING_MS = 20;
+/** A registration is sent whole, since the controller may not support parts. This allows for 10 kB/s. */
+const LOST_PARTITION_MS = 5;
 /** A successor is elected and found by then, if there is to be one. */
 const ORPHANED_MS = 1_500;
 const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
@@ -57,9 +52,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   readonly #registered: Signal;
   readonly #caller: AdminCaller;
   readonly #tokens = new TokenChecks();
-  readonly #disk: DiskHealth;
+  readonly #heartbeats: HeartbeatSender;
   readonly #unserved: Reminder;
-  readonly #ends = new LogEnds();
   #lost: readonly TopicIdPartition[] = [];
   #broker: BrokerRegistration | null = null;
   #call: CallStream | null = null;
@@ -68,11 +62,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   #epoch: bigint | null = null;
   #state: SessionState = "registering";
   #hasImage = false;
-  /** By the last heartbeat: then the next one follows before long. */
-  #hasNews = false;
-  #beating = false;
   #closed = false;
-  #next: Timer | null = null;
   keepsConditions = true;
 
   /** @param quorum how the metadata quorum is administered, where there is one */
@@ -83,7 +73,6 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     readonly quorum: QuorumAdministration | null = null,
   ) {
     this.#registered = new Signal(world);
-    this.#disk = new DiskHealth(world, config.leaseMs);
     this.#caller = new AdminCaller(
       world,
       () => this.image,
@@ -97,6 +86,15 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       else if (this.shutdown.isGoing) this.shutdown.safe();
       else this.shutdown.orphaned();
     });
+    this.#heartbeats = new HeartbeatSender(world, {
+      membership,
+      shutdown: this.shutdown,
+      leaseMs: config.leaseMs,
+      call: () => this.#call,
+      isRegistered: () => this.#isRegistered,
+      enter: (state) => this.#enter(state),
+      redirect: (call, response) => this.#redirect(call, response),
+    });
     this.#unserved = new Reminder(world.clock, () => {
       if (!this.membership.isReported) world.logger.warn({ detail: this.awaits }, "this broker cannot serve yet");
     });
@@ -106,7 +104,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#broker = broker;
     this.#unserved.begin();
     this.membership.start(broker, this.#port());
-    this.#heartbeatLater();
+    this.#heartbeats.schedule();
   }
 
   get brokerEpoch(): bigint | null {
@@ -118,6 +116,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   get undisputed(): boolean {
+    if (this.#heartbeats.isYielding) return false;
     return this.#isWithin(Math.min(this.membership.lease.ms, this.membership.lease.undisputedMs));
   }
 
@@ -169,23 +168,23 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       open: this.#call?.open ?? 0,
       /** Callers that wait for a session. */
       waiting: this.#registered.waiting + this.#caller.waiting,
-      ends: this.#ends.size,
+      ends: this.#heartbeats.ends.size,
       lost: this.#lost.length,
     };
   }
 
   async alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]> {
-    const response = await this.ask({ kind: "alter-isr", changes }, "alter-isr", REQUEST_MS);
+    const response = await this.ask({ kind: "alter-isr", changes }, "alter-isr", REQUEST_MS, "stall");
     return "kind" in response ? response.outcomes : changes.map(() => ({ ok: false, error: "REQUEST_TIMED_OUT" }));
   }
 
   async reportConditions(conditions: readonly ConditionReport[]): Promise<void> {
-    await this.ask({ kind: "alter-isr", changes: [], conditions }, "alter-isr", REQUEST_MS);
+    await this.ask({ kind: "alter-isr", changes: [], conditions }, "alter-isr", REQUEST_MS, "stall");
   }
 
   async allocateProducerIds(): ReturnType<Coordination["allocateProducerIds"]> {
     if (this.membership.allocateProducerIds !== null) return this.membership.allocateProducerIds();
-    const response = await this.ask({ kind: "producer-ids" }, "producer-ids", REQUEST_MS);
+    const response = await this.ask({ kind: "producer-ids" }, "producer-ids", REQUEST_MS, "stall");
     return "kind" in response ? { ok: true, first: BigInt(response.first), count: response.count } : response;
   }
 
@@ -221,7 +220,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   reportEnds(partitions: readonly LogEnd[]): void {
-    this.#ends.note(partitions);
+    this.#heartbeats.ends.note(partitions);
     this.heartbeatSoon();
   }
 
@@ -230,6 +229,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     request: BrokerRequest,
     want: K,
     deadlineMs: number,
+    timeout: TimeoutKind = "total",
   ): Promise<Answer<K>> {
     const deadline = this.world.clock.nowMs() + deadlineMs;
     while (this.#call === null || !this.#isRegistered) {
@@ -238,7 +238,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       await this.#registered.wait(leftMs);
     }
     const call = this.#call;
-    const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()));
+    const response = await call.ask(request, Math.max(1, deadline - this.world.clock.nowMs()), timeout);
     if (response === null) return { ok: false, error: "REQUEST_TIMED_OUT", message: UNANSWERED };
     if (response.kind === want) return response as ResponseOf<K>; // kinds are compared above
     if (response.kind === "refused") return { ok: false, error: response.error, message: response.message };
@@ -249,7 +249,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   async close(): Promise<void> {
     this.#closed = true;
     this.#unserved.end();
-    this.#next?.cancel();
+    this.#heartbeats.close();
     this.#registered.notify();
     this.#caller.notify();
     await this.membership.leave();
@@ -261,9 +261,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
 
   /** One heartbeat is under way at a time. What the controller should know need not wait for the next turn: new metadata while fenced, a wish to stop. */
   heartbeatSoon(): void {
-    if (this.#beating || this.#call === null || !this.#isRegistered || this.#closed) return;
-    this.#beating = true;
-    this.world.own(this.#heartbeat(this.#call), "heartbeat");
+    this.#heartbeats.send();
   }
 
   #port(): SessionPort {
@@ -300,17 +298,19 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
         : this.membership.registration({ ...this.#broker, lost, features: { min: 1, max: FEATURE_LEVEL } });
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
-    const answer = broker === null ? null : await call.ask({ kind: "register", broker, applied }, withinMs);
+    const silenceMs = withinMs + lost.length * LOST_PARTITION_MS;
+    const answer = broker && (await call.ask({ kind: "register", broker, applied, parts: true }, silenceMs, "silence"));
     if (this.#call !== call) return;
     const hasEnded = broker?.epoch !== undefined && broker.epoch !== this.#epoch;
     const response = hasEnded ? null : answer;
     this.#isRegistered = response?.kind === "registered";
     this.membership.onRegistration(call, response, sentMs);
     if (response?.kind !== "registered") return;
+    call.stream.isPaced = response.parts === true;
     this.keepsConditions = response.conditions === true;
     this.#lost = this.#lost.filter((one) => !lost.includes(one));
     this.#registered.notify();
-    this.#hasNews = response.fenced;
+    this.#heartbeats.hasNews = response.fenced;
     this.#enter(response.fenced ? "fenced" : "active");
     this.heartbeatSoon();
   }
@@ -339,7 +339,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   #isWithin(ms: number): boolean {
-    return this.#state === "active" && this.world.clock.nowMs() - this.membership.lease.sinceMs < ms;
+    const { sinceMs } = this.membership.lease;
+    return this.#state === "active" && this.#heartbeats.leaseClock.nowMs(sinceMs) - sinceMs < ms;
   }
 
   #advance({ image, previous, changes }: Advance): void {
@@ -354,43 +355,6 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       ]);
     for (const listener of this.#imageListeners) listener(image, before, changes);
     this.heartbeatSoon();
-  }
-
-  #heartbeatLater(): void {
-    this.#next?.cancel();
-    if (this.#closed) return;
-    const { heartbeatMs } = this.membership;
-    const { isUrgent, isGoing } = this.shutdown;
-    const delayMs = isUrgent ? (isGoing ? STOPPING_MS : ASKING_MS) : (heartbeatMs ?? NEWS_MS);
-    this.#next = afterNotingPause(this.world, delayMs, () => {
-      const hasNews =
-        this.#hasNews || this.#disk.hangs() || this.shutdown.isUrgent || this.#ends.awaited(this.image).length > 0;
-      if (this.#beating && this.#call !== null && !isUrgent) this.membership.onOverdue?.(this.#call);
-      if (heartbeatMs !== null || hasNews) this.heartbeatSoon();
-      this.#heartbeatLater();
-    });
-  }
-
-  async #heartbeat(call: CallStream): Promise<void> {
-    const applied = this.image.position;
-    const sentMs = this.world.clock.nowMs();
-    const [said, hanging] = [this.shutdown.says(), this.#disk.hangs()];
-    const ends = this.#ends.awaited(this.image);
-    const heartbeat = { kind: "heartbeat", applied, ...said, hanging, ends, takesUnconfirmed: true } as const;
-    const response = await call.ask(heartbeat, this.config.leaseMs / 2);
-    this.#beating = false;
-    if (this.#call !== call) return this.heartbeatSoon();
-    if (response?.kind === "heartbeat") {
-      this.membership.onHeartbeat(response, sentMs);
-      this.#hasNews = response.fenced || hanging;
-      if (this.#isRegistered) this.#enter(said.stopping ? "stopping" : response.fenced ? "fenced" : "active");
-      this.shutdown.hear(said, response);
-      if (this.shutdown.isUrgent) this.#heartbeatLater();
-      if ((response.fenced && this.image.position !== applied) || this.shutdown.isGoing !== said.stopping)
-        this.heartbeatSoon();
-    } else if (response === null) this.membership.onSilence(call);
-    else if (response.kind === "not-active") this.#redirect(call, response);
-    else call.close(); // another incarnation has registered: begin again
   }
 
   #redirect(call: CallStream, response: ResponseOf<"not-active">): void {

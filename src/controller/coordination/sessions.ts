@@ -10,6 +10,7 @@ import type { BrokerState, ClusterImage } from "../metadata/cluster-image.js";
 import { BrokerHeartbeats, type BrokerProgress, type HeartbeatParts } from "./broker-heartbeats.js";
 import { decideInPieces } from "./calls/decide-in-pieces.js";
 import { decodeCall, encodeCall, WireError } from "./calls/envelope.js";
+import { PacedStream } from "./calls/paced-stream.js";
 import type { TopicIdPartition } from "./coordination.js";
 import { keepsRegistration } from "./decide/brokers.js";
 import type { DecideContext } from "./decide/context.js";
@@ -61,7 +62,7 @@ export interface CalledBroker {
 }
 
 interface Session extends BrokerProgress {
-  readonly stream: RpcStream;
+  readonly stream: PacedStream;
   readonly called: CalledBroker | null;
   broker: NodeId | null;
   /** As this broker was sent them last. */
@@ -124,7 +125,8 @@ export class BrokerSessions {
   }
 
   /** @param called null where the broker has opened the stream */
-  accept(stream: RpcStream, called: CalledBroker | null = null): void {
+  accept(transport: RpcStream, called: CalledBroker | null = null): void {
+    const stream = new PacedStream(this.world.clock, transport);
     const session: Session = {
       stream,
       called,
@@ -137,6 +139,7 @@ export class BrokerSessions {
       caughtUpAt: 0n,
       applied: 0n,
       stopped: null,
+      unfencing: null,
       open: 0,
     };
     stream.onMessage((bytes) => {
@@ -175,7 +178,8 @@ export class BrokerSessions {
     const response = await this.#handle(session, request);
     session.open--;
     if (response === null) return;
-    session.stream.send(encodeCall(id, response));
+    if (request.kind === "heartbeat") session.stream.sendUrgent(encodeCall(id, response));
+    else session.stream.send(encodeCall(id, response));
     if (response.kind === "registered" && request.kind === "register" && session.called !== null)
       this.#feed(session, request.applied ?? -1n);
   }
@@ -280,10 +284,11 @@ export class BrokerSessions {
     return { ...response, controllers: voters.map(({ id: voter, host: at, port }) => ({ id: voter, host: at, port })) };
   }
 
-  async #register(session: Session, { broker }: RequestOf<"register">): Promise<ControllerResponse> {
+  async #register(session: Session, { broker, parts }: RequestOf<"register">): Promise<ControllerResponse> {
     const { log, lifecycle } = this.parts;
     const { called } = session;
     const id = broker.nodeId;
+    session.stream.isPaced = parts === true;
     if (broker.epoch !== called?.epoch || (called !== null && called.id !== id))
       return {
         kind: "refused",
@@ -293,6 +298,7 @@ export class BrokerSessions {
     const answer = (epoch: bigint, fenced: boolean): ControllerResponse => ({
       kind: "registered",
       conditions: true,
+      ...(parts && { parts }),
       ...(called === null ? { epoch } : {}), // else the broker has it from ZooKeeper
       fenced,
     });

@@ -34,10 +34,15 @@ export interface Heartbeat {
   readonly ends: readonly LogEnd[];
 }
 
+interface Parts {
+  /** The sender accepts large messages in parts (calls/paced-stream.ts). Older builds omit and ignore this. */
+  readonly parts?: true;
+}
+
 /** What a broker sends on its session. `register` comes first. */
 export type BrokerRequest =
   /** `applied`: where the feed on the same stream should begin. */
-  | { readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint }
+  | ({ readonly kind: "register"; readonly broker: Registering; readonly applied?: bigint } & Parts)
   | ({ readonly kind: "heartbeat" } & Heartbeat)
   /** `conditions` come in place of `changes`. Older builds ignore the field, where a request of another kind would end the session. */
   | {
@@ -86,7 +91,12 @@ export type HeartbeatResponse = {
 
 export type ControllerResponse =
   /** `epoch`: of this registration, where the controller gives epochs out. */
-  | { readonly kind: "registered"; readonly epoch?: bigint; readonly fenced: boolean; readonly conditions?: true }
+  | ({
+      readonly kind: "registered";
+      readonly epoch?: bigint;
+      readonly fenced: boolean;
+      readonly conditions?: true;
+    } & Parts)
   | HeartbeatResponse
   | { readonly kind: "alter-isr"; readonly outcomes: readonly IsrOutcome[] }
   /** Committed at `position` or before. */
@@ -112,7 +122,7 @@ export type ResponseOf<Kind extends ControllerResponse["kind"]> = Extract<Contro
 /** What a controller on ZooKeeper sends by itself: first that it controls, in its epoch, then the metadata. */
 export type Push = { readonly kind: "lead"; readonly controller: NodeId; readonly epoch: number } | FeedMessage;
 
-export type FeedRequest = { readonly kind: "follow"; readonly from: bigint; readonly clusterId: string };
+export type FeedRequest = { readonly kind: "follow"; readonly from: bigint; readonly clusterId: string } & Parts;
 
 /**
  * Checks what a controller relies on before it looks at a request, so that a broken or hostile caller loses its stream and harms no other.

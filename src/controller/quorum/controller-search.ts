@@ -10,7 +10,7 @@ export class ControllerSearch {
   /** A leader that is not in the settings: another controller has sent its address. */
   #joined: ControllerAddress | null = null;
   /** A controller that gave no answer is not gone back to before then: it may be frozen while the others have another one. */
-  #shunned: { readonly id: NodeId; readonly untilMs: number } | null = null;
+  #shunned: { readonly id: NodeId; readonly untilMs: number; readonly unlessNamed: boolean } | null = null;
   /** Why a controller did not register this broker: there is no leader, or it refuses the broker. */
   #rejection: { readonly by: NodeId; readonly what: "leaderless" | "refused"; readonly why: string } | null = null;
   readonly #silent = new Map<NodeId, MissingNode>();
@@ -68,8 +68,9 @@ export class ControllerSearch {
     this.#hint = id;
   }
 
-  shun(id: NodeId, untilMs: number): void {
-    this.#shunned = { id, untilMs };
+  /** @param unlessNamed it is dialled again as soon as a voter names it as the leader */
+  shun(id: NodeId, untilMs: number, unlessNamed = false): void {
+    this.#shunned = { id, untilMs, unlessNamed };
   }
 
   /** The answer to a registration. */
@@ -84,6 +85,7 @@ export class ControllerSearch {
   sentTo({ leader, at, controllers }: ResponseOf<"not-active">): void {
     this.learn(controllers);
     this.#hint = leader;
+    if (this.#shunned?.id === leader && this.#shunned.unlessNamed) this.#shunned = null;
     if (leader !== null && at !== undefined) this.#joined = { id: leader, ...at };
   }
 

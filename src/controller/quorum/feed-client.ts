@@ -4,15 +4,19 @@ import type { ClusterImage } from "../metadata/cluster-image.js";
 import { FollowedImage } from "../metadata/followed-image.js";
 import type { ImageChanges } from "../metadata/image.js";
 import type { Timer } from "../../platform/world/clock.js";
-import type { RpcAddress, RpcStream } from "../../platform/world/rpc.js";
+import type { RpcAddress } from "../../platform/world/rpc.js";
 import type { World } from "../../platform/world/world.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
+import { PacedStream } from "../coordination/calls/paced-stream.js";
 import { FEED } from "../coordination/wire.js";
 import type { FeedMessage } from "../metadata/publisher.js";
 
 const REDIAL = { firstMs: 20, maxMs: 1_000 };
-/** How long it may lag behind an answer of the active controller before it goes to another one. */
-const LAG_MS = 2_000;
+/**
+ * How long a feed may be silent while it lags, before another controller is asked. This doubles once all have
+ * timed out: older builds send whole blocks, and one may take longer than that on a slow link.
+ */
+const SILENCE = { firstMs: 2_000, maxMs: 32_000 };
 
 export class FeedClient {
   readonly #followed = new FollowedImage();
@@ -20,10 +24,14 @@ export class FeedClient {
   #at = 0;
   #closed = false;
   #redial: Timer | null = null;
-  #stuckAt = -1n;
-  #stuckMs = 0;
+  /** When the feed was last current, or was replaced. */
+  #currentMs: number | null = null;
+  /** Since the broker was last up to date. */
+  #timeouts = 0;
+  /** The controller to follow once the snapshot in progress is complete. */
+  #deferred: RpcAddress | null = null;
   #awaited: { readonly position: bigint; readonly sinceMs: number } | null = null;
-  #stream: RpcStream | null = null;
+  #stream: PacedStream | null = null;
   #source: RpcAddress | null = null;
 
   /** @param addresses controllers as they are known now, in order of preference, the own node's first */
@@ -37,12 +45,18 @@ export class FeedClient {
     return this.#followed.image;
   }
 
+  /** When anything last arrived on the current stream. */
+  get receivedMs(): number {
+    return this.#stream?.receivedMs ?? -Infinity;
+  }
+
   start(): void {
     if (this.#closed) return;
     const addresses = this.addresses();
     const address = addresses[this.#at % addresses.length];
     if (address === undefined) return;
-    const stream = this.world.rpc.open(address, FEED);
+    const stream = new PacedStream(this.world.clock, this.world.rpc.open(address, FEED));
+    this.#deferred = null;
     this.#stream = stream;
     this.#source = address;
     this.#followed.restart();
@@ -52,6 +66,7 @@ export class FeedClient {
         const advance = this.#followed.take(decodeCall<FeedMessage>(bytes).message);
         if (advance !== null) this.onImage(advance.image, advance.previous, advance.changes);
         this.#attempt = 0;
+        if (this.#deferred !== null) this.changeTo(this.#deferred);
       } catch (error) {
         if (!(error instanceof WireError)) throw error;
         stream.close();
@@ -74,6 +89,9 @@ export class FeedClient {
   changeTo(address: RpcAddress): void {
     const isIt = (other: RpcAddress | null) => other?.host === address.host && other.port === address.port;
     const at = this.addresses().findIndex(isIt);
+    const isArriving = this.world.clock.nowMs() - this.receivedMs < this.#silenceMs;
+    this.#deferred = this.#followed.isLoading && isArriving ? address : null;
+    if (this.#deferred !== null) return;
     if (at < 0 || (this.#stream !== null && isIt(this.#source))) return;
     const before = this.#stream;
     this.#stream = null;
@@ -105,13 +123,12 @@ export class FeedClient {
   watch(position: bigint): void {
     const now = this.world.clock.nowMs();
     if (this.lagMs === 0) this.#awaited = this.image.position >= position ? null : { position, sinceMs: now };
-    if (this.image.position >= position || this.image.position !== this.#stuckAt) {
-      this.#stuckAt = this.image.position;
-      this.#stuckMs = now;
-    } else if (now - this.#stuckMs > LAG_MS) {
-      this.#stuckMs = now;
-      this.#stream?.close(); // the next one is asked
-    }
+    if (this.image.position >= position || this.#currentMs === null) this.#currentMs = now;
+    if (this.image.position >= position) this.#timeouts = 0;
+    if (now - Math.max(this.#currentMs, this.receivedMs) <= this.#silenceMs) return;
+    this.#currentMs = now;
+    this.#timeouts++;
+    this.#stream?.close(); // the next one is asked
   }
 
   close(): void {
@@ -131,7 +148,11 @@ export class FeedClient {
     };
   }
 
+  get #silenceMs(): number {
+    return Math.min(SILENCE.firstMs * 2 ** Math.floor(this.#timeouts / this.addresses().length), SILENCE.maxMs);
+  }
+
   #follow(from: bigint): void {
-    this.#stream?.send(encodeCall(0, { kind: "follow", from, clusterId: this.image.clusterId }));
+    this.#stream?.send(encodeCall(0, { kind: "follow", from, clusterId: this.image.clusterId, parts: true }));
   }
 }

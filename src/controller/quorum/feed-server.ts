@@ -2,10 +2,12 @@
 import type { World } from "../../platform/world/world.js";
 import type { MetadataMachine } from "./machine.js";
 import { decodeCall, encodeCall, WireError } from "../coordination/calls/envelope.js";
+import { PacedStream } from "../coordination/calls/paced-stream.js";
 import { FEED, type FeedRequest } from "../coordination/wire.js";
 
 export function serveFeed(world: World, machine: MetadataMachine): void {
-  world.rpc.serve(FEED, (stream) => {
+  world.rpc.serve(FEED, (transport) => {
+    const stream = new PacedStream(world.clock, transport);
     let follower: ReturnType<MetadataMachine["publisher"]["follow"]> | null = null;
     stream.onMessage((bytes) => {
       try {
@@ -20,6 +22,7 @@ export function serveFeed(world: World, machine: MetadataMachine): void {
           return stream.close();
         }
         follower?.close();
+        stream.isPaced = message.parts === true;
         follower = machine.publisher.follow(BigInt(message.from), (feed) => stream.send(encodeCall(0, feed)));
       } catch (error) {
         if (!(error instanceof WireError)) throw error;

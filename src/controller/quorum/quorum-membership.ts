@@ -123,6 +123,10 @@ export class QuorumMembership implements Membership {
     return this.config.heartbeatMs;
   }
 
+  get hasVoter(): boolean {
+    return this.servers.some(({ id }) => id === this.config.nodeId);
+  }
+
   get lease(): Lease {
     const { leaseMs } = this.config;
     const unconfirmedMs = this.#answeredMs > this.#confirmedMs ? this.#answeredMs - this.#confirmedMs : 0;
@@ -202,7 +206,6 @@ export class QuorumMembership implements Membership {
     this.#search.learn(response.controllers);
     this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
     if (response.unconfirmed !== true) this.#confirmedMs = sentMs;
-    this.#overdue = null;
     this.feed.watch(response.position);
   }
 
@@ -214,10 +217,10 @@ export class QuorumMembership implements Membership {
 
   /** A slow controller is kept, so the session ends early only for one that has been replaced. */
   async #seekSuccessor(call: CallStream): Promise<void> {
-    const sinceMs = this.#answeredMs;
-    const isOverdue = () => this.#call === call && this.#answeredMs === sinceMs && !this.#closed;
+    const sinceMs = call.stream.receivedMs;
+    const isOverdue = () => this.#call === call && call.stream.receivedMs === sinceMs && !this.#closed;
     while (isOverdue()) {
-      const others = this.servers.filter(({ id }) => id !== this.#controller);
+      const others = this.servers.filter(({ id }) => id !== this.#target?.id);
       const leader = await findLeader(this.world, others, this.image.position, SUCCESSOR.withinMs);
       if (leader !== null && isOverdue()) {
         this.#search.back(leader.id);
@@ -225,6 +228,7 @@ export class QuorumMembership implements Membership {
       }
       await this.world.clock.sleep(SUCCESSOR.everyMs);
     }
+    if (this.#overdue === call) this.#overdue = null;
   }
 
   /**
@@ -232,7 +236,10 @@ export class QuorumMembership implements Membership {
    * successor waits for this broker, and everything from the first silence to a session there has to fit into it.
    */
   onSilence(call: CallStream): void {
-    if (this.#target !== null) this.#search.shun(this.#target.id, this.world.clock.nowMs() + this.config.leaseMs);
+    // One that leaves the next registration unanswered too cannot reach this broker, which should then be fenced.
+    const wasRegistered = this.#controller !== null;
+    const untilMs = this.world.clock.nowMs() + this.config.leaseMs;
+    if (this.#target !== null) this.#search.shun(this.#target.id, untilMs, wasRegistered);
     this.#abandon(call);
   }
 

@@ -31,6 +31,15 @@ export function decodeCall<T extends { readonly kind: string }>(
   }
 }
 
+/** Reads the kind without decoding the body; null if the envelope is invalid. */
+export function kindOf(bytes: Uint8Array): string | null {
+  try {
+    return readEnvelope(Reader.create(bytes)).kind;
+  } catch {
+    return null;
+  }
+}
+
 function readEnvelope(reader: Reader): { readonly id: number; readonly kind: string; readonly body: Uint8Array } {
   const read = { id: 0, kind: "", body: new Uint8Array(0) as Uint8Array };
   while (reader.pos < reader.len) {

@@ -92,7 +92,7 @@ function isSameDisk(old: BrokerState, ask: Registering): boolean {
 
 /** The same incarnation that comes again keeps its registration: it has lost the controller, not itself. */
 export function keepsRegistration(known: BrokerState | null, ask: Registering): known is BrokerState {
-  return known !== null && known.incarnation === ask.incarnation && !known.fenced && ask.lost.length === 0;
+  return known?.incarnation === ask.incarnation && known.unregistered !== true && ask.lost.length === 0;
 }
 
 /**

@@ -25,7 +25,7 @@ import { walkPartitions, type WalkParts } from "./partition-walk.js";
 
 export interface BrokerLifecycleHooks {
   /**
-   * Called after each committed block of a fence, or of a silent broker's leaders, the first one too, with what the
+   * Called after each committed block of a fence, or of a silent or stalled broker's leaders, with what the
    * broker has to know before it is let in again.
    */
   onFenced(id: NodeId, epoch: bigint, position: bigint): void;
@@ -169,7 +169,7 @@ export class BrokerLifecycle implements WalkParts {
             : { records: [], next: null },
         (position) => {
           const epoch = this.log.newest?.broker(id)?.epoch;
-          if ((why === "silent" || why === "unheard") && epoch !== undefined) this.hooks.onFenced(id, epoch, position);
+          if (why !== "ends" && epoch !== undefined) this.hooks.onFenced(id, epoch, position);
         },
       );
       const standing = await this.log.decide((image) => ({

@@ -10,6 +10,7 @@ import {
 } from "../../../controller/coordination/wire.js";
 import type { FeedMessage } from "../../../controller/metadata/publisher.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
+import { CallParts } from "./call-parts.js";
 import { Listeners } from "./listeners.js";
 
 export type IsrRequest = Extract<BrokerRequest, { kind: "alter-isr" }>["changes"][number] & { readonly from: number };
@@ -19,6 +20,7 @@ export type Registered = { readonly to: number; readonly epoch: bigint };
 const ASKS_MAX = 5_000;
 
 export class ControllerProbe {
+  readonly #parts = new CallParts();
   readonly onProducerIds = new Listeners<{
     readonly from: number;
     readonly to: number;
@@ -83,8 +85,11 @@ export class ControllerProbe {
   }
 
   sent(from: number, to: number, method: string, bytes: Uint8Array): void {
-    if (method === SESSION || method === LEAD) this.#session(from, to, bytes);
-    else if (method === FEED) this.#feed(from, bytes);
+    if (method !== SESSION && method !== LEAD && method !== FEED) return;
+    const call = this.#parts.take(`${from} ${to} ${method}`, bytes);
+    if (call === null) return;
+    if (method === FEED) this.#feed(from, call);
+    else this.#session(from, to, call);
   }
 
   /** Newest first. */

@@ -1,0 +1,131 @@
+/**
+ * Sends a broker's heartbeats. One at a time renews the lease. While that one or the registration is pending, further
+ * heartbeats serve as keepalives: they show each side that the other is alive, and their responses are discarded.
+ */
+import type { Timer } from "../../platform/world/clock.js";
+import { afterNotingPause } from "../../platform/world/late-timer.js";
+import { LeaseClock } from "../../platform/world/lease-clock.js";
+import type { World } from "../../platform/world/world.js";
+import type { CallStream } from "./calls/call-stream.js";
+import type { SessionState } from "./coordination.js";
+import { DiskHealth, LogEnds } from "./heartbeat-facts.js";
+import type { Membership } from "./membership.js";
+import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
+import type { ResponseOf } from "./wire.js";
+
+/** How often the broker checks for something to report, if the lease does not depend on heartbeats. */
+const NEWS_MS = 1_000;
+/** How soon the broker asks again whether it may stop, and whether it may end. */
+const ASKING_MS = 50;
+const STOPPING_MS = 20;
+/** A stream is replaced after this share of the lease in silence. The rest is for reconnecting. */
+const SILENCE_SHARE = 0.75;
+
+export interface HeartbeatSession {
+  readonly membership: Membership;
+  readonly shutdown: ShutdownRequest;
+  readonly leaseMs: number;
+  call(): CallStream | null;
+  isRegistered(): boolean;
+  enter(state: SessionState): void;
+  redirect(call: CallStream, response: ResponseOf<"not-active">): void;
+}
+
+export class HeartbeatSender {
+  readonly ends = new LogEnds();
+  readonly leaseClock: LeaseClock;
+  readonly #disk: DiskHealth;
+  /** The last response calls for another heartbeat, even if the lease does not depend on them. */
+  hasNews = false;
+  /** The broker has reported a stalled disk, so the controller moves its leaders without waiting for its lease. */
+  isYielding = false;
+  #beating = false;
+  /** The latest heartbeat or keepalive. */
+  #sent: { readonly call: CallStream; readonly atMs: number } | null = null;
+  #next: Timer | null = null;
+  #closed = false;
+
+  constructor(
+    readonly world: World,
+    readonly session: HeartbeatSession,
+  ) {
+    this.leaseClock = new LeaseClock(world);
+    this.#disk = new DiskHealth(world, session.leaseMs);
+  }
+
+  /** Sends a heartbeat now, unless one is pending. */
+  send(): void {
+    const call = this.session.call();
+    if (this.#beating || call === null || !this.session.isRegistered() || this.#closed) return;
+    this.#beating = true;
+    this.world.own(this.#heartbeat(call), "heartbeat");
+  }
+
+  schedule(): void {
+    this.#next?.cancel();
+    if (this.#closed) return;
+    const { membership, shutdown } = this.session;
+    const { heartbeatMs } = membership;
+    const { isUrgent, isGoing } = shutdown;
+    const delayMs = isUrgent ? (isGoing ? STOPPING_MS : ASKING_MS) : (heartbeatMs ?? NEWS_MS);
+    this.#next = afterNotingPause(this.world, delayMs, () => {
+      this.leaseClock.sample();
+      const hasNews =
+        this.hasNews || this.#disk.hangs() || shutdown.isUrgent || this.ends.awaited(membership.image).length > 0;
+      const call = this.session.call();
+      const isPending = this.#beating || !this.session.isRegistered();
+      if (isPending && call !== null && heartbeatMs !== null) this.#keepAlive(call, heartbeatMs);
+      if (heartbeatMs !== null || hasNews) this.send();
+      this.schedule();
+    });
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#next?.cancel();
+  }
+
+  #keepAlive(call: CallStream, heartbeatMs: number): void {
+    const { membership, shutdown } = this.session;
+    const sentMs = this.#sent?.call === call ? this.#sent.atMs : null;
+    const isUnanswered = sentMs !== null && call.stream.receivedMs < sentMs;
+    if (isUnanswered && !shutdown.isUrgent) membership.onOverdue?.(call);
+    if (this.world.clock.nowMs() - (sentMs ?? call.openedMs) < heartbeatMs / 5) return;
+    // A node that receives nothing must fall silent, so that its leaders move. A voter on the same node distinguishes
+    // that from one late response. A broker without one has to keep sending.
+    if (isUnanswered && (membership.hasVoter === true || !this.session.isRegistered())) return;
+    this.world.own(call.ask({ ...this.#request(call), ends: [] }, this.session.leaseMs), "keepalive");
+  }
+
+  #request(call: CallStream) {
+    const { membership, shutdown } = this.session;
+    const hanging = this.#disk.hangs();
+    this.isYielding ||= hanging;
+    this.#sent = { call, atMs: this.world.clock.nowMs() };
+    const applied = membership.image.position;
+    return { kind: "heartbeat", applied, ...shutdown.says(), hanging, takesUnconfirmed: true } as const;
+  }
+
+  async #heartbeat(call: CallStream): Promise<void> {
+    const { session } = this;
+    const { membership, shutdown } = session;
+    const sentMs = this.world.clock.nowMs();
+    const said = { ...this.#request(call), ends: this.ends.awaited(membership.image) };
+    const response = await call.ask(said, session.leaseMs * SILENCE_SHARE, "silence");
+    this.#beating = false;
+    if (session.call() !== call) return this.send();
+    if (response?.kind === "heartbeat") {
+      membership.onHeartbeat(response, sentMs);
+      this.hasNews = response.fenced || said.hanging;
+      this.isYielding = said.hanging || this.#disk.hangs();
+      if (session.isRegistered()) session.enter(said.stopping ? "stopping" : response.fenced ? "fenced" : "active");
+      shutdown.hear(said, response);
+      if (shutdown.isUrgent) this.schedule();
+      const hasAdvanced = response.fenced && membership.image.position !== said.applied;
+      const isLate = this.world.clock.nowMs() - sentMs > (membership.heartbeatMs ?? Infinity);
+      if (hasAdvanced || isLate || shutdown.isGoing !== said.stopping) this.send();
+    } else if (response === null) membership.onSilence(call);
+    else if (response.kind === "not-active") session.redirect(call, response);
+    else call.close(); // another incarnation has registered: begin again
+  }
+}
