@@ -42,7 +42,8 @@ export class KafkaNodes extends Nodes {
     const file = join(this.data, `node-${id}.properties`);
     const { controllerPorts } = this;
     const listeners = { PLAINTEXT: this.ports[id - 1] };
-    writeSettings(file, nodeSettings({ id, controllerPorts, listeners, data: join(this.data, `node-${id}`) }));
+    const settings = nodeSettings({ id, controllerPorts, listeners, data: join(this.data, `node-${id}`) });
+    writeSettings(file, { ...settings, ...this.overrides.get(id) });
     return file;
   }
 }

@@ -24,6 +24,7 @@ const BENCHMARKS = {
   failover: "from the death of a leader to the next acknowledged record",
   "queue-failover": "how long the death of a leader or a coordinator delays a queue",
   restart: "from the death of all nodes until every ISR is full",
+  "slow-follower": "how soon a broker behind a slow link is in sync again, also for Apache Kafka",
   "fence-blocks": "fencing a broker with 100,000 partitions",
   "event-storm": "what the events of that cost a controller",
   "group-load": "how long a coordinator takes to load a million commits",

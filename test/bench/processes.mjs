@@ -20,6 +20,8 @@ export class Nodes {
   /** For nodes that are launched from now on. */
   nodeOptions = [];
   environment = {};
+  /** Settings of single nodes, by node id. */
+  overrides = new Map();
 
   /** @param dist  of another build, where it is not this one's */
   static async make(count, dist = DIST) {
@@ -48,7 +50,10 @@ export class Nodes {
       data: this.data,
     });
     const environment = Object.fromEntries(
-      [...settings].map(([name, value]) => [`KAFKA_${name.toUpperCase().replaceAll(".", "_")}`, value]),
+      [...settings, ...Object.entries(this.overrides.get(id) ?? {})].map(([name, value]) => [
+        `KAFKA_${name.toUpperCase().replaceAll(".", "_")}`,
+        value,
+      ]),
     );
     const child = spawn(process.execPath, [...this.nodeOptions, join(this.dist, "main.js"), "node"], {
       env: { ...process.env, ...this.environment, ...environment },
