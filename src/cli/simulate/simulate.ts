@@ -23,7 +23,7 @@ import { PlanFault, readPlan } from "../../testing/simulator/plan/read.js";
 import type { RunResult, Violation } from "../../testing/simulator/run.js";
 import { type Parts, type Progress, runPlan, type Watcher } from "../../testing/simulator/run-plan.js";
 import { shrink } from "../../testing/simulator/shrink.js";
-import { Tally } from "../../testing/simulator/tally.js";
+import { listed, Tally } from "../../testing/simulator/tally.js";
 import { LESSON_TITLE, lessonPlan, requestTopics } from "../../testing/simulator/watch/lesson.js";
 import { Recorder } from "../../testing/simulator/watch/recorder.js";
 import { Workload } from "../../testing/simulator/workload/workload.js";
@@ -243,6 +243,7 @@ function summary(result: RunResult): string {
     `${clock(virtualMs)} of virtual time in ${clock(realMs)}, ${counted(events, "event")}`,
     `requests: ${requests.ok} ok, ${requests.failed} failed, ${requests.unknown} unknown; acknowledged records: ${acknowledged.all} by all, ${acknowledged.leader} by the leader, ${acknowledged.none} sent with acks=0`,
     `faults that took effect: ${faults === "" ? "none" : faults}`,
+    `excuses: ${listed(new Map(Object.entries(result.excuses ?? {}))) || "none"}`,
     result.violations.length === 0
       ? "no violation"
       : `violated: ${result.violations.map((one) => one.rule).join(", ")}`,

@@ -51,6 +51,7 @@ export function seedsTable(tally: Tally, realMs: number): string {
     ).trimStart(),
     ...(tally.bites.size === 0 ? [] : [`\n${table(["fault", "took effect"], rows(tally.bites))}`]),
     ...(tally.sometimes.size === 0 ? [] : [`\n${table(["sometimes", "reached"], rows(tally.sometimes))}`]),
+    ...(tally.excuses.size === 0 ? [] : [`\n${table(["excuse", "granted"], rows(tally.excuses))}`]),
     ...(violated.length === 0 ? [] : [`\n${table(["violated", "seeds", "which"], violated)}`]),
   ].join("\n");
 }

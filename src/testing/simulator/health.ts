@@ -11,6 +11,7 @@ import {
   electedControllers,
   partitionsOf,
 } from "./controllers.js";
+import type { Run } from "./run.js";
 
 const MIN_ISR = "min.insync.replicas";
 
@@ -28,7 +29,7 @@ export function unhealthyReason(cluster: SimCluster): string | null {
   const ids = cluster.nodes.map((node) => node.id);
   const down = notReadyReason(cluster, ids);
   if (down !== null) return down;
-  const divided = cluster.ensemble.length > 0 ? dividedBrokers(cluster) : dividedQuorum(cluster, ids);
+  const divided = cluster.ensemble.length > 0 ? dividedBrokers(cluster) : dividedQuorum(cluster, cluster.voters);
   if (divided !== null) return divided;
   const leader = controllerAmong(cluster);
   if (leader === null) return "there is no active controller";
@@ -40,6 +41,16 @@ export function unhealthyReason(cluster: SimCluster): string | null {
     if (isr.length < replicas.length)
       return `the ISR of ${topic}-${index} is ${isr.join(", ")} of ${replicas.join(", ")}`;
   }
+  return null;
+}
+
+/** @returns the first partition that its preferred replica does not lead; null if there is none */
+export function unbalancedReason(cluster: SimCluster): string | null {
+  const image = controllerAmong(cluster)?.image;
+  if (image === undefined) return "there is no active controller";
+  for (const [{ leader, replicas, index }, topic] of partitionsOf(image))
+    if (leader !== replicas[0])
+      return `the leader of ${topic}-${index} is ${leader ?? "none"}, its replicas are ${replicas.join(", ")}`;
   return null;
 }
 
@@ -82,6 +93,7 @@ export function coreUnhealthyReason(
   cluster: SimCluster,
   core: readonly number[],
   could: ReadonlySet<string>,
+  excuse?: Run["excuse"],
 ): string | null {
   const leader = controllerFor(cluster, core);
   if (leader === null) return "the active controller is not in the core";
@@ -100,6 +112,7 @@ export function coreUnhealthyReason(
     if (first === null || !counts(first)) return `the leader of ${name} is ${first ?? "none"}`;
     if (outside !== undefined) return `broker ${outside}, which is outside of the core, is in the ISR of ${name}`;
     if (isr.length < minIsr) return `the ISR of ${name} is ${isr.join(", ")}`;
+    if (!isr.every((one) => core.includes(one))) excuse?.("idle-stalled-disk", name);
   }
   return null;
 }
@@ -164,6 +177,11 @@ export function minIsrOf(
   const text = image.config("topic", topic).get(MIN_ISR) ?? image.config("broker", "").get(MIN_ISR);
   const minIsr = text === undefined ? (nodes[0]?.config.settings.number(MIN_ISR) ?? 1) : Number(text);
   return Math.min(minIsr, replicationFactor(partition));
+}
+
+export function isUncleanEnabled({ settings }: Run["plan"], image: MetadataImage, topic: string): boolean {
+  const name = "unclean.leader.election.enable";
+  return (image.config("topic", topic).get(name) ?? image.config("broker", "").get(name) ?? settings[name]) === "true";
 }
 
 /** The state of a node in one line. */

@@ -47,9 +47,13 @@ export function failOutsideCore(run: Run, activeFaults: ActiveFaults, listener: 
  * The nodes of the core that can become ready while the others are still there. A controller outside of the core keeps
  * its faults, and stays active if they cut it off from a part of the core only. That part waits until it is gone.
  */
-export function coreWithinReach({ cluster, plan: { core } }: Run, activeFaults: ActiveFaults): readonly number[] {
+export function coreWithinReach(
+  { cluster, plan: { core }, excuse }: Run,
+  activeFaults: ActiveFaults,
+): readonly number[] {
   const controller = controllerAmong(cluster);
   if (controller === null || core.includes(controller.id)) return core;
   const reached = core.filter((id) => !activeFaults.isCut(cluster.node(controller.id), cluster.node(id)));
+  if (reached.length > 0 && reached.length < core.length) excuse?.("unreachable-controller", controller.id);
   return reached.length > 0 ? reached : core;
 }

@@ -3,7 +3,8 @@
  *
  *     faults   faults as planned; invariants are checked after each event
  *     core     faults of a core of nodes end, those of the others become permanent; the core must work alone
- *     healed   all faults end, then the clients stop; the cluster must recover in time, and the logs must match what the clients saw
+ *     healed   all faults end; the cluster must recover in time, on its slow hardware and while producers keep writing.
+ *              Then the clients stop, and the logs must match what they saw
  *
  * The same plan always gives the same trace, with or without text.
  */
@@ -21,6 +22,7 @@ import {
   notReadyReason,
   partitionsOfCore,
   takesWrites,
+  unbalancedReason,
   unhealthyReason,
 } from "./health.js";
 import { realMs } from "../sim-host/real-world.js";
@@ -32,7 +34,10 @@ import { machineOptions } from "./plan/draw.js";
 import { leakIn } from "./leak-check.js";
 import { type Counts, type Phase, type Run, type RunResult, textOf, type Violation } from "./run.js";
 import { Simulation } from "../sim-host/simulation.js";
-import type { TraceLine } from "../sim-host/trace.js";
+import { Excuses } from "./excuses.js";
+import { applyHardware } from "./hardware.js";
+import type { Progress, RunOptions } from "./run-options.js";
+import { sorted, timeline } from "./run-report.js";
 import type { Workload } from "./workload/workload.js";
 
 export interface Parts {
@@ -40,32 +45,7 @@ export interface Parts {
   readonly invariants: (run: Run) => readonly Checker[];
 }
 
-export interface RunOptions {
-  /** Keeps text lines. */
-  readonly text?: boolean;
-  readonly maxEvents?: number;
-  readonly maxRealMs?: number;
-  /** Called now and then between events. */
-  readonly onProgress?: (progress: Progress) => void;
-  readonly watcher?: Watcher | undefined;
-}
-
-/** Looks at a run, and must not change it. */
-export interface Watcher {
-  afterEvent(cluster: SimCluster, faults: ActiveFaults): void;
-  /** @returns what is called at the fault's end */
-  onFault(kind: string, machines: readonly string[], fromMs: number): (untilMs: number) => void;
-}
-
-export interface Progress {
-  readonly phase: Phase;
-  readonly virtualMs: number;
-  readonly endMs: number;
-  readonly events: number;
-  readonly bites: ReadonlyMap<string, number>;
-  readonly acknowledged: number;
-  readonly violations: readonly Violation[];
-}
+export type { Progress, RunOptions, Watcher } from "./run-options.js";
 
 const LOOK_EVERY_MS = 250; // interval at which an awaited condition is checked
 const SCAN_EVERY_MS = 1_000;
@@ -81,7 +61,6 @@ const REMOVALS_MAX_MS = REST_MAX_MS + 61_000;
 const CONNECTIONS_MAX_MS = 610_000; // one whose peer vanished without FIN stays open for connections.max.idle.ms, until the next check for idle ones
 const MAX_EVENTS = 20_000_000;
 const MAX_REAL_MS = 600_000;
-const LINES_MAX = 60; // of each node, in the timeline of a violation
 const NO_COUNTS: Counts = { requests: { ok: 0, failed: 0, unknown: 0 }, acknowledged: { none: 0, leader: 0, all: 0 } };
 
 export async function runPlan(plan: Plan, parts: Parts, options: RunOptions = {}): Promise<RunResult> {
@@ -99,6 +78,8 @@ class Running {
   readonly #run: Run;
   readonly #violations: Violation[] = [];
   readonly #sometimes = new Map<string, number>();
+  readonly #excuses = new Excuses();
+  #restoreHardware: () => void = () => undefined;
   readonly #begunMs = realMs();
   #checkers: readonly Checker[] = [];
   /** Those that check after each event. */
@@ -133,6 +114,7 @@ class Running {
       cluster: this.#cluster,
       plan,
       isDamaged: (node) => this.#damage.isDamaged(node),
+      excuse: this.#excuses.grant,
       removals: this.#damage.removals,
       uncleanlyLed: new Set(),
       highestStarts: new Map(),
@@ -167,6 +149,7 @@ class Running {
     this.#onEvent = this.#checkers.flatMap((checker) =>
       checker.onEvent === undefined ? [] : [() => checker.onEvent?.()],
     );
+    this.#restoreHardware = applyHardware(this.#run);
     this.#cluster.start();
     this.#workload = this.parts.workload(this.#run);
     this.#faults.begin(0);
@@ -212,7 +195,7 @@ class Running {
       this.plan.clients.flatMap((client) => (client.kind === "producer" && client.acks === -1 ? [client.topic] : [])),
     );
     const lacks = () =>
-      coreUnhealthyReason(this.#cluster, core, could) ??
+      coreUnhealthyReason(this.#cluster, core, could, this.#run.excuse) ??
       (acknowledged() <= before && takesWrites(this.#cluster, core, written)
         ? "no record was acknowledged with acks=all"
         : null);
@@ -239,6 +222,13 @@ class Running {
     await this.#until("repair", REPAIR_MAX_MS, () => this.#unrepaired(() => true));
     const workload = this.#workload;
     if (this.#isOver() || workload === null) return;
+    const { balancedMs } = this.plan.phases;
+    if (balancedMs !== undefined)
+      await this.#until("leader-balance", balancedMs, () => unbalancedReason(this.#cluster));
+    const healthyMs = this.#sim.nowMs;
+    await this.#until("write-liveness", boundMs, () => workload.unwrittenSince(healthyMs));
+    if (this.#isOver()) return;
+    this.#restoreHardware();
     workload.stop();
     await this.#until("clients-quiet", QUIET_MAX_MS, () => workload.pending);
     if (this.#isOver()) return;
@@ -314,6 +304,7 @@ class Running {
     if (scheduler.count > (this.options.maxEvents ?? MAX_EVENTS)) this.#violate("cap", `${scheduler.count} events`);
     if (nowMs >= this.#lookAtMs) {
       this.#lookAtMs = nowMs + ATLAS_EVERY_MS;
+      for (const id of this.#damage.damagedNodes) this.#excuses.grant("corrupt-disk", id);
       this.#damage.checkRepairs();
       this.#operator.look();
     }
@@ -327,8 +318,9 @@ class Running {
   #checkFailures(): void {
     for (const { machine, role, reason, cause } of this.#cluster.failures.slice(this.#failures)) {
       const node = this.#cluster.nodes.find((one) => one.machine.name === machine);
-      if (node !== undefined && this.#damage.explainsFailure(node.id, cause)) continue;
-      this.#violate("unexplained-fall", `${machine} ${role}: ${reason}: ${textOf(cause)}`);
+      if (node !== undefined && this.#damage.explainsFailure(node.id, cause))
+        this.#excuses.grant("process-failure", node.id);
+      else this.#violate("unexplained-fall", `${machine} ${role}: ${reason}: ${textOf(cause)}`);
     }
     this.#failures = this.#cluster.failures.length;
   }
@@ -378,22 +370,10 @@ class Running {
       bites: sorted(this.#faults.effects),
       overlapped: this.#faults.overlapped,
       sometimes: sorted(this.#sometimes),
+      excuses: sorted(this.#excuses.counts),
       requests: { ...requests },
       acknowledged: { ...acknowledged },
       lines: timeline(trace.lines()),
     };
   }
-}
-
-/** The newest lines of each place, by time. */
-function timeline(all: readonly TraceLine[]): readonly string[] {
-  const counts = new Map<string, number>();
-  const newest = [...all].reverse().filter(({ where }) => count(counts, where) <= LINES_MAX);
-  return newest
-    .reverse()
-    .map(({ atMs, where, text }) => `${(atMs / 1000).toFixed(3).padStart(9)} s  ${where.padEnd(4)} ${text}`);
-}
-
-function sorted(counts: ReadonlyMap<string, number>): { readonly [name: string]: number } {
-  return Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)));
 }

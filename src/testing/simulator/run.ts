@@ -1,6 +1,7 @@
 /** What the parts of a run share. The run itself is in run-plan.ts. */
 import { isError } from "../../platform/base/realm.js";
 import type { SimCluster } from "./cluster/cluster.js";
+import type { Excuse } from "./excuses.js";
 import type { Plan } from "./plan/plan.js";
 import type { Simulation } from "../sim-host/simulation.js";
 import type { CoveragePoint } from "./coverage/points.js";
@@ -24,8 +25,10 @@ export interface Run {
   cover(point: CoveragePoint): void;
   /** Whether durable data of this node was wiped or corrupted and is not repaired yet. See faults/damage-tracker.ts. */
   isDamaged(node: number): boolean;
+  /** Counts that a checker makes an exception for a node or a partition. */
+  readonly excuse?: (excuse: Excuse, subject: number | string) => void;
   readonly removals: Removals;
-  /** Partitions, as `topic-index`, that had an unclean election, so that acknowledged records may be lost. An invariant checks that it was allowed. */
+  /** Partitions, as `topic-index`, that had an unclean election which the plan explains: acknowledged records may be lost. */
   readonly uncleanlyLed: Set<string>;
   /** The highest log start that any leader had, by `topic-index`. */
   readonly highestStarts: Map<string, number>;
@@ -62,6 +65,8 @@ export interface RunResult extends Counts {
   /** Whether two of them overlapped. */
   readonly overlapped: boolean;
   readonly sometimes: { readonly [point: string]: number };
+  /** Nodes or partitions for which checkers made an exception, by reason (excuses.ts). */
+  readonly excuses?: { readonly [excuse: string]: number };
   /** The last lines of each node; empty without `text`. */
   readonly lines: readonly string[];
 }

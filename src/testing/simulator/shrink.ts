@@ -47,6 +47,7 @@ class Shrinking {
       shrunk = (await this.#fewer("faults")) || shrunk;
       shrunk = (await this.#fewer("clients")) || shrunk;
       shrunk = (await this.#simplerTopics()) || shrunk;
+      shrunk = (await this.#fasterHardware()) || shrunk;
       shrunk = (await this.#gentlerFaults()) || shrunk;
     }
     return this.#plan;
@@ -112,6 +113,8 @@ class Shrinking {
       const isUsed = plan.clients.some(
         (client) =>
           ("topic" in client && client.topic === name) ||
+          (client.kind === "copy" && [client.from, client.to].includes(name)) ||
+          (client.kind === "bank" && client.table?.topic === name) ||
           ("deadLetters" in client && client.deadLetters?.topic === name) ||
           ("topics" in client && client.topics.some((one) => (typeof one === "string" ? one : one.name) === name)),
       );
@@ -132,6 +135,13 @@ class Shrinking {
       Object.keys(configs).length === 0 ? null : simpler(name, plan, { configs: {} }),
     );
     return unused || fewer || settings || configs;
+  }
+
+  #fasterHardware(): Promise<boolean> {
+    return this.#each(this.#plan.hardware ?? [], (slow, plan) => ({
+      ...plan,
+      hardware: (plan.hardware ?? []).filter((one) => one !== slow),
+    }));
   }
 
   /** Removes one of a fault's nodes. */

@@ -45,6 +45,7 @@ export class Tally {
   readonly violations: { readonly seed: string; readonly violation: Violation }[] = [];
   readonly bites = new Map<string, number>();
   readonly sometimes = new Map<string, number>();
+  readonly excuses = new Map<string, number>();
   /** Reasons why other seeds do not count. */
   readonly tooLittle = new Map<string, number>();
   #overlapped = 0;
@@ -56,6 +57,7 @@ export class Tally {
     this.acknowledged += answered(result.acknowledged);
     for (const [kind, times] of Object.entries(result.bites)) count(this.bites, kind, times);
     for (const [point, times] of Object.entries(result.sometimes)) count(this.sometimes, point, times);
+    for (const [excuse, times] of Object.entries(result.excuses ?? {})) count(this.excuses, excuse, times);
     const [violation] = result.violations;
     if (violation !== undefined) return void this.violations.push({ seed: result.seed, violation });
     const why = vacuousReason(result);

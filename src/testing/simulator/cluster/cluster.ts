@@ -16,6 +16,8 @@ const RESTART_MS = 800; // default for plans
 
 export class SimCluster {
   readonly nodes: readonly SimNode[];
+  /** Ids of the nodes that start as voters of a Raft quorum. */
+  readonly voters: readonly number[];
   /** Empty if the nodes are a Raft quorum. */
   readonly ensemble: readonly EnsembleMember[];
   /** Processes that ended by an error, not killed by the plan. Only an injected disk fault explains one. */
@@ -27,13 +29,14 @@ export class SimCluster {
 
   constructor(
     readonly sim: Simulation,
-    plan: Pick<Plan, "nodes" | "settings" | "racks" | "restartMs" | "coordination">,
+    plan: Pick<Plan, "nodes" | "voters" | "settings" | "racks" | "restartMs" | "coordination">,
   ) {
     this.#seeded = sim.seeded.fork("restarts");
     this.#restartMs = plan.restartMs ?? null;
     const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1);
     const onZooKeeper = plan.coordination === "zookeeper";
-    const voters = ids.map((id) => `${id}@n${id}:${CONTROLLER_PORT}`).join(",");
+    this.voters = ids.slice(0, plan.voters);
+    const voters = this.voters.map((id) => `${id}@n${id}:${CONTROLLER_PORT}`).join(",");
     this.nodes = ids.map((id) => {
       const replicas = String(Math.min(3, plan.nodes));
       const coordination = onZooKeeper
@@ -49,6 +52,10 @@ export class SimCluster {
             "controller.listener.names": "CONTROLLER",
             listeners: `PLAINTEXT://n${id}:${BROKER_PORT},CONTROLLER://n${id}:${CONTROLLER_PORT}`,
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            ...(!this.voters.includes(id) && {
+              "process.roles": "broker",
+              listeners: `PLAINTEXT://n${id}:${BROKER_PORT}`,
+            }),
           };
       const rack = plan.racks?.[id - 1];
       const settings = {

@@ -26,6 +26,7 @@ const STATES: readonly LinkFaults["state"][] = ["up", "stalled", "black-hole"];
 export class ActiveFaults {
   readonly #down = new Map<string, number>();
   readonly #frozen = new Map<string, number>();
+  readonly #stalled = new Map<string, number>();
   readonly #unnamed = new Map<string, number>();
   readonly #links = new Map<string, Set<Partial<LinkFaults>>>();
   readonly #messages = new Set<Watch>();
@@ -60,9 +61,10 @@ export class ActiveFaults {
     );
   }
 
-  freeze({ machine }: Host, what: "process" | "machine"): () => void {
+  freeze({ machine }: Host, what: "process" | "machine" | "suspend"): () => void {
     count(this.#frozen, machine.name);
-    machine.freeze(what);
+    if (what === "suspend") machine.suspend();
+    else machine.freeze(what);
     return once(() => {
       if (count(this.#frozen, machine.name, -1) === 0) machine.resume();
     });
@@ -121,6 +123,14 @@ export class ActiveFaults {
       changes.delete(change);
       settle();
     });
+  }
+
+  stallVolume(id: number, path: string): () => void {
+    const { disk } = this.cluster.node(id).machine;
+    const key = `${id} ${disk.volume(path).path}`;
+    const change = (by: number) => disk.stallVolume(path, count(this.#stalled, key, by) > 0);
+    change(1);
+    return once(() => change(-1));
   }
 
   #changesOf([from, to]: Direction): Set<Partial<LinkFaults>> {

@@ -194,7 +194,7 @@ export class DamageTracker {
 
   /** @returns the commit index, if a majority of the voters has all committed entries without this node; otherwise null */
   #quorumWithout(id: number): number | null {
-    const size = this.cluster.nodes.length;
+    const size = this.cluster.voters.length;
     const minority = Math.floor((size - 1) / 2);
     const lost = new Set([...this.#damaged.keys(), ...this.#removed, id]);
     if (lost.size > minority) return null;
@@ -224,7 +224,8 @@ export class DamageTracker {
     const { machine } = this.cluster.node(id);
     const [flip] = damage.flips.flatMap((one) => remaining(machine.disk.tree, one) ?? []);
     if (flips && flip !== undefined) return `${flip} of node ${id} is still flipped`;
-    const lacking = this.cluster.ensemble.length > 0 ? null : this.#lacksOfQuorum(id);
+    const lacking =
+      this.cluster.ensemble.length > 0 || !this.cluster.voters.includes(id) ? null : this.#lacksOfQuorum(id);
     if (lacking !== null) return lacking;
     const image = controllerAmong(this.cluster)?.image ?? null;
     const broker = image?.broker(id as NodeId) ?? null;

@@ -6,6 +6,7 @@ import * as folders from "./folder-faults.js";
 import * as links from "./link-faults.js";
 import * as nodes from "./node-faults.js";
 import * as room from "./room-faults.js";
+import * as stalls from "./stall-faults.js";
 
 export const NAMES_SILENT = "names-silent";
 
@@ -34,6 +35,9 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["folder-fails", folders.folderFails],
   ["folder-lost", folders.folderLost],
   ["kill-while-moving", folders.killWhileMoving],
+  ["directory-stalled", stalls.directoryStalled],
+  ["suspend", stalls.suspend],
+  ["late-heartbeat", stalls.lateHeartbeat],
   ["isolate", links.isolate],
   ["halves", links.halves],
   ["bridge", links.bridge],
@@ -63,10 +67,13 @@ export const ZOOKEEPER_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].fi
 export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
 /** Drawn with several folders in `log.dirs`. */
 export const FOLDER_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
+/** Drawn in addition to the other faults of a plan. */
+export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
 /** They take room or a volume away, and leave the rest of the node alone. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_KINDS, "folder-fails", "folder-lost"]);
 
 /** Kinds for swarms: all except the negative control and those of ZooKeeper. */
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
-  (name) => name !== "lying-disk" && ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS].includes(name),
+  (name) =>
+    name !== "lying-disk" && ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS, ...STALL_KINDS].includes(name),
 );

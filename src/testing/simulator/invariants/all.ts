@@ -49,6 +49,8 @@ import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
 import { producerIdBlocks, topicIds } from "./ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
+import { lateResponseTolerated, stalledDiskYields } from "./failover.js";
+import { reportsExplained } from "./self-reports.js";
 import { shareLock, shareSettled } from "./share-groups.js";
 
 export const INVARIANTS: readonly Invariant[] = [
@@ -71,6 +73,7 @@ export const INVARIANTS: readonly Invariant[] = [
   readsLeased,
   leasesExclusive,
   slowKeepsLeaders,
+  lateResponseTolerated,
   brokerEpoch,
   partitionEpochs,
   oneLeaderPerEpoch,
@@ -109,6 +112,8 @@ export const INVARIANTS: readonly Invariant[] = [
   leadersSettle,
   pressureSpares,
   emptyDiskFollows,
+  stalledDiskYields,
+  reportsExplained,
 ];
 
 /** For `Parts.invariants` of a run. */

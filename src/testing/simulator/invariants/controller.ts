@@ -197,7 +197,7 @@ export const slowKeepsLeaders: Invariant = {
       const isNew = decidedMs - (electedMs.get(term) ?? 0) < ANSWER_MS;
       const messages = arrived.get(`${controller} ${record.id}`) ?? [];
       const times = messages.filter(({ isPreVote }) => isNew || !isPreVote).map(({ atMs }) => atMs);
-      if (isHalfOpen([record.id, controller], decidedMs)) return;
+      if (isHalfOpen([record.id, controller], decidedMs)) return run.excuse?.("half-open-connection", record.id);
       const signs = times.filter((atMs) => atMs > decidedMs - silentMs && atMs < decidedMs - UNREAD_MS);
       const [first = 0, last = 0] = [signs[0], signs.at(-1)];
       if (last - first >= APART_MS)

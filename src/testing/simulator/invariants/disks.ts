@@ -203,7 +203,8 @@ const DECIDED_MS = 5_000;
 
 /**
  * This is checked on each replica, also on followers, whose deletions no client sees. Topics that clients or share
- * coordinators delete records of, or that have a retention of their own, are left out.
+ * coordinators delete records of, or that have a retention of their own, are left out. It applies to every plan,
+ * because other invariants accept that records below a leader's log start offset are gone.
  */
 export const pressureSpares: Invariant = {
   name: "pressure-spares",
@@ -211,7 +212,7 @@ export const pressureSpares: Invariant = {
   says: "Records are deleted before their time only on a disk that is near its reserve, only if they are committed, and never of internal or compacted topics, or of those that say `keep`.",
   watch(run, { room, brokers }, violate) {
     const { topics, settings } = run.plan;
-    if (!room.isActive || BROKER_RETENTION.some((name) => name in settings)) return;
+    if (BROKER_RETENTION.some((name) => name in settings)) return;
     const planned = new Map(topics.map(({ name, configs }) => [name, configs]));
     const deletes = (configs: TopicPlan["configs"]) =>
       (configs[UNDER_PRESSURE] ?? settings[UNDER_PRESSURE]) === "delete";

@@ -154,21 +154,25 @@ export const laggardsLeave: Invariant = {
   },
 };
 
-/** A replica with a new disk, or that has reported lost records, is no longer eligible. */
+/** A replica is no longer eligible once it has reported a new disk or lost records that an injected fault explains. */
 export const minIsr: Invariant = {
   name: "min-isr",
   source: "KIP-966",
   says: "While the ISR is smaller than `min.insync.replicas`, replicas that leave it remain eligible to lead, and the high watermark does not advance.",
-  watch(run, { metadata, controllers, brokers }, violate) {
+  watch(run, { metadata, controllers, brokers, injected }, violate) {
     metadata.onRow.on(({ topic, before, change, members, position, image }) => {
-      if (change.unclean) return;
+      if (change.unclean && run.uncleanlyLed.has(`${topic}-${before.index}`)) return;
       const had = [...before.isr, ...before.elr];
       const has = [...change.isr, ...change.elr];
       const least = Math.min(minIsrOf(run.cluster, image, topic, members), had.length);
       if (has.length >= least) return;
       const excused = had
         .filter((id) => !has.includes(id))
-        .every((id) => controllers.renewed.has(id) || controllers.hasLost(id, before));
+        .every(
+          (id) =>
+            (controllers.renewed.has(id) || controllers.hasLost(id, before)) &&
+            injected.explainsLoss(id, topic, before),
+        );
       if (!excused)
         violate(
           `${topic}-${before.index} at ${position}: ISR and ELR go from ${had.join(", ")} to ${has.join(", ") || "none"}, at least ${least} are required`,

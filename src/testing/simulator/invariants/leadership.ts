@@ -1,6 +1,7 @@
 /** Invariants of who may lead a partition, and in which epoch. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { partitionsOf } from "../controllers.js";
+import { isUncleanEnabled } from "../health.js";
 import { getOrInsert } from "../maps.js";
 import type { Invariant } from "./invariant.js";
 
@@ -98,11 +99,7 @@ export const leaderInIsrOrElr: Invariant = {
       const eligible =
         before.isr.includes(leader) || before.elr.includes(leader) || members.removing.length < before.removing.length;
       if (!eligible && !change.unclean) return report(`broker ${leader} is elected, but was in neither: ${sets}`);
-      const allowed =
-        image.config("topic", topic).get("unclean.leader.election.enable") ??
-        image.config("broker", "").get("unclean.leader.election.enable") ??
-        run.plan.settings["unclean.leader.election.enable"];
-      if (!change.unclean || allowed === "true" || controllers.uncleanAsked) return;
+      if (!change.unclean || isUncleanEnabled(run.plan, image, topic) || controllers.uncleanAsked) return;
       if (before.isr.length + before.elr.length > 0)
         return report(`broker ${leader} is elected uncleanly, which was not enabled: ${sets}`);
       const endOf = (id: number) => ends.get(`${before.topicId}/${before.index}/${id}`) ?? { lastEpoch: -1, end: -1 };

@@ -2,11 +2,12 @@
 import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
 import { MEMBERS } from "../cluster/ensemble-member.js";
-import { FAULT_INJECTORS, SWARM_KINDS, ZOOKEEPER_KINDS, NAMES_SILENT } from "../faults/fault-injectors.js";
+import { FAULT_INJECTORS, STALL_KINDS, SWARM_KINDS, ZOOKEEPER_KINDS, NAMES_SILENT } from "../faults/fault-injectors.js";
 import { logUniform } from "../faults/fault-injector.js";
 import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan.js";
 import { drawDisks, type DrawnDisks } from "./draw-disks.js";
 import { type Extra, withExtras } from "./draw-extras.js";
+import { withDistantNode } from "./draw-hardware.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./draw-settings.js";
 import { drawTransactions } from "./draw-transactions.js";
 import { SeededRandom } from "../../sim-host/seeded-random.js";
@@ -28,7 +29,10 @@ export interface DrawOptions {
 const FIRST_FAULT_MS = 4_000; // usually: after the cluster is founded
 const CORE_MS = 45_000;
 const HEALED_MS = 60_000;
-const RESTART_MS: readonly number[] = [30, 800];
+/** Shares of the seeds of a swarm. */
+const WITH_DISTANT_NODE = 0.25;
+const WITH_STALLS = 0.25;
+export const RESTART_MS: readonly number[] = [30, 800];
 
 export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan {
   const seeded = SeededRandom.from(seed).fork("plan");
@@ -72,7 +76,13 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     faults: options.faults === "none" ? [] : drawFaults(seeded.fork("faults"), ids, faultsMs, options, disks),
   };
   const isSwarm = (options.faults ?? "swarm") === "swarm";
-  return withExtras(seeded.fork("extras"), plan, options.extras ?? (isSwarm ? "swarm" : []));
+  const hardware = seeded.fork("hardware");
+  const isUnequal = isSwarm && nodes >= 3 && hardware.chance(WITH_DISTANT_NODE);
+  return withExtras(
+    seeded.fork("extras"),
+    isUnequal ? withDistantNode(hardware, plan) : plan,
+    options.extras ?? (isSwarm ? "swarm" : []),
+  );
 }
 
 /** Limits for all producers of a plan together, per second: more batches take time and find little more, fewer records test little. */
@@ -81,7 +91,7 @@ const RECORDS_LEAST = 50;
 const BATCH_MAX_BYTES = 8_000;
 
 /** Defaults that would only take time. */
-const PLAIN_SETTINGS: Plan["settings"] = {
+export const PLAIN_SETTINGS: Plan["settings"] = {
   "offsets.topic.num.partitions": "4",
   "group.initial.rebalance.delay.ms": "0",
 };
@@ -255,14 +265,17 @@ function drawFaults(
         ? []
         : [...drawKinds(seeded.fork("kinds"), others), ...(isUnnamed ? [NAMES_SILENT] : [])];
   const ofDisks = seeded.fork("disks");
+  const stalls = seeded.fork("stalls");
+  const hasStalls = typeof wanted !== "object" && !disks.isAlone && stalls.chance(WITH_STALLS);
   return [
+    ...drawTimes(stalls, hasStalls ? stalls.shuffled(STALL_KINDS) : [], { ids, faultsMs, everyMs: 8_000 }),
     ...drawTimes(seeded, kinds, { ids, faultsMs, everyMs: logUniform(seeded.fork("pace"), 700, 7_000) }),
     ...drawTimes(ofDisks, disks.kinds, { ids, faultsMs, everyMs: logUniform(ofDisks.fork("pace"), 3_000, 15_000) }),
   ].sort((a, b) => a.atMs - b.atMs);
 }
 
 /** @param everyMs typical time between faults */
-function drawTimes(
+export function drawTimes(
   seeded: SeededRandom,
   kinds: readonly string[],
   { ids, faultsMs, everyMs }: { readonly ids: readonly number[]; readonly faultsMs: number; readonly everyMs: number },

@@ -42,6 +42,8 @@ const CLIENTS = {
     recordBytes: whole(1),
     /** Between batches of one partition. */
     everyMs: ms(1),
+    /** Exactly every `everyMs`, without the random pauses in which a slow follower could catch up. */
+    steady: optional(flag),
     inFlight: whole(1),
     requestTimeoutMs: ms(1),
     /** Interval of metadata refreshes, like metadata.max.age.ms; left out: only after errors. */
@@ -228,15 +230,36 @@ export type TopicPlan = ReturnType<typeof TOPIC>;
 const version: Field<1> = (value, at) =>
   value === 1 ? 1 : refuse(value, at, "must be 1, the only version that this build supports");
 
+const node: Field<number> = (value, at, around) => whole(1, around.nodes)(value, at, around);
+
+/** Of one node, from `fromMs` until the cluster has recovered from all faults. */
+const HARDWARE = object({
+  node,
+  fromMs: ms(0),
+  /** Of its links to the other nodes. */
+  roundTripMs: optional(ms(0)),
+  bytesPerSecond: optional(whole(1, 2 ** 40)),
+  /** Added to every fsync. */
+  syncDelayMs: optional(ms(0)),
+});
+
 export const PLAN = {
   version,
   seed: text,
   /** With ids 1 to n on machines "n1" to "nn": brokers that are controllers too, where a quorum coordinates them. */
   nodes: whole(1, NODES_MAX),
+  /** Only the first so many nodes are controllers too; all if left out. */
+  voters: optional(node),
   /** A Raft quorum of the nodes if left out. With ZooKeeper, its ensemble runs on machines "z1" to "z3". */
   coordination: optional(oneOf("raft", "zookeeper")),
   /** Virtual time with any faults; then a healthy core must work without the rest; then all faults end. */
-  phases: object({ faultsMs: ms(0), coreMs: ms(0), healedMs: ms(0) }),
+  phases: object({
+    faultsMs: ms(0),
+    coreMs: ms(0),
+    healedMs: ms(0),
+    /** Once the cluster is healthy, preferred replicas must lead within this time; not checked if left out. */
+    balancedMs: optional(ms(0)),
+  }),
   /** Nodes that must work alone in the second phase: a majority of the voters. */
   core: ids,
   /** Settings of every node, by Kafka's names. */
@@ -247,6 +270,9 @@ export const PLAN = {
   restartMs: optional(list(ms(0))),
   /** Size of the files that nodes delete when a disk is full; none if left out. */
   ballastBytes: optional(whole(0, 2 ** 24)),
+  hardware: optional(list(HARDWARE)),
+  /** Unused topics with large settings add about this much to the metadata. */
+  metadataBytes: optional(whole(0, 2 ** 24)),
   topics: list(TOPIC),
   clients: list(client),
   /** By time. */

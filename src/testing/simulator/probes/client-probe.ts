@@ -7,7 +7,9 @@ import { ProduceResponse } from "../../../protocol/wire/messages/00-produce.js";
 import { FetchResponse } from "../../../protocol/wire/messages/01-fetch.js";
 import { OffsetFetchResponse } from "../../../protocol/wire/messages/09-offset-fetch.js";
 import { DeleteRecordsResponse } from "../../../protocol/wire/messages/21-delete-records.js";
-import { decodeResponse, FrameSplitter } from "../../../protocol/wire/frame.js";
+import { ElectLeadersRequest } from "../../../protocol/wire/messages/43-elect-leaders.js";
+import { decodeRequestHeader, decodeResponse, FrameSplitter } from "../../../protocol/wire/frame.js";
+import { Reader } from "../../../protocol/wire/schema.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
 import type { ObservedConnection } from "../../sim-host/observer.js";
 import { getOrInsert } from "../maps.js";
@@ -17,6 +19,7 @@ import { SHARE_APIS, type ShareProbe, type ShareResponse } from "./share-probe.j
 const WATCHED: ReadonlySet<number> = new Set(
   [ProduceResponse, FetchResponse, OffsetFetchResponse, DeleteRecordsResponse].map(({ key }) => key),
 );
+const UNCLEAN = 1; // as an election type
 const FRAME_MAX_BYTES = 256 << 20;
 
 interface Asked {
@@ -79,6 +82,7 @@ class Line {
 }
 
 export class ClientProbe {
+  readonly onUncleanAsked = new Listeners<{ readonly node: number }>();
   readonly onAcknowledged = new Listeners<AcknowledgedBatch>();
   /** A Produce request that will be answered has arrived. */
   readonly onProduce = new Listeners<{ readonly call: object }>();
@@ -108,6 +112,7 @@ export class ClientProbe {
           acks: -1,
           share: this.shares.asked(node, connection, frame),
         });
+      if (api === ElectLeadersRequest.key && electionTypeOf(frame) === UNCLEAN) this.onUncleanAsked.emit({ node });
       if (!WATCHED.has(api)) continue;
       const acks = api === ProduceResponse.key ? acksOf(view, version) : -1;
       if (acks === 0) continue; // no response
@@ -210,4 +215,9 @@ function acksOf(frame: Buffer, version: number): number {
     at += 1 + Math.max(0, length - 1);
   } else at += 2 + Math.max(0, frame.readInt16BE(at));
   return at + 2 <= frame.length ? frame.readInt16BE(at) : 0;
+}
+
+function electionTypeOf(frame: Uint8Array): number {
+  const { apiVersion, bytes } = decodeRequestHeader(frame);
+  return ElectLeadersRequest.read(new Reader(frame.subarray(bytes)), apiVersion).electionType;
 }

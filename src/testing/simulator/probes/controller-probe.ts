@@ -60,7 +60,7 @@ export class ControllerProbe {
     readonly bytes: Uint8Array | null;
   }>();
   readonly #asks: IsrRequest[] = [];
-  /** An unclean election was requested. */
+  /** A client has requested an unclean election. */
   uncleanAsked = false;
   /** Brokers that give up leadership, according to their last heartbeats. */
   readonly yielding = new Set<number>();
@@ -131,8 +131,6 @@ export class ControllerProbe {
         return;
       case "admin":
         if ("position" in message) this.onAnswered.emit({ from, to, position: Number(message.position) });
-        else if (message.command.kind === "elect-leaders" && message.command.type === "unclean")
-          this.uncleanAsked = true;
         return;
       case "confirm":
         if (!("ok" in message)) return this.onConfirm.emit({ broker: from, controller: to, call: id, stands: null });

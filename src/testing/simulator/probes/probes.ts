@@ -11,6 +11,7 @@ import { METHOD as RAFT } from "../../../controller/raft/wire.js";
 import type { FileContent, SyncSnapshot } from "../../sim-host/file-content.js";
 import type { Observer, DiskIdentity, ObservedLife, ObservedConnection } from "../../sim-host/observer.js";
 import { type SimNode, absolute, BROKER_PORT, DATA } from "../cluster/node.js";
+import { isUncleanEnabled } from "../health.js";
 import { count } from "../maps.js";
 import type { Run } from "../run.js";
 import { BrokerProbe } from "./broker-probe.js";
@@ -18,6 +19,7 @@ import { ClientProbe } from "./client-probe.js";
 import { ControllerProbe } from "./controller-probe.js";
 import { DecisionProbe } from "./decision-probe.js";
 import { type FailedSync, FailedSyncs } from "./failed-syncs.js";
+import { InjectedFaults } from "./injected-faults.js";
 import { LogProbe } from "./log-probe.js";
 import { MetadataProbe } from "./metadata-probe.js";
 import { isHello, isPreVote } from "./raft-message.js";
@@ -36,7 +38,7 @@ interface Watched {
   readonly quorumFolder: string;
 }
 
-export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe };
+export type Probes = ReturnType<typeof bareProbes> & { readonly room: RoomProbe; readonly injected: InjectedFaults };
 
 /** Probes without an observer, for tests that feed them directly. */
 export function bareProbes(coordination: "raft" | "zookeeper" = "raft") {
@@ -92,7 +94,11 @@ export class ProbeObserver implements Observer {
     private readonly onError: (error: unknown) => void,
   ) {
     const bare = bareProbes(run.plan.coordination);
-    this.probes = { ...bare, room: new RoomProbe(run, bare.raft) };
+    this.probes = {
+      ...bare,
+      room: new RoomProbe(run, bare.raft),
+      injected: new InjectedFaults(run, bare.logs, bare.isNonDurable),
+    };
     const { raft, logs, metadata, controllers } = this.probes;
     for (const node of run.cluster.nodes) {
       const { disk, name } = node.machine;
@@ -108,20 +114,36 @@ export class ProbeObserver implements Observer {
       const node = raft.nodes.get(by);
       if (node !== undefined) raft.fedUpTo(node, position);
     });
-    metadata.onRow.on(({ topic, before, change, members }) => {
+    this.probes.clients.onUncleanAsked.on(() => void (controllers.uncleanAsked = true));
+    this.probes.onSyncFailed.on(({ node }) => run.excuse?.("failed-fsync", node));
+    /** By partition: its ISR and ELR when they last had a member. */
+    const lastEligible = new Map<string, readonly number[]>();
+    metadata.onRow.on(({ topic, before, change, members, image }) => {
+      const key = `${before.topicId}/${before.index}`;
+      if (before.isr.length + before.elr.length > 0) lastEligible.set(key, [...before.isr, ...before.elr]);
+      // The controller's flag alone excuses nothing: the election was allowed, or faults hit every eligible replica.
+      const hasLost = (id: number) => this.probes.injected.explainsLoss(id, topic, before);
+      const isExplained =
+        change.unclean &&
+        (controllers.uncleanAsked ||
+          isUncleanEnabled(run.plan, image, topic) ||
+          (lastEligible.get(key) ?? before.replicas).every(hasLost));
       // A reassignment removed the only undamaged replicas, because the disks of the others were damaged after their last fetch: the controller cannot know that.
       const isLeft = (id: number) => run.isDamaged(id);
       const leftToDamage =
         members.replicas.length < before.replicas.length &&
         [...change.isr, ...change.elr].every(isLeft) &&
         ![...before.isr, ...before.elr].every(isLeft);
-      if (!change.unclean && !leftToDamage) return;
+      if (!isExplained && !leftToDamage) return;
       logs.partition(before.topicId, topic, before.index).unclean = true;
+      run.excuse?.("unclean-election", key);
       run.uncleanlyLed.add(`${topic}-${before.index}`);
     });
     this.probes.brokers.onMark.on(({ replica: { facts } }) => run.highestStarts.set(facts.name, facts.start));
     logs.onFirstWritten.on(({ replica }) => {
-      if (this.probes.isNonDurable(replica.facts.topic)) replica.facts.nonDurable = true;
+      if (!this.probes.isNonDurable(replica.facts.topic)) return;
+      replica.facts.nonDurable = true;
+      run.excuse?.("non-durable-topic", replica.facts.name);
     });
     run.sim.scheduler.observer = this;
   }

@@ -33,6 +33,8 @@ interface Lane {
   /** Something of this identity was acknowledged here: the leader knows the producer. */
   known: boolean;
   pumping: boolean;
+  /** True time of the latest acknowledgement. */
+  acknowledgedMs: number;
 }
 
 interface Identity {
@@ -69,7 +71,15 @@ export class Producer implements Actor {
   async run(): Promise<void> {
     await this.#view.learn();
     for (const partition of this.#view.partitions(this.plan.topic))
-      this.#lanes.push({ partition, queue: [], last: null, sequence: 0, known: false, pumping: false });
+      this.#lanes.push({
+        partition,
+        queue: [],
+        last: null,
+        sequence: 0,
+        known: false,
+        pumping: false,
+        acknowledgedMs: -Infinity,
+      });
     await this.#renew();
     for (const lane of this.#lanes) this.#tick(lane);
     if (this.plan.looksEveryMs !== undefined) await this.#look(this.plan.looksEveryMs);
@@ -94,6 +104,12 @@ export class Producer implements Actor {
           flight.state === "in-flight" ? "info" : outcomeOfAll(flight.write),
           "its producer died",
         );
+  }
+
+  /** @returns a partition in which it has had no acknowledgement since then; null if there is none */
+  unwrittenSince(sinceMs: number): string | null {
+    if (this.#lanes.length === 0) return this.plan.topic;
+    return this.#lanes.find(({ acknowledgedMs }) => acknowledgedMs < sinceMs)?.partition.text ?? null;
   }
 
   get pending(): string | null {
@@ -164,7 +180,8 @@ export class Producer implements Actor {
       lane.queue.push(this.#batch(lane, identity));
       this.#pump(lane);
     }
-    world.clock.after(draws.around(this.plan.everyMs, this.plan.everyMs * 10), () => this.#tick(lane));
+    const { everyMs, steady = false } = this.plan;
+    world.clock.after(steady ? everyMs : draws.around(everyMs, everyMs * 10), () => this.#tick(lane));
   }
 
   #batch(lane: Lane, { writer, producer }: Identity): Flight {
@@ -246,6 +263,7 @@ export class Producer implements Actor {
     context.tally(outcome);
     if (outcome === "ok") {
       lane.known = true;
+      lane.acknowledgedMs = context.nowMs();
       this.#end(lane, flight, "ok", "", offset);
       return this.#pump(lane);
     }

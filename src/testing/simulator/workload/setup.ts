@@ -15,6 +15,17 @@ const ASK_MS = 5_000;
 const RETRY_MS = 300;
 const GROUP = 32; // as a resource type
 
+/** Topics whose settings take about so many bytes of metadata. No throttle rate is set, so the list has no effect. */
+export function fillerTopics(bytes: number): readonly TopicPlan[] {
+  const replicas = Array.from({ length: 1_500 }, (_, i) => `${100_000_000 + i}:100000000`).join();
+  return Array.from({ length: Math.round(bytes / replicas.length) }, (_, i) => ({
+    name: `filler-${i + 1}`,
+    partitions: 1,
+    replicas: 1,
+    configs: { "leader.replication.throttled.replicas": replicas },
+  }));
+}
+
 export class Setup implements Actor {
   #left: readonly TopicPlan[];
   #groups: readonly ShareGroupPlan[];

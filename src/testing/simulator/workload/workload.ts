@@ -22,7 +22,7 @@ import { GroupMember } from "./group-member.js";
 import { Onlooker } from "./onlooker.js";
 import { Producer } from "./producer.js";
 import { Reader } from "./reader.js";
-import { Setup } from "./setup.js";
+import { fillerTopics, Setup } from "./setup.js";
 import { Reassigner } from "./reassigner.js";
 import { Registrar } from "./registrar.js";
 import { ShareMember } from "./share-member.js";
@@ -88,7 +88,11 @@ export class Workload {
       if (client !== undefined) this.#died(client, halt.cause);
     };
     const shareGroups = plan.clients.filter((client) => client.kind === "share-group");
-    this.#add("setup", NEWEST, (body) => new Setup(body, plan.topics, shareGroups));
+    this.#add(
+      "setup",
+      NEWEST,
+      (body) => new Setup(body, [...plan.topics, ...fillerTopics(plan.metadataBytes ?? 0)], shareGroups),
+    );
     for (const client of plan.clients) this.#addPlanned(client);
   }
 
@@ -114,6 +118,15 @@ export class Workload {
       const { process } = last;
       if (process !== null) sim.at(sim.nowMs, () => sim.machine(last.name).crash(process));
     }
+  }
+
+  /** @returns the first producer with acks=all that has not written to all its partitions since then, or null */
+  unwrittenSince(sinceMs: number): string | null {
+    for (const { name, actor } of this.#clients) {
+      const partition = actor instanceof Producer && actor.plan.acks === -1 ? actor.unwrittenSince(sinceMs) : null;
+      if (partition !== null) return `${name} gets no acknowledgement for ${partition}`;
+    }
+    return null;
   }
 
   /** The first client that has begun something without an outcome yet, or the final read. */

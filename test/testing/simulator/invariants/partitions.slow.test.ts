@@ -39,6 +39,7 @@ import {
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "../../../../src/testing/simulator/invariants/isr.js";
 import { producerIdBlocks, topicIds } from "../../../../src/testing/simulator/invariants/ids.js";
 import { producerState, sequencesContiguous } from "../../../../src/testing/simulator/invariants/producers.js";
+import { reportsExplained } from "../../../../src/testing/simulator/invariants/self-reports.js";
 import type { Invariant } from "../../../../src/testing/simulator/invariants/invariant.js";
 import type { TopicPlan } from "../../../../src/testing/simulator/plan/plan.js";
 import type { Hello } from "../../../../src/controller/raft/wire.js";
@@ -391,6 +392,7 @@ describe("metadata", () => {
     stage.metadata(...BROKERS, MADE);
     tellRow(stage, next);
     expect(mayLose()).toEqual([false, false]);
+    stage.probes.clients.onUncleanAsked.emit({ node: 1 });
     tellRow(stage, { ...next, unclean: true });
     expect(mayLose()).toEqual([true, false]);
   });
@@ -445,6 +447,45 @@ describe("metadata", () => {
     stage.append(1, [{ offset: 0 }]);
     stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1] }, { epoch: 0, highWatermark: 0, isr: [1] });
     expect(stage.violations).toEqual(one);
+  });
+
+  test.each([
+    ["killed", one],
+    ["power-lost", one],
+    ["bit-flipped", []],
+  ])("a reported loss of durable records needs a fault that destroys them: %s", (effect, violations) => {
+    for (const invariant of [minIsr, reportsExplained]) {
+      const stage = new Stage(invariant);
+      stage.metadata(...BROKERS, MADE, changed({ isr: [1, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+      for (const node of all) stage.append(node, [{ offset: 0 }]);
+      stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1, 3] });
+      stage.sim.tookEffect("disk-wiped", "n2");
+      stage.sim.tookEffect(effect, "n3");
+      stage.probes.controllers.onRegister.emit({ from: 3, ask: { ...ASK, lost: [{ topicId, partition: 0 }] } });
+      tellRow(stage, { isr: [1], leader: 1, leaderEpoch: 0, partitionEpoch: 2 });
+      expect(stage.violations).toEqual(violations);
+    }
+  });
+
+  test.each([
+    [[], []],
+    [["n1"], []],
+    [["n1", "n3"], ["t-0"]],
+  ])("an unclean election is an excuse only if faults hit every eligible replica: %j", (wiped, excused) => {
+    const stage = new Stage(minIsr);
+    stage.metadata(...BROKERS, MADE, changed({ isr: [1, 3], leader: 1, leaderEpoch: 0, partitionEpoch: 1 }));
+    for (const node of all) stage.append(node, [{ offset: 0 }]);
+    stage.mark(1, { epoch: 0, highWatermark: 1, isr: [1, 3] });
+    stage.sim.tookEffect("disk-wiped", ...wiped);
+    tellRow(stage, { isr: [2], leader: 2, leaderEpoch: 1, partitionEpoch: 2, unclean: true });
+    expect([...stage.run.uncleanlyLed]).toEqual(excused);
+  });
+
+  test("reports-explained: a broker hands over leadership although its disk is fine", () => {
+    const stage = new Stage(reportsExplained);
+    stage.sim.tookEffect("disk-stalled", "n1");
+    for (const from of [1, 2]) stage.probes.controllers.onHeartbeat.emit({ from, applied: 0n, ends: [], yields: true });
+    expect(stage.violations).toEqual([expect.stringContaining("broker 2")]);
   });
 
   test("topic-ids: used again, or a name twice", () => {

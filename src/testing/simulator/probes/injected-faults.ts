@@ -1,0 +1,63 @@
+/**
+ * What the fault injector has done to each node, according to the simulated machines. A node's report of lost records
+ * or of a bad disk excuses nothing unless a fault recorded here explains it.
+ */
+import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { Excuse } from "../excuses.js";
+import { getOrInsert } from "../maps.js";
+import type { Run } from "../run.js";
+import type { LogProbe } from "./log-probe.js";
+import type { PartitionFacts } from "./partition-facts.js";
+
+const DESTRUCTIVE = ["bit-flipped", "disk-wiped", "volume-replaced", "volume-failed", "sync-failed", "sync-lied"];
+const IO_ERRORS = [...DESTRUCTIVE, "write-failed", "read-failed"];
+const CRASHES = ["killed", "power-lost", "write-failed", "read-failed"];
+/** A disk call also takes long if the thread that awaits it does not run. */
+const DELAYS = ["disk-stalled", "disk-slow", "call-slow", "frozen", "busy"];
+
+export class InjectedFaults {
+  /** The nodes that have ever stored a batch of each partition. */
+  readonly #holders = new Map<PartitionFacts, Set<number>>();
+
+  constructor(
+    private readonly run: Run,
+    private readonly logs: LogProbe,
+    private readonly isNonDurable: (topic: string) => boolean,
+  ) {
+    logs.onAdded.on(({ replica }) => void getOrInsert(this.#holders, replica.facts, () => new Set()).add(replica.node));
+  }
+
+  explainsLoss(node: number, topic: string, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): boolean {
+    const facts = this.logs.partitions.get(`${topicId}/${index}`);
+    if (this.run.isDamaged(node) || this.#had(node, DESTRUCTIVE)) return this.#grant("lost-records", node, true);
+    // The topic was created while the node was down or starting, or just before a crash.
+    if (facts === undefined || facts.committedEnd === 0 || this.#holders.get(facts)?.has(node) !== true)
+      return this.#grant("log-never-written", node, true);
+    // Recovery cannot tell the offset gaps of compacted batches that it never synced from corruption.
+    if (facts.compacted && this.#had(node, CRASHES)) return this.#grant("compacted-tail", node, true);
+    const lostCache = (facts.nonDurable || this.isNonDurable(topic)) && this.#had(node, ["power-lost"]);
+    return this.#grant("lost-records", node, lostCache);
+  }
+
+  explainsOfflineDirectory(node: number): boolean {
+    return this.#grant("offline-directory", node, this.run.isDamaged(node) || this.#had(node, IO_ERRORS));
+  }
+
+  explainsHangingDisk(node: number): boolean {
+    const isSlow =
+      this.run.cluster.node(node).machine.disk.syncDelayMs > 0 ||
+      (this.run.plan.hardware ?? []).some((one) => one.node === node && (one.syncDelayMs ?? 0) > 0);
+    return this.#grant("slow-disk", node, isSlow || this.#had(node, DELAYS));
+  }
+
+  /** At any earlier time: a node keeps the marker of a loss across restarts, and may find corruption much later. */
+  #had(node: number, effects: readonly string[]): boolean {
+    const { name } = this.run.cluster.node(node).machine;
+    return effects.some((effect) => this.run.sim.effectsAt.has(`${name} ${effect}`));
+  }
+
+  #grant(excuse: Excuse, node: number, isExplained: boolean): boolean {
+    if (isExplained) this.run.excuse?.(excuse, node);
+    return isExplained;
+  }
+}

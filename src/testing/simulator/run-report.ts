@@ -1,0 +1,18 @@
+/** Prepares the log lines and the counters of a run for its result. */
+import type { TraceLine } from "../sim-host/trace.js";
+import { count } from "./maps.js";
+
+const LINES_MAX = 60; // of each node, in the timeline of a violation
+
+/** The newest lines of each place, by time. */
+export function timeline(all: readonly TraceLine[]): readonly string[] {
+  const counts = new Map<string, number>();
+  const newest = [...all].reverse().filter(({ where }) => count(counts, where) <= LINES_MAX);
+  return newest
+    .reverse()
+    .map(({ atMs, where, text }) => `${(atMs / 1000).toFixed(3).padStart(9)} s  ${where.padEnd(4)} ${text}`);
+}
+
+export function sorted(counts: ReadonlyMap<string, number>): { readonly [name: string]: number } {
+  return Object.fromEntries([...counts].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
