@@ -9,6 +9,7 @@ export interface Mutant {
   readonly seenBy: readonly string[];
   /** In plans/, without its ending; null: the swarm's seeds. */
   readonly plan: string | null;
+  readonly narrow: string | null;
   readonly files: ReadonlyMap<string, readonly Hunk[]>;
 }
 

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 
-/** @typedef {{ readonly name: string, readonly breaks: string, readonly seenBy: readonly string[], readonly plan: string | null, readonly files: ReadonlyMap<string, readonly Hunk[]> }} Mutant */
+/** @typedef {{ readonly name: string, readonly breaks: string, readonly seenBy: readonly string[], readonly plan: string | null, readonly narrow: string | null, readonly files: ReadonlyMap<string, readonly Hunk[]> }} Mutant */
 /** @typedef {{ readonly before: string, readonly after: string }} Hunk */
 
 export class PatchError extends Error {
@@ -43,7 +43,14 @@ export function parsePatch(name, text) {
   for (const path of files.keys())
     if (!path.startsWith("src/") || /^src\/testing\/sim(-host|ulator)\//.test(path))
       fail(`${name} changes ${path}: mutants break what is simulated, not the simulator`);
-  return { name, breaks: head("Breaks"), seenBy: head("Seen by").split(", "), plan: said("Played on"), files };
+  return {
+    name,
+    breaks: head("Breaks"),
+    seenBy: head("Seen by").split(", "),
+    plan: said("Played on"),
+    narrow: said("Narrow profile"),
+    files,
+  };
 }
 
 /** Lines that a mutant adds or takes away, whichever are more, over all its files. */

@@ -9,6 +9,7 @@
 // --jobs J     processes at once (one a core at most)         --src DIR   another folder than this one's that holds src/
 // --no-quiet   without the run without faults                 --short MS  of faults in each seed, and no more events than a small one needs
 // --clients    judged by what clients see alone               --for S     no seed is begun after so many seconds; who is left then has not been missed
+// --narrow P   random narrow plans of this profile, or of "all" in turn, instead of full plans or the mutant's own
 //
 // Where the unchanged build fails on the same seed too, only another rule, one that is meant to see the mutant, counts; else the seed is passed by, and told.
 import { createHash } from "node:crypto";
@@ -19,6 +20,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { Players } from "../swarm/players.mjs";
 import { Builder } from "./build.mjs";
+import { examineByTests, isSeenByTests } from "./by-test.mjs";
 import { PatchError, readMeasured, readMutants } from "./patch.mjs";
 
 const HERE = dirname(fileURLToPath(import.meta.url));
@@ -40,6 +42,7 @@ const { values: flags, positionals: names } = parseArgs({
     src: { type: "string", default: ROOT },
     json: { type: "boolean", default: false },
     "no-quiet": { type: "boolean", default: false },
+    narrow: { type: "string" },
     short: { type: "string" },
     list: { type: "boolean", default: false },
     clients: { type: "boolean", default: false },
@@ -122,6 +125,10 @@ async function examine(mutant) {
   const on = stageOf(mutant);
   let broken = null;
   try {
+    if (isSeenByTests(mutant)) {
+      const verdict = await examineByTests(ROOT, resolve(flags.src), mutant);
+      return { ...result, verdict, rule: seenBy[0], realMs: Date.now() - begunMs };
+    }
     broken = playersOf(builder.mutant(mutant), 1);
     const quiet = quietSeed === null ? null : await play(broken, quietSeed, "none", on);
     if (quiet !== null)
@@ -162,7 +169,7 @@ async function findQuietSeed() {
 
 /** By which rule does the unchanged build fail on this seed, if it does? Asked once for each seed and state of the sources. */
 async function unchanged(seed, faults = "swarm", on = ON_RAFT) {
-  const where = [on.coordination, on.plan].filter((one) => one !== undefined && one !== null);
+  const where = [on.coordination, on.plan, on.narrow].filter((one) => one !== undefined && one !== null);
   const key = [`${seed} ${flags.short ?? ""}${flags.clients ? " clients" : ""}`, ...where].join(" ");
   const before = verdicts.byKey[key];
   if (before !== undefined) return before;
@@ -173,9 +180,9 @@ async function unchanged(seed, faults = "swarm", on = ON_RAFT) {
 }
 
 /** What is broken of the coordination by ZooKeeper is played on clusters that have it, and what has a plan of its own on that, with each seed anew. */
-function stageOf({ files, plan }) {
+function stageOf({ files, plan, narrow }) {
   const isOfZooKeeper = [...files.keys()].some((file) => file.startsWith("src/controller/zookeeper/"));
-  return { ...(isOfZooKeeper ? { coordination: "zookeeper" } : {}), plan };
+  return { ...(isOfZooKeeper ? { coordination: "zookeeper" } : {}), plan, narrow: flags.narrow ?? narrow };
 }
 
 function playersOf(folder, count) {
@@ -185,7 +192,7 @@ function playersOf(folder, count) {
 }
 
 /** @returns what it violates, or null. A process that dies or hangs violates "process" */
-async function play(by, seed, faults, { coordination, plan }) {
+async function play(by, seed, faults, { coordination, plan, narrow }) {
   const short = faults === "swarm" && plan === null ? flags.short : undefined;
   const options = {
     faults,
@@ -196,6 +203,7 @@ async function play(by, seed, faults, { coordination, plan }) {
     name: seed,
     seed,
     ...(faults === "swarm" && plan !== null ? { file: join(HERE, "plans", `${plan}.json`) } : { options }),
+    ...(faults === "swarm" && narrow ? { narrow } : {}),
     clients: flags.clients || faults === "none",
     ...(short === undefined ? {} : { maxEvents: SHORT_MAX_EVENTS }),
   });

@@ -1,4 +1,4 @@
-/** A few short runs of the whole cluster in the simulator. `.ci/run` plays 200 longer ones, by test/swarm/run.mjs. */
+/** A few short runs of the whole cluster in the simulator. `.ci/run` plays many more, by test/swarm/run.mjs. */
 import { expect, test } from "vitest";
 import { PARTS } from "../../src/testing/simulator/parts.js";
 import { drawPlan } from "../../src/testing/simulator/plan/draw.js";
