@@ -22,6 +22,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { followSecurity } from "./docs/runbook.mjs";
+import { helpText } from "./help-text.mjs";
 import { collectLogsUntilExit, recordOutput } from "./node-logs.mjs";
 
 const REPOSITORY = resolve(import.meta.dirname, "..");
@@ -315,7 +316,7 @@ const help = new Map();
 function helpOf(path) {
   const key = path.join(" ");
   if (!help.has(key)) {
-    const said = run(["node dist/main.js", ...path, "--help"].join(" ")).join("\n");
+    const said = helpText(clone, path);
     const section = (name) =>
       [...said.matchAll(new RegExp(`^${name}:\\n((?: .*\\n?)+)`, "gm"))].map(([, rows]) => rows).join("");
     help.set(key, {

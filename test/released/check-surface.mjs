@@ -9,6 +9,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { helpText } from "../help-text.mjs";
 import { collectLogsUntilExit, openLogFile, recordOutput } from "../node-logs.mjs";
 
 const port = 20192;
@@ -20,7 +21,7 @@ const kontiki = (...args) =>
   });
 
 function commands(path) {
-  const help = kontiki(...path, "--help");
+  const help = helpText(".", path);
   for (const [, flag] of help.matchAll(/^ {2}(?:-\w, )?(--[\w-]+)/gm)) lines.add(`option ${[...path, flag].join(" ")}`);
   for (const [, flag] of help.matchAll(/^ {2}--[\w-]+, (--[\w-]+)/gm)) lines.add(`option ${[...path, flag].join(" ")}`);
   const below = [...help.matchAll(/^(?!Options|Arguments|Examples)[A-Z][\w ,]*:\n((?: .*\n?)+)/gm)]
