@@ -25,6 +25,8 @@ const AT_ONCE = 2;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { work: { type: "string" } } });
 const rows = ROWS.filter(({ name }) => positionals.length === 0 || positionals.some((text) => name.includes(text)));
+for (const text of positionals)
+  if (!rows.some(({ name }) => name.includes(text))) throw new Error(`no row has "${text}" in its name`);
 const work = resolve(values.work ?? fs.mkdtempSync(join(tmpdir(), "kontiki-runners-")));
 if (values.work === undefined) process.on("exit", () => fs.rmSync(work, { recursive: true, force: true }));
 

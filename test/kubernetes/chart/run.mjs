@@ -30,8 +30,10 @@ const began = performance.now();
 const counts = { passed: 0, failed: 0, skipped: 0 };
 
 const only = process.argv.slice(2);
+const names = [];
 
 async function check(name, run) {
+  names.push(name);
   if (only.length > 0 && ![...only, "give the same bytes"].some((words) => name.includes(words))) return;
   let wrong;
   try {
@@ -51,6 +53,11 @@ async function check(name, run) {
 }
 
 function end() {
+  for (const words of counts.skipped === 0 ? only : [])
+    if (!names.some((name) => name.includes(words))) {
+      counts.failed++;
+      console.log(`FAILED: no check has "${words}" in its name`);
+    }
   console.log(
     `chart: ${counts.passed} checks passed, ${counts.failed} failed, ${counts.skipped} skipped, in ${Math.round((performance.now() - began) / 1000)} s`,
   );
