@@ -23,7 +23,14 @@ async function dev(nodes: number, restartAfter: string) {
   const kontiki = (line: string, input = "") =>
     spawnSync(process.execPath, [MAIN, ...line.split(" "), "--bootstrap", bootstrap], { encoding: "utf8", input });
   const registry = /^schema registry: (.+)$/m.exec(said)?.[1] ?? "";
-  return { port, registry, says, stop, kontiki, kill: (id: number) => process.kill(Number(pids[id - 1]), "SIGKILL") };
+  return {
+    port,
+    registry,
+    says,
+    stop,
+    kontiki,
+    kill: (id: number, signal = "SIGKILL") => process.kill(Number(pids[id - 1]), signal),
+  };
 }
 
 test("dev and status name the command that brings a killed node back, and it does", async () => {
@@ -56,4 +63,16 @@ test("the only node comes back by itself, with its records", async () => {
   expect(kontiki("produce kept --create", "after\n")).toMatchObject({ status: 0, stderr: "" });
   expect(kontiki("consume kept --no-follow").stdout).toBe("before\nafter\n");
   expect(await subjectsOf(registry)).toEqual(["kept-value"]);
+});
+
+test("revive resumes a paused node", async () => {
+  const { kontiki, kill } = await dev(1, "never");
+  kill(1, "SIGSTOP");
+  try {
+    expect(kontiki("revive")).toMatchObject({ status: 0, stdout: expect.stringContaining("node 1 was paused") });
+    await until(30_000, "the cluster is healthy", () => kontiki("status").status === 0);
+    expect(kontiki("revive").stdout).toBe("no node is down\n");
+  } finally {
+    kill(1, "SIGCONT");
+  }
 });

@@ -36,7 +36,7 @@ export interface ClusterOptions {
   readonly name?: string;
   /** Further addresses, for when the first broker is down. */
   readonly known?: readonly Address[];
-  /** The deadline of a request to a leader or to a broker by its id. Left out: that of the first connection. */
+  /** The timeout of a request to a leader or to a broker by its id. Left out: that of the first connection. */
   readonly requestMs?: number;
 }
 
@@ -210,7 +210,7 @@ export class ClusterClient {
     attempt: () => Promise<T>,
   ): Promise<T> {
     let [tries, absent] = [0, 0];
-    return retryFor(this.clock, LONG, async () => {
+    return retryFor(this.clock, { ...LONG, isTransfer: true }, async () => {
       if (tries++ > 0) {
         const [found] = await this.lookUp([topic], 0);
         const error = errorName(found?.errorCode ?? -1);

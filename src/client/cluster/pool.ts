@@ -73,17 +73,24 @@ export class ConnectionPool {
   }
 }
 
-/** The connections of one piece of work. Only `reach` and `end` are for its owner; KafkaClient calls the rest. */
+/** The connections of one piece of work. Only `reach`, `transferMs` and `end` are for its owner; KafkaClient calls the rest. */
 export class Lease implements ConnectionLease {
   readonly reach: Reach;
   readonly #held = new Set<KafkaClient>();
   #hasEnded = false;
+  /** `transferMs` of the connections that were given back. */
+  #transferMs = -Infinity;
 
   constructor(
     readonly pool: ConnectionPool,
     reach: Reach,
   ) {
     this.reach = { ...reach, lease: this };
+  }
+
+  /** When a slow transfer on any of its connections last advanced. */
+  get transferMs(): number {
+    return Math.max(this.#transferMs, ...Array.from(this.#held, ({ broker }) => broker.connection.transferMs));
   }
 
   /** Closes its clients. Requests in flight fail, and so does any further attempt to connect. */
@@ -120,6 +127,7 @@ export class Lease implements ConnectionLease {
   /** @returns false for a client that it does not hold */
   giveBack(client: KafkaClient): boolean {
     if (!this.#held.delete(client)) return false;
+    this.#transferMs = Math.max(this.#transferMs, client.broker.connection.transferMs);
     this.pool.put(client.address, client.broker);
     return true;
   }

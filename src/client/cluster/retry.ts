@@ -5,6 +5,8 @@ import { Retriable } from "./errors.js";
 export interface Patience {
   readonly forMs: number;
   readonly everyMs: number;
+  /** `forMs` counts from the first failure: a transfer that was interrupted late is retried like any other. */
+  readonly isTransfer?: boolean;
 }
 
 /** For work that runs for hours: longer than a node takes to restart, or a quorum to elect a leader. */
@@ -15,15 +17,16 @@ export const SHORT: Patience = { forMs: 5_000, everyMs: 100 };
 /** @throws the error of the last attempt once the time is over, or at once if it is not Retriable */
 export async function retryFor<T>(
   clock: Clock,
-  { forMs, everyMs }: Patience,
+  { forMs, everyMs, isTransfer = false }: Patience,
   attempt: () => Promise<T>,
   isHopeless: () => boolean = () => false,
 ): Promise<T> {
-  const untilMs = clock.nowMs() + forMs;
+  let untilMs = isTransfer ? null : clock.nowMs() + forMs;
   for (;;) {
     try {
       return await attempt();
     } catch (error) {
+      untilMs ??= clock.nowMs() + forMs;
       if (!(error instanceof Retriable) || isHopeless() || clock.nowMs() >= untilMs) throw error;
       await clock.sleep(everyMs);
     }

@@ -18,6 +18,7 @@ import type { Connection, ConnectionEnd, Network } from "../../platform/world/ne
 const LARGE_REQUEST_BYTES = 8 * 1024;
 /** Upload progress raises no event. It is polled this many times per timeout. */
 const UPLOAD_POLLS = 20;
+const SLOW_TRANSFER_MS = 250;
 
 /**
  * The network's reasons, and ours: no response in time, bytes that are no response to the oldest request, and a TLS alert in answer to plain text.
@@ -87,6 +88,7 @@ export class BrokerConnection {
   #progressMs = -Infinity;
   /** When the first byte of the incomplete frame arrived. */
   #frameBeganMs = 0;
+  #transferMs = -Infinity;
   #lost: { readonly reason: LossReason; readonly detail: string } | null = null;
 
   /** To be made in the turn in which the connection was opened. */
@@ -138,6 +140,14 @@ export class BrokerConnection {
   /** When a byte was last received, or an upload was last seen to advance. */
   get progressMs(): number {
     return this.#progressMs;
+  }
+
+  /**
+   * Like `progressMs`, but only for transfers that take a while. Quick responses do not count, so a loop that retries
+   * after errors cannot extend a timeout that is based on this.
+   */
+  get transferMs(): number {
+    return this.#transferMs;
   }
 
   /** @throws ConnectionLost, ProtocolError for a response that cannot be decoded */
@@ -234,6 +244,7 @@ export class BrokerConnection {
     this.#receivedBytes += chunk.length;
     this.#progressMs = this.clock.nowMs();
     if (!this.isReceiving) this.#frameBeganMs = this.#progressMs;
+    else if (this.receivingMs >= SLOW_TRANSFER_MS) this.#transferMs = this.#progressMs;
     try {
       for (const frame of this.#splitter.push(chunk)) {
         this.#frameBeganMs = this.#progressMs;
@@ -276,7 +287,7 @@ export class BrokerConnection {
   #pollUpload(): void {
     if (this.#uploadedBytes >= (this.#inFlight[0]?.uploadEnd ?? 0)) return;
     const uploaded = this.#writtenBytes - (this.connection.unacknowledgedBytes?.() ?? this.connection.queuedBytes());
-    if (uploaded > this.#uploadedBytes) this.#progressMs = this.clock.nowMs();
+    if (uploaded > this.#uploadedBytes) this.#transferMs = this.#progressMs = this.clock.nowMs();
     this.#uploadedBytes = uploaded;
   }
 

@@ -164,21 +164,28 @@ export class Producer {
 
   /** Sends one batch for each partition. It never rejects. */
   async #attempt(leader: number, states: readonly Partition[]): Promise<void> {
-    const beganMs = this.#nowMs();
+    const attempt = { sinceMs: this.#nowMs() };
     this.#busyLeaders.add(leader);
     for (const state of states) state.isBusy = true;
-    const faults = await this.#ask(leader, states).catch((error: unknown) => states.map(() => toError(error)));
+    const faults = await this.#ask(leader, states, attempt).catch((error: unknown) => states.map(() => toError(error)));
     this.#busyLeaders.delete(leader);
     for (const [i, state] of states.entries()) {
       const fault = faults[i] ?? null;
       if (fault === null) [state.isBusy, state.failingSinceMs] = [false, null];
-      else void this.#recover(state, fault, beganMs);
+      else void this.#recover(state, fault, attempt.sinceMs);
     }
     this.#dispatchSoon();
   }
 
-  /** @returns for each partition why it has failed, or null */
-  async #ask(leader: number, states: readonly Partition[]): Promise<readonly (Error | null)[]> {
+  /**
+   * @param attempt its start moves to the last progress of the upload, whose duration does not count towards `giveUpMs`
+   * @returns for each partition why it has failed, or null
+   */
+  async #ask(
+    leader: number,
+    states: readonly Partition[],
+    attempt: { sinceMs: number },
+  ): Promise<readonly (Error | null)[]> {
     const { cluster, topic } = this.route;
     const client = await cluster.connection(leader);
     const topicId = cluster.topicId(topic);
@@ -191,11 +198,15 @@ export class Producer {
     if (this.#closedBy !== null) return [];
     const maxBytes = Math.min(this.options.maxBytes ?? Infinity, USUAL_BATCH_BYTES);
     const partitionData = states.map(({ lane }) => ({ index: lane.partition, records: lane.next(maxBytes) }));
-    const { responses, throttleTimeMs } = await client.ask(ProduceRequest, ProduceResponse, {
-      acks: ALL_IN_SYNC,
-      timeoutMs: ACKS_MS,
-      topicData: [{ name: topic, topicId, partitionData }],
-    });
+    const { responses, throttleTimeMs } = await client
+      .ask(ProduceRequest, ProduceResponse, {
+        acks: ALL_IN_SYNC,
+        timeoutMs: ACKS_MS,
+        topicData: [{ name: topic, topicId, partitionData }],
+      })
+      .finally(() => {
+        attempt.sinceMs = Math.max(attempt.sinceMs, client.broker.connection.transferMs);
+      });
     const results = new Map((responses[0]?.partitionResponses ?? []).map((result) => [result.index, result]));
     const faults = states.map(({ lane }) => this.#onResult(lane, results.get(lane.partition)));
     // The broker reads no request during a quota's delay, so one that was sent now might time out.

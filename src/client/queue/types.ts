@@ -24,7 +24,7 @@ export interface QueueOptions {
   readonly sasl?: QueueSasl | undefined;
   /** How long a loop, or the first send to a topic, tries to reach the cluster. Afterwards a loop never gives up. Default: 10,000. */
   readonly connectTimeoutMs?: number | undefined;
-  /** How long `send` retries while a partition fails. A request that is under way may add 15 s. Default: 60,000. */
+  /** How long `send` retries while a partition fails. A request that is under way may add 15 s without progress. Default: 60,000. */
   readonly sendTimeoutMs?: number | undefined;
   /** Is called with errors that do not end a loop. Default: `process.emitWarning`. */
   readonly onWarning?: ((warning: QueueError) => void) | undefined;

@@ -6,6 +6,7 @@ import { ConnectionPool } from "../../client/cluster/pool.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
+import { afterSilence } from "../../platform/world/while-progressing.js";
 import type { Dialler } from "./dialler.js";
 import { Refusal } from "./responses.js";
 import type { Call } from "./route.js";
@@ -70,8 +71,11 @@ export class Account {
       ...this.dialler.reach(cluster, this.login),
       ...(this.user !== null && { user: this.user }),
     });
-    const late = this.#clock.after(CALL_MAX_MS, () =>
-      abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
+    const late = afterSilence(
+      this.#clock,
+      CALL_MAX_MS,
+      () => lease.transferMs,
+      () => abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
     );
     const aborted = new Promise<never>((_, reject) =>
       signal.addEventListener("abort", () => reject(signal.reason as UserError)),

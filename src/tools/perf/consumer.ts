@@ -75,7 +75,7 @@ export class Consumer {
     if (ending !== null) return this.#inFlight === 0 ? ending : Infinity;
     for (const cursor of open) {
       if (cursor.atMs <= nowMs && cursor.end < Infinity) cursor.stuckMs ??= nowMs;
-      if (nowMs - (cursor.stuckMs ?? nowMs) > GIVE_UP_MS)
+      if (links.hasTimedOut(cursor.partition, cursor.stuckMs ?? nowMs, nowMs))
         throw new UserError(
           `no record of partition ${cursor.partition} within ${GIVE_UP_MS / 1_000} s: ${of.tally.trouble ?? 'see "kontiki status"'}`,
         );
@@ -117,6 +117,9 @@ export class Consumer {
       (response) => {
         land(sentMs);
         this.#onResponse(of, response, cursors, sentMs);
+        // A partition that a full response has left out is waiting for its turn.
+        if (cursors.some(({ stuckMs }) => stuckMs === null))
+          for (const cursor of cursors) if (cursor.atMs <= sentMs) cursor.stuckMs = null;
       },
       (error) => {
         land(clock.nowMs() + RETRY_MS);

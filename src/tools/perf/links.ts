@@ -67,6 +67,16 @@ export class Links {
     }
   }
 
+  /** Whether a partition has waited for too long. A request that was sent in time may finish while it makes progress. */
+  hasTimedOut(partition: number, sinceMs: number, nowMs: number): boolean {
+    if (nowMs - sinceMs <= GIVE_UP_MS) return false;
+    return ![...this.#open.values()].flat().some(({ client, inFlight }) => {
+      const request = inFlight.find(({ partitions }) => partitions.includes(partition));
+      if (request === undefined || request.sentMs - sinceMs > GIVE_UP_MS) return false;
+      return client.broker.connection.progressMs > request.sentMs;
+    });
+  }
+
   /** Keeps count of a request until its outcome. */
   async track<T extends { readonly throttleTimeMs: number }>(
     link: Link,

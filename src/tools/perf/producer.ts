@@ -72,7 +72,7 @@ class Producer {
     }
     const isIdle = oldest === undefined && schedule.phase.perSecond < Infinity && schedule.overdue(nowMs) === 0;
     if (isIdle) this.#progressMs = nowMs;
-    if (nowMs - (oldest?.slice.takenMs ?? this.#progressMs) > GIVE_UP_MS)
+    if (links.hasTimedOut(oldest?.slice.partition ?? -1, oldest?.slice.takenMs ?? this.#progressMs, nowMs))
       throw new UserError(
         `not acknowledged within ${GIVE_UP_MS / 1_000} s: ${tally.trouble ?? 'a leader does not answer: see "kontiki status"'}`,
       );

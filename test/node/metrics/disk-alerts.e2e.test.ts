@@ -1,4 +1,4 @@
-/** The chart's alerts on disks that fill up, evaluated by Prometheus' own promtool. Skipped where that is not on the PATH. */
+/** The chart's alerts on disks and replication, evaluated by Prometheus' own promtool. Skipped where that is not on the PATH. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,10 @@ const GIB = 2 ** 30;
 const MINUTES = 600;
 const [SLOW, FAST] = ["KontikiDiskFillsUp", "KontikiDiskFillsUpFast"];
 const { groups } = parse(readFileSync(RULES, "utf8")) as { groups: { rules: { alert: string }[] }[] };
-const rules = groups.flatMap((group) => group.rules).filter(({ alert }) => alert === SLOW || alert === FAST);
+const [STALLED, CATCH_UP, SKEWED] = ["KontikiPartitionsStalled", "KontikiCatchUpStalled", "KontikiLeadershipSkewed"];
+const rules = groups
+  .flatMap((group) => group.rules)
+  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED].includes(alert));
 
 /** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
@@ -20,16 +23,20 @@ function evaluate(freeGib: (minute: number) => number, firing: { readonly [minut
     series: `kontiki_log_dir_${name}{job="JOB"}`,
     values: Array.from({ length: MINUTES }, (_, minute) => Math.round(at(minute))).join(" "),
   });
-  const checks = Object.entries(firing).map(([minute, names]) => ({
-    expr: `count by (alertname) (ALERTS{alertstate="firing"})`,
-    eval_time: `${minute}m`,
-    exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
-  }));
   const input = [
     series("free_bytes", (minute) => freeGib(minute) * GIB),
     series("reserve_bytes", () => GIB),
     series("full", (minute) => (freeGib(minute) < 1 ? 1 : 0)),
   ];
+  expectFiring(input, firing);
+}
+
+function expectFiring(input: readonly object[], firing: { readonly [minute: number]: readonly string[] }) {
+  const checks = Object.entries(firing).map(([minute, names]) => ({
+    expr: `count by (alertname) (ALERTS{alertstate="firing"})`,
+    eval_time: `${minute}m`,
+    exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+  }));
   const tests = [{ interval: "1m", input_series: input, promql_expr_test: checks }];
   const folder = mkdtempSync(join(tmpdir(), "kontiki-alerts-"));
   try {
@@ -53,3 +60,27 @@ test.runIf(hasPromtool)("a burst that fills a disk in two hours is critical whil
 test.runIf(hasPromtool)("a disk on which retention frees a segment each hour is no alarm", () =>
   evaluate((minute) => 30 - (minute % 60) / 60, { 30: [], 155: [], 179: [], 359: [], 599: [] }),
 );
+
+const constant = (name: string, value: number, labels = 'pod="a"') => ({
+  series: `kontiki_${name}{job="JOB",${labels}}`,
+  values: `${value}x30`,
+});
+
+test.runIf(hasPromtool)("a stalled partition alerts after a minute", () => {
+  expectFiring([constant("partitions_stalled", 1)], { 0: [], 1: [STALLED] });
+  expectFiring([constant("partitions_stalled", 0)], { 20: [] });
+});
+
+test.runIf(hasPromtool)("an idle catch-up alerts unless the follower is receiving from that leader", () => {
+  const idle = constant("catch_up_idle_seconds", 60, 'pod="a",leader="1",follower="2"');
+  const receiving = (leader: number) =>
+    constant("catch_up_receiving_seconds", 60, `pod="b",leader="${leader}",follower="2"`);
+  expectFiring([idle, receiving(3)], { 4: [], 5: [CATCH_UP] });
+  expectFiring([idle, receiving(1)], { 20: [] });
+});
+
+test.runIf(hasPromtool)("leadership is skewed from a fifth of a broker's partitions on", () => {
+  const leaders = constant("replicas_leaders", 100);
+  expectFiring([leaders, constant("partitions_not_preferred", 20)], { 14: [], 15: [SKEWED] });
+  expectFiring([leaders, constant("partitions_not_preferred", 19)], { 20: [] });
+});

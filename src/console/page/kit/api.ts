@@ -24,7 +24,7 @@ export function onNews(news: News, listener: () => void): () => void {
 
 const announce = (news: News) => void dispatchEvent(new Event(`kontiki-${news}`));
 
-/** Longer than the server waits for the cluster, or holds a long poll. */
+/** Longest time without progress. It exceeds how long the server waits for a silent cluster, or holds a long poll. */
 const TIMEOUT_MS = 45_000;
 const DOUBT_MS = 4_000;
 
@@ -69,19 +69,47 @@ export function queryText(query: Query): string {
 }
 
 async function request<T>(path: string, init: RequestInit, signal?: AbortSignal): Promise<T> {
-  const signals = [AbortSignal.timeout(TIMEOUT_MS), ...(signal === undefined ? [] : [signal])];
+  const timeout = new AbortController();
+  const signals = [timeout.signal, ...(signal === undefined ? [] : [signal])];
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let hasHeaders = false;
+  const abort = () => timeout.abort();
+  const onProgress = () => {
+    clearTimeout(timer);
+    if (!timeout.signal.aborted) timer = setTimeout(onSilence, TIMEOUT_MS);
+  };
+  // The page sees neither its upload nor the server's transfers from brokers. A server that is alive times those out.
+  const onSilence = () => {
+    if (hasHeaders || path === "session") abort();
+    else request("session", {}, AbortSignal.timeout(DOUBT_MS)).then(onProgress, abort);
+  };
+  onProgress();
   let response: Response;
   let body: unknown;
   try {
     response = await fetch(`api/${path}`, { ...init, signal: AbortSignal.any(signals) });
-    body = await response.json(); // a proxy's page of errors is no answer either
+    hasHeaders = true;
+    body = JSON.parse(await textOf(response, onProgress)); // a proxy's page of errors is no answer either
   } catch (error) {
     if (signal?.aborted === true) throw error;
     announce("away");
     throw new ApiError(0, "The console's node does not answer.");
+  } finally {
+    clearTimeout(timer);
+    abort();
   }
   announce("answered");
   if (response.status === 401) announce("logged-out");
   if (response.ok) return body as T;
   throw new ApiError(response.status, (body as Partial<ErrorView> | null)?.error ?? `HTTP ${response.status}`);
+}
+
+async function textOf({ body }: Response, onProgress: () => void): Promise<string> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let text = ""; ;) {
+    onProgress();
+    const chunk = await reader?.read();
+    if (chunk === undefined || chunk.done) return text;
+    text += chunk.value;
+  }
 }

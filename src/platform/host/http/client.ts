@@ -1,6 +1,7 @@
 /** Requests to an HTTP or HTTPS server that a user names. No redirect is followed, and no proxy is used. */
 import * as http from "node:http";
 import * as https from "node:https";
+import { unacknowledgedBytes } from "../network/unacknowledged.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
 
 /** A larger body is announced first: a server that refuses it midway resets the connection, and its reason is lost. */
@@ -9,6 +10,8 @@ const ANNOUNCE_FROM_BYTES = 64 * 1024;
 const CONTINUE_MS = 1_000;
 /** Each slice that the kernel takes counts as progress. */
 const SLICE_BYTES = 256 * 1024;
+/** The kernel's send buffer drains without an event. It is polled this many times per timeout. */
+const UPLOAD_POLLS = 10;
 /** Shorter than servers keep an idle connection. */
 const IDLE_MS = 4_000;
 
@@ -74,6 +77,14 @@ export class HttpClient implements Http {
         if (position + SLICE_BYTES >= body.length) request.end(slice, () => phase === "sending" && stall.refresh());
         else request.write(slice, (error) => error ?? write(position + SLICE_BYTES));
       };
+      let unacknowledged = 0;
+      const pollUpload = (): void => {
+        const before = unacknowledged;
+        unacknowledged = request.socket === null ? 0 : unacknowledgedBytes(request.socket);
+        if (unacknowledged < before) stall.refresh();
+        poll?.refresh();
+      };
+      const poll = announces ? setTimeout(pollUpload, this.stallMs / UPLOAD_POLLS) : undefined;
       const begin = (): void => {
         if (phase !== "waiting") return;
         phase = "sending";
@@ -84,6 +95,7 @@ export class HttpClient implements Http {
         phase = "settled";
         clearTimeout(stall);
         clearTimeout(announced);
+        clearTimeout(poll);
       };
       request.on("continue", begin);
       request.on("error", (error) => (settle(), reject(error)));

@@ -5,6 +5,7 @@ import { errorCode } from "../../base/realm.js";
 import type { TlsIdentity, TlsServerOptions } from "../../world/tls.js";
 import type { HttpServer } from "./http.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
+import { unacknowledgedBytes } from "../network/unacknowledged.js";
 import { deadline } from "../process/process.js";
 import { TlsHandshakes } from "../tls/handshake.js";
 import { PendingPeers } from "../tls/queue.js";
@@ -69,6 +70,8 @@ const FOR_BROWSERS: WebLimits = {
  * than load balancers keep a connection (Google's: 600 s), since one that sends a request while this side closes answers 502.
  */
 const PHASE_MAX_MS = { receive: 15_000, send: 60_000, idle: 620_000 };
+/** Receiving and sending continue past their limit at this rate or more. A peer that only trickles bytes is dropped. */
+const MIN_BYTES_PER_SECOND = 1_024;
 
 const NO_CERTIFICATES: NonNullable<WebOptions["certificates"]> = { clients: "none" };
 const USE_HTTPS = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nUse https://\n";
@@ -185,9 +188,28 @@ class WebConnections {
       this.#limit(socket, null);
       socket.destroy();
     };
-    const cancel = phase === null ? null : deadline(PHASE_MAX_MS[phase], drop);
+    const cancel = phase === null ? null : this.#timeout(socket, phase, drop);
     const leave = phase === "receive" || phase === "idle" ? this.#waiting.wait(socket.remoteAddress ?? "", drop) : null;
     this.#sockets.set(socket, () => (cancel?.(), leave?.()));
+  }
+
+  /** @returns how to cancel it */
+  #timeout(socket: net.Socket, phase: keyof typeof PHASE_MAX_MS, drop: () => void): () => void {
+    const periodMs = PHASE_MAX_MS[phase];
+    if (phase === "idle") return deadline(periodMs, drop);
+    const start = phase === "send" ? socket.bytesWritten : socket.bytesRead;
+    // Bytes beyond the largest valid request are discarded, and are no progress.
+    const receivedMax = start + HEADERS_MAX_BYTES + this.options.limits.bodyMaxBytes;
+    let position = start;
+    const check = () => {
+      const before = position;
+      position =
+        phase === "send" ? socket.bytesWritten - unacknowledgedBytes(socket) : Math.min(socket.bytesRead, receivedMax);
+      if (position - before >= (MIN_BYTES_PER_SECOND * periodMs) / 1_000) cancel = deadline(periodMs, check);
+      else drop();
+    };
+    let cancel = deadline(periodMs, check);
+    return () => cancel();
   }
 
   /** A body that is too large is read to its end too: a client that still writes would see a reset in place of the response. */

@@ -2,6 +2,7 @@
 import { durationText } from "../../../platform/format/durations.js";
 import { named } from "../../../platform/format/lists.js";
 import type { Clock } from "../../../platform/world/clock.js";
+import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import { within } from "../../../platform/world/within.js";
 import type { Live } from "../../../protocol/reports/live.js";
 import { type Activity, type ActivityQuery, describeActivity } from "../../../client/admin/activity.js";
@@ -18,7 +19,7 @@ import type { ViewMemory } from "./memory.js";
 
 /** How much longer than three times the fastest broker another may take to accept a connection. */
 const GRACE_MS = 700;
-/** The deadline of the first connection, and of each request. */
+/** The timeout of the first connection, and of each request. */
 const ANSWER_MS = 5_000;
 /** A broker that does not know DescribeActivity is not asked again for so long. */
 const OLDER_BUILD_MS = 60_000;
@@ -109,7 +110,8 @@ export class Visit {
   /** Awaits requests to one broker. @returns null if it does not answer in time */
   async at<T>(id: number, work: Promise<T>): Promise<T | null> {
     this.#spendRequest(id);
-    const result = await answeredWithin(this.clock, ANSWER_MS, work);
+    const progressMs = () => this.#clients.get(id)?.broker.connection.progressMs ?? -Infinity;
+    const result = await whileProgressing(this.clock, ANSWER_MS, progressMs, answered(work, Retriable));
     if (result === null) this.#silent.add(id);
     return result;
   }

@@ -2,7 +2,7 @@
 import { type Answer, connectZooKeeper, type ZooKeeper } from "../../../controller/zookeeper/client/client.js";
 import type { ZooKeeperConfig } from "../../../controller/zookeeper/client/session.js";
 import { BROKERS } from "../../../controller/zookeeper/coordination/paths.js";
-import { within } from "../../../platform/world/within.js";
+import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import type { World } from "../../../platform/world/world.js";
 import { insert, refuse, znode, type Znode, type ZnodeTree } from "./tree.js";
 
@@ -85,11 +85,15 @@ class TreeReader {
   /** Nodes that do not exist are left out. */
   async #askAll<T>(paths: readonly string[], ask: (path: string) => Promise<Answer<T>>) {
     const found: { readonly path: string; readonly value: T }[] = [];
+    const { clock } = this.world;
+    let answeredMs = -Infinity;
     for (let at = 0; at < paths.length; at += AT_ONCE) {
-      const asked = paths
-        .slice(at, at + AT_ONCE)
-        .map(async (path) => ({ path, answer: await retried(() => ask(path)) }));
-      const answers = await within(this.world.clock, ANSWER_MS, Promise.all(asked), null);
+      const asked = paths.slice(at, at + AT_ONCE).map(async (path) => {
+        const answer = await retried(() => ask(path));
+        answeredMs = clock.nowMs();
+        return { path, answer };
+      });
+      const answers = await whileProgressing(clock, ANSWER_MS, () => answeredMs, Promise.all(asked));
       if (answers === null)
         refuse(
           "zookeeper-unreachable",
