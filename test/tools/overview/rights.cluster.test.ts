@@ -20,6 +20,8 @@ import {
   DescribeActivityRequest,
   DescribeActivityResponse,
 } from "../../../src/protocol/wire/internal/describe-activity.js";
+import { ReplicationProgress } from "../../../src/broker/replication/progress.js";
+import { describeReplication } from "../../../src/client/admin/replication.js";
 import { clientWorld } from "../../broker/server/client.js";
 import { commit, write } from "./stage.js";
 
@@ -105,3 +107,13 @@ test("DescribeActivity tells nothing of what is named without the right", async 
 
 test("a registry that is off is no error", async () =>
   expect(await subjectsView(alice, {})).toEqual({ subjects: null }));
+
+test("DescribeReplication omits other topics, and catch-ups without DESCRIBE on the cluster", async () => {
+  const stalled = ["open", "secret"].map((topic) => ({ topic, partition: 0, stalledMs: 1, records: 1, waitsFor: [1] }));
+  const catchUps = [{ follower: 2, partitions: 1, lagBytes: 1, bytesPerSecond: 1, remainingMs: 1, idleMs: 0 }];
+  vi.spyOn(ReplicationProgress.prototype, "stalled").mockReturnValue(stalled);
+  vi.spyOn(ReplicationProgress.prototype, "catchUps").mockReturnValue(catchUps);
+  expect(await describeReplication(alice)).toMatchObject({ stalled: [{ topic: "open" }], catchUps: [] });
+  expect(await describeReplication(await logIn("admin"))).toMatchObject({ stalled, catchUps });
+  vi.restoreAllMocks();
+});
