@@ -52,7 +52,10 @@ export class Connections {
     const address = this.metadata.brokers.get(id);
     this.#requireOpen();
     if (address === undefined) throw new Retriable(`broker ${id} is not available`);
-    const connecting = this.toAddress(address, timeoutMs);
+    const connecting = this.toAddress(address, timeoutMs).then((next) => {
+      if (client !== undefined) next.broker.connection.replaces(client.broker.connection);
+      return next;
+    });
     this.#lanes.set(key, connecting);
     connecting.catch(() => this.#lanes.delete(key));
     return connecting;

@@ -19,6 +19,7 @@ const LARGE_REQUEST_BYTES = 8 * 1024;
 /** Upload progress raises no event. It is polled this many times per timeout. */
 const UPLOAD_POLLS = 20;
 const SLOW_TRANSFER_MS = 250;
+const UPLOAD_BACKOFF = { factor: 4, max: 16 } as const;
 
 /**
  * The network's reasons, and ours: no response in time, bytes that are no response to the oldest request, and a TLS alert in answer to plain text.
@@ -89,6 +90,9 @@ export class BrokerConnection {
   /** When the first byte of the incomplete frame arrived. */
   #frameBeganMs = 0;
   #transferMs = -Infinity;
+  /** Multiplies timeouts while the oldest request is a large one. */
+  #uploadBackoff = 1;
+  #hasUploadTimedOut = false;
   #lost: { readonly reason: LossReason; readonly detail: string } | null = null;
 
   /** To be made in the turn in which the connection was opened. */
@@ -148,6 +152,15 @@ export class BrokerConnection {
    */
   get transferMs(): number {
     return this.#transferMs;
+  }
+
+  /**
+   * A proxy or tunnel acknowledges an upload long before the broker has it, which looks like silence from here. So if
+   * the previous connection timed out on an upload, and the broker is alive, this one allows uploads more time.
+   */
+  replaces(previous: BrokerConnection): void {
+    if (previous.#hasUploadTimedOut)
+      this.#uploadBackoff = Math.min(previous.#uploadBackoff * UPLOAD_BACKOFF.factor, UPLOAD_BACKOFF.max);
   }
 
   /** @throws ConnectionLost, ProtocolError for a response that cannot be decoded */
@@ -279,9 +292,12 @@ export class BrokerConnection {
 
   #checkProgress(one: InFlight): void {
     this.#pollUpload();
-    const leftMs = Math.max(one.sentMs, this.#progressMs) + one.timeoutMs - this.clock.nowMs();
-    if (leftMs >= 1) this.#scheduleCheck(one, leftMs);
-    else this.#late(one);
+    const isUpload = (this.#inFlight[0]?.uploadEnd ?? 0) > 0;
+    const timeoutMs = one.timeoutMs * (isUpload ? this.#uploadBackoff : 1);
+    const leftMs = Math.max(one.sentMs, this.#progressMs) + timeoutMs - this.clock.nowMs();
+    if (leftMs >= 1) return this.#scheduleCheck(one, leftMs);
+    this.#hasUploadTimedOut = isUpload;
+    this.#late(one, timeoutMs);
   }
 
   #pollUpload(): void {
@@ -291,8 +307,8 @@ export class BrokerConnection {
     this.#uploadedBytes = uploaded;
   }
 
-  #late(one: InFlight): void {
-    const loss = { reason: "no-response", detail: `within ${seconds(one.timeoutMs)} s` } as const;
+  #late(one: InFlight, timeoutMs: number): void {
+    const loss = { reason: "no-response", detail: `within ${seconds(timeoutMs)} s` } as const;
     if (this.options.lateResponse !== "skip") return this.#close(loss.reason, loss.detail);
     one.respond = null; // it stays in its place, since responses are matched in order
     one.fail(this.#loss(loss));

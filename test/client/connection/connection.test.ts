@@ -241,3 +241,17 @@ test("later requests that a frozen broker's kernel accepts do not extend the tim
   }
   expect(stage.connection.isOpen).toBe(false);
 });
+
+test("after an upload has timed out, the next connection allows uploads more time, up to a limit", () => {
+  let previous = new Stage();
+  const timeouts = [30_000, 30_000, 30_000, 30_000, 1, 30_000].map((bytes) => {
+    const stage = new Stage();
+    stage.connection.replaces(previous.connection);
+    previous = stage;
+    stage.request("a", TIMEOUT_MS, bytes);
+    let count = 0;
+    for (; stage.connection.isOpen && count < 100; count++) stage.pass(TIMEOUT_MS);
+    return count;
+  });
+  expect(timeouts).toEqual([1, 4, 16, 16, 1, 1]);
+});

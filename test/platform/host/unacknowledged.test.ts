@@ -16,13 +16,18 @@ test.each(["TCP", "TLS"])("unacknowledged bytes fall during a single large write
   let [received, wanted] = [0, 1];
   let peer: net.Socket | undefined;
   const read = (socket: net.Socket) => {
-    peer = socket.on("error", () => undefined).on("data", ({ length }) => (received += length) >= wanted && socket.pause());
+    peer = socket
+      .on("error", () => undefined)
+      .on("data", ({ length }) => (received += length) >= wanted && socket.pause());
   };
   const server = protocol === "TLS" ? tls.createServer({ key, cert }, read) : net.createServer(read);
   await once(server.listen(0, "127.0.0.1"), "listening");
   const plain = net.connect((server.address() as net.AddressInfo).port, "127.0.0.1");
   await once(plain, "connect");
-  const socket = protocol === "TLS" ? tls.connect({ socket: plain, ca: authority.certificate, checkServerIdentity: () => undefined }) : plain;
+  const socket =
+    protocol === "TLS"
+      ? tls.connect({ socket: plain, ca: authority.certificate, checkServerIdentity: () => undefined })
+      : plain;
   onTestFinished(() => void (socket.destroy(), peer?.destroy(), server.close()));
 
   socket.write(Buffer.alloc(BYTES));

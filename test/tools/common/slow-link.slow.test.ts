@@ -97,3 +97,10 @@ test("perf measures a link on which one request takes longer than its timeout", 
   const result = await run((client) => perf(client, { ...USUAL, ...sizes, tests: ["produce", "consume"] }, around));
   expect(result).toMatchObject({ exitCode: 0, data: { tests: [{ records: 2 }, { records: 2 }] } });
 });
+
+test("an upload succeeds on a retry if buffers on the way hide its progress", async () => {
+  const { live, run } = await start();
+  live.sim.network.windowBytes = 4 * 2 ** 20;
+  live.sim.network.shape(["client"], ["n1"], { bytesPerSecond: 50_000 });
+  expect(await run((client) => writeRecord(client, "t", RECORD))).toMatchObject({ offset: 1 });
+});
