@@ -2,6 +2,7 @@
 import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
 import { FeedClient } from "../../../controller/quorum/feed-client.js";
 import { decodeEnvelope, METHOD, WireError, type Hello } from "../../../controller/raft/wire.js";
+import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import { within } from "../../../platform/world/within.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Voter } from "../types.js";
@@ -52,14 +53,15 @@ function helloIn(bytes: Uint8Array): Hello | null {
   }
 }
 
-/** The metadata of the running cluster, from the first of these that has any. @returns null after `maxMs` */
+/** The metadata of the running cluster, from the first of these that has any. @returns null after `maxMs` without progress */
 export async function imageOf(world: World, voters: readonly Voter[], maxMs: number): Promise<ClusterImage | null> {
   let resolve: (image: ClusterImage) => void = () => undefined;
   const arrived = new Promise<ClusterImage>((given) => (resolve = given));
   const onImage = (image: ClusterImage) => (image.clusterId === "" ? undefined : resolve(image));
   const feeds = voters.map((voter) => new FeedClient(world, () => [voter], onImage));
   for (const feed of feeds) feed.start();
-  const image = await within(world.clock, maxMs, arrived, null);
+  const progressMs = () => Math.max(...feeds.map(({ receivedMs }) => receivedMs));
+  const image = await whileProgressing(world.clock, maxMs, progressMs, arrived);
   for (const feed of feeds) feed.close();
   return image;
 }
