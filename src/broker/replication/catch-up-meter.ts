@@ -4,7 +4,10 @@
  */
 import type { CatchUp } from "../../protocol/wire/internal/describe-replication.js";
 
-/** Rates are averages over this many samples. */
+/**
+ * Rates are averages over this many samples with progress. The window begins at such a sample: otherwise a large
+ * response would count in full, but the time that it took only in part.
+ */
 const WINDOW = 30;
 
 export interface MeteredLog {
@@ -52,7 +55,8 @@ export class CatchUpMeter {
     if (this.#hasAdvanced) this.advancedMs = nowMs;
     const last = { atMs: nowMs, ...this.#totals };
     const first = this.#history[0] ?? last;
-    if (this.#history.push(last) > WINDOW) this.#history.shift();
+    if (this.#hasAdvanced || first === last) this.#history.push(last);
+    if (this.#history.length > WINDOW) this.#history.shift();
     const spanMs = nowMs - first.atMs;
     const copied = last.copied - first.copied;
     const gained = copied - (last.appended - first.appended);

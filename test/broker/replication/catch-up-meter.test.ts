@@ -57,3 +57,9 @@ test("what a follower had before its first fetch does not count as copied", () =
   const report = after(20, (meter, second) => meter.add(log, second < 5 ? -1 : 1_500));
   expect(report).toMatchObject({ lagBytes: 5_000, bytesPerSecond: 0, idleMs: 15_000 });
 });
+
+test("a response that took 25 s does not inflate the rate afterwards", () => {
+  const log = new Log();
+  const report = after(50, (meter, second) => meter.add(log, second < 25 ? 0 : 10 * second));
+  expect(report.bytesPerSecond).toBe(1_000);
+});
