@@ -45,11 +45,12 @@ import {
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "./isr.js";
 import { leaderInIsrOrElr, oneLeaderPerEpoch, partitionEpochs, placeLost, replicasLeaveLast } from "./leadership.js";
+import { renewalCovered } from "./leases.js";
 import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
 import { producerIdBlocks, topicIds } from "./ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
-import { lateResponseTolerated, stalledDiskYields } from "./failover.js";
+import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";
 import { reportsExplained } from "./self-reports.js";
 import { shareLock, shareSettled } from "./share-groups.js";
 
@@ -72,6 +73,8 @@ export const INVARIANTS: readonly Invariant[] = [
   leaseConfirmed,
   readsLeased,
   leasesExclusive,
+  renewalCovered,
+  leaderUndisturbed,
   slowKeepsLeaders,
   lateResponseTolerated,
   brokerEpoch,

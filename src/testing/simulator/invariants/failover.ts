@@ -99,3 +99,27 @@ export const lateResponseTolerated: Invariant = {
     return { scan: () => faults.scan() };
   },
 };
+
+export const leaderUndisturbed: Invariant = {
+  name: "leader-undisturbed",
+  source: "Ongaro's thesis §9.6; KIP-996",
+  says: "A voter that receives nothing does not depose the leader of the others with its pre-votes.",
+  only: "raft",
+  watch(run, { raft }, violate) {
+    const faults = new SingleFaults(run, "one-way");
+    let leader = 0;
+    /** The faults during which a leader was elected already. */
+    const seen = new Set<FaultPlan>();
+    raft.onLeads.on(({ node }) => {
+      const [before, fault] = [leader, faults.current];
+      leader = node.id;
+      if (fault === undefined || seen.has(fault) || run.sim.nowMs > fault.atMs + fault.forMs) return;
+      seen.add(fault);
+      const hitsFollower = !fault.nodes.includes(before) && fault.with.controller !== true;
+      const leavesMajority = 2 * fault.nodes.length < (run.plan.voters ?? run.plan.nodes);
+      if (hitsFollower && leavesMajority && fault.with.way === "in" && fault.with.to === "all")
+        violate(`node ${leader} is elected, although leader ${before} could reach a majority`);
+    });
+    return { scan: () => faults.scan() };
+  },
+};
