@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { NewTopic } from "../../src/controller/coordination/admin.js";
 import { nodeId } from "../../src/platform/base/ids.js";
 import { SimNode } from "../../src/testing/simulator/cluster/node.js";
-import { activeController, controllerViews } from "../../src/testing/simulator/controllers.js";
+import { activeController, controllerAmong, controllerViews } from "../../src/testing/simulator/controllers.js";
 import { unhealthyReason } from "../../src/testing/simulator/health.js";
 import { LiveCluster } from "../node/live-cluster.js";
 
@@ -163,6 +163,27 @@ test.each([250_000, 50_000])("a new broker joins after one transfer of 2.7 MB at
   expect(sentBytes).toBeGreaterThan(2.7e6);
   expect(sentBytes).toBeLessThan(2.9e6);
   expect(live.count(/broker registered.*broker\W+4/)).toBe(1);
+});
+
+test.each([
+  ["Raft's entries", {}],
+  ["a Raft snapshot", { "kontiki.quorum.snapshot.entries": "10" }],
+  ["ZooKeeper's controller", { "kontiki.coordination": "zookeeper" }],
+])("a restarted node catches up from %s on a link of 50 kB/s", async (_, settings) => {
+  const live = await Cluster.of(settings);
+  const controller = controllerAmong(live.cluster)?.id ?? 0;
+  const node = live.cluster.node((controller % 3) + 1);
+  live.down(node.id);
+  await live.sim.sleep(5_000);
+  for (const one of largeTopics(40)) await live.create([one], live.cluster.node(controller));
+  const others = VOTERS.filter((name) => name !== node.machine.name);
+  live.sim.network.shape([node.machine.name], others, { roundTripMs: 20, bytesPerSecond: 50_000 });
+  const sinceMs = live.sim.nowMs;
+  node.start();
+  await live.healthy();
+  // One transfer takes 22 s. The broker does not wait for the voter on its node, so both may share the link.
+  expect(live.sim.nowMs - sinceMs).toBeLessThan(50_000);
+  expect(controllerAmong(live.cluster)?.id).toBe(controller);
 });
 
 test("heartbeats overtake a large request, its response and its metadata on a slow link", async () => {
