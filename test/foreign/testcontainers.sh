@@ -19,7 +19,8 @@ trap 'rm -rf "$project"' EXIT
 mkdir -p "$project/node_modules/kontiki"
 cp -r "$repository/package.json" "$repository/dist" "$project/node_modules/kontiki"
 ln -s "$cache/node_modules/testcontainers" "$repository"/node_modules/{kafkajs,@types} "$project/node_modules"
-cp testcontainers/* "$project"
+cp testcontainers/{checks,typed}.mjs "$project"
+ln -s "$PWD/testcontainers/engine.mjs" "$project" # it imports from this repository
 node "$repository/deploy/image.mjs" "$project/app" >&2 || exit 1
 cd "$project"
 
