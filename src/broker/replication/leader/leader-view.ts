@@ -218,7 +218,9 @@ export function updateJoining(view: LeaderView, rules: IsrRules): boolean {
   const before = view.joining;
   if (before.length === 0 && view.isr.length === view.replicas.length) return false;
   view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch }]) => {
-    const untilMs = view.isr.includes(id) ? -Infinity : joinDeadlineMs(round, rules.lagMaxMs);
+    // A wait runs to its deadline. The round that reaches the held high watermark is shorter, and must not end it.
+    const runningMs = before.find((one) => one.id === id)?.untilMs ?? -Infinity;
+    const untilMs = view.isr.includes(id) ? -Infinity : Math.max(runningMs, joinDeadlineMs(round, rules.lagMaxMs));
     return rules.nowMs < untilMs && rules.eligible(id) === brokerEpoch ? [{ id, untilMs }] : [];
   });
   return before.some(({ id }) => !view.joining.some((one) => one.id === id));
