@@ -83,6 +83,7 @@ export class BrokerConnection {
   readonly #splitter: FrameSplitter;
   #responses = 0;
   #receivedBytes = 0;
+  #receivedForMs = 0;
   #writtenBytes = 0;
   /** Of `#writtenBytes`, how many had reached the broker at the last poll. */
   #uploadedBytes = 0;
@@ -139,6 +140,11 @@ export class BrokerConnection {
   /** Includes incomplete responses. */
   get receivedBytes(): number {
     return this.#receivedBytes;
+  }
+
+  /** The time from the first to the last byte of each complete frame, summed. */
+  get receivedForMs(): number {
+    return this.#receivedForMs;
   }
 
   /** When a byte was last received, or an upload was last seen to advance. */
@@ -260,6 +266,7 @@ export class BrokerConnection {
     else if (this.receivingMs >= SLOW_TRANSFER_MS) this.#transferMs = this.#progressMs;
     try {
       for (const frame of this.#splitter.push(chunk)) {
+        this.#receivedForMs += this.#progressMs - this.#frameBeganMs;
         this.#frameBeganMs = this.#progressMs;
         if (this.#lost !== null) return; // a callback has closed it
         if (this.onFrame?.(frame) !== true) this.#respond(frame);

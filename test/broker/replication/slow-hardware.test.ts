@@ -58,7 +58,7 @@ function produceSteadily(intervalMs = 9.5, bytes = 100): () => Promise<number> {
 async function rejoinMs(afterEvent: () => void = () => undefined): Promise<number> {
   await cluster.start(3);
   const fromMs = cluster.sim.nowMs;
-  await cluster.sim.until("broker 3 is in sync", () => (afterEvent(), isInSync()), 60_000);
+  await cluster.sim.until("broker 3 is in sync", () => (afterEvent(), isInSync()), 120_000);
   return cluster.sim.nowMs - fromMs;
 }
 
@@ -87,6 +87,20 @@ describe("under continuous writes", () => {
     const stop = produceSteadily(50, 10_000);
     expect(await rejoinMs()).toBeLessThan(15_000);
     expect(await stop()).toBeLessThan(2_000);
+  });
+
+  test.each([
+    [50, 2_000],
+    [80, 1_000],
+  ])("a follower rejoins with %i percent of its link in use and fsyncs of %i ms", async (percent, syncMs) => {
+    await stage();
+    await fill(200_000, 0, 10_000);
+    shape({ roundTripMs: 40, bytesPerSecond: 100_000 });
+    delaySyncs(syncMs);
+    const stop = produceSteadily(100, percent * 100);
+    await rejoinMs();
+    const roundMs = syncMs / (1 - percent / 100); // one fsync, and the transfer of what is written during the round
+    expect(await stop()).toBeLessThan(3 * roundMs);
   });
 
   test.each([
@@ -134,6 +148,21 @@ describe("a follower that catches up", () => {
     expect(await rejoinMs()).toBeLessThan(15_000);
   });
 
+  test("fills a long link with a single partition", async () => {
+    await stage();
+    await fill(12 * MB, 0, MB / 4);
+    shape({ roundTripMs: 300, bytesPerSecond: MB });
+    expect(await rejoinMs()).toBeLessThan(15_000);
+  });
+
+  test("does not mistake a rise in latency for a loss of bandwidth", async () => {
+    await stage();
+    await fill(8 * MB, 0, 32_000);
+    shape({ roundTripMs: 20, bytesPerSecond: MB });
+    cluster.sim.at(cluster.sim.nowMs + 500, () => shape({ roundTripMs: 700, bytesPerSecond: MB }));
+    expect(await rejoinMs()).toBeLessThan(2 * 8_000);
+  });
+
   test("receives a batch that takes longer than replica.socket.timeout.ms in one transfer", async () => {
     await stage();
     await fill(MB, 0, MB);
@@ -152,6 +181,7 @@ describe("a follower that catches up", () => {
 
   test("shares each fsync among many fetches, in bounded memory, and counts only what is synced", async () => {
     await stage();
+    cluster.settings.set("replica.fetch.response.max.bytes", 1.1 * MB);
     await fill(40 * MB, 0, MB / 2);
     delaySyncs(1_000);
     let [queuedBytes, unsyncedCounted] = [0, 0];

@@ -11,6 +11,7 @@ import { takesRecords } from "./eligibility.js";
 import type { FollowerFetch, Listed } from "./fetch-messages.js";
 import type { FollowedPartition } from "./followed-partition.js";
 import type { FollowerThrottle } from "../throttle.js";
+import { catchUpBytes } from "./link-limits.js";
 import { nextFetch, UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import type { Tail } from "./tail.js";
 
@@ -127,7 +128,9 @@ export class FetchSessionHandler {
         continue;
       }
       if (next.do === "nothing") continue;
-      const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, partitionMaxBytes) : 0; // it still needs the leader's log start
+      const isUnthrottledCatchUp = one.replica.lacksCommitted && next.maxBytes === Infinity;
+      const limitBytes = isUnthrottledCatchUp ? catchUpBytes(partitionMaxBytes, responseMaxBytes) : partitionMaxBytes;
+      const maxBytes = takesRecords(coordination, nodeId, log) ? Math.min(next.maxBytes, limitBytes) : 0; // it still needs the leader's log start
       if (next.maxBytes < Infinity) throttledLeft -= maxBytes;
       this.#sent.set(key, next.at);
       if (next.at.isUnsynced !== true) one.reportedStart = next.at.logStart;

@@ -19,10 +19,10 @@ import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
-import type { FetchReply, FollowerFetch, PartitionReply } from "./fetch-messages.js";
+import type { FetchReply, PartitionReply } from "./fetch-messages.js";
 import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
-import { FIRST_RESPONSE_BYTES, nextResponseBytes, PeerTimeouts } from "./link-limits.js";
+import { PeerTimeouts } from "./link-limits.js";
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
@@ -61,7 +61,6 @@ export class Fetcher {
   readonly #frames = new BufferPool(FRAMES);
   readonly #backlog = new WriteBacklog();
   readonly #timeouts = new PeerTimeouts();
-  #responseBytes = FIRST_RESPONSE_BYTES;
   #running = false;
   #stopped = false;
   #fetching = false;
@@ -253,7 +252,8 @@ export class Fetcher {
     this.#fetching = true;
     let reply: FetchReply;
     try {
-      reply = await this.#send(client, request);
+      const silenceMs = this.#timeouts.silenceMs(this.parts.settings.number("replica.socket.timeout.ms"));
+      reply = await client.fetch(request, boundedDelayMs(request.maxWaitMs + silenceMs));
     } finally {
       this.#fetching = this.#hasHurried = false;
       this.#hurry?.cancel();
@@ -272,18 +272,6 @@ export class Fetcher {
     if (synced !== null) await synced;
     this.#session.onProcessed();
     return true;
-  }
-
-  async #send(client: ReplicaClient, request: FollowerFetch): Promise<FetchReply> {
-    const { world, settings } = this.parts;
-    const maxBytes = Math.min(request.maxBytes, this.#responseBytes);
-    const silenceMs = request.maxWaitMs + this.#timeouts.silenceMs(settings.number("replica.socket.timeout.ms"));
-    const sentMs = world.clock.nowMs();
-    const reply = await client.fetch({ ...request, maxBytes }, boundedDelayMs(silenceMs));
-    const bytes = reply.partitions.reduce((sum, { records }) => sum + (records?.length ?? 0), 0);
-    const tookMs = world.clock.nowMs() - sentMs;
-    this.#responseBytes = nextResponseBytes(maxBytes, { bytes, tookMs, roundTripMs: client.roundTripMs });
-    return reply;
   }
 
   async #connect(): Promise<ReplicaClient | null> {

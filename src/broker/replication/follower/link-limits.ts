@@ -38,19 +38,40 @@ export class PeerTimeouts {
 
 export const FIRST_RESPONSE_BYTES = 1024 * 1024;
 const RESPONSE_MIN_BYTES = 32 * 1024;
-/** The link is idle for one round trip per fetch, so a response must last many round trips. */
-const TRANSFER = { minMs: 500, roundTrips: 10 };
+/** Small responses can arrive in one burst, which overstates the bandwidth. */
+const GROWTH_MAX = 4;
+/**
+ * The link is idle for one round trip per fetch, so a response must last many round trips. The measured idle time also
+ * covers congestion and slow reads at the leader. It has less weight, because it may be a wait for new records.
+ */
+const TRANSFER = { minMs: 500, roundTrips: 10, idleTimes: 3 };
+
+/** What a connection has received during one fetch, including deliveries of the tail. */
+export interface Transfer {
+  readonly bytes: number;
+  readonly receivingMs: number;
+  readonly idleMs: number;
+}
 
 /**
  * The size limit of the next fetch response: what the link carries in about half a second. Records of in-sync
  * partitions share the connection, so their producers wait for as long as a response takes.
  */
-export function nextResponseBytes(
-  limitBytes: number,
-  last: { readonly bytes: number; readonly tookMs: number; readonly roundTripMs: number },
-): number {
-  const targetMs = Math.max(TRANSFER.minMs, TRANSFER.roundTrips * last.roundTripMs);
-  const carriedBytes = Math.floor((last.bytes * targetMs) / Math.max(1, last.tookMs));
-  // A response that is far from full has probably waited at the leader, so it only gives a lower bound.
-  return Math.max(carriedBytes, last.bytes < limitBytes / 2 ? limitBytes : RESPONSE_MIN_BYTES);
+export function nextResponseBytes(limitBytes: number, last: Transfer, roundTripMs: number): number {
+  const targetMs = Math.max(TRANSFER.minMs, TRANSFER.roundTrips * roundTripMs, TRANSFER.idleTimes * last.idleMs);
+  const carriedBytes = Math.floor((last.bytes * targetMs) / Math.max(1, last.receivingMs));
+  if (last.receivingMs > targetMs) return Math.max(RESPONSE_MIN_BYTES, carriedBytes);
+  return Math.max(limitBytes, Math.min(carriedBytes, GROWTH_MAX * last.bytes));
+}
+
+const PARTITION_DEFAULT_BYTES = 1024 * 1024;
+
+/**
+ * The limit for a partition that is catching up. One replica.fetch.max.bytes per round trip would leave a long link
+ * mostly idle, so the partition may fill the response, unless the operator has lowered that setting.
+ */
+export function catchUpBytes(partitionMaxBytes: number, responseMaxBytes: number): number {
+  return partitionMaxBytes < PARTITION_DEFAULT_BYTES
+    ? partitionMaxBytes
+    : Math.max(partitionMaxBytes, responseMaxBytes);
 }

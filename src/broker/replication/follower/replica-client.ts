@@ -9,6 +9,7 @@ import { NetworkFault } from "../../../platform/world/network.js";
 import type { TlsClientOptions } from "../../../platform/world/tls.js";
 import type { World } from "../../../platform/world/world.js";
 import { fromMessage, toMessage, type FetchReply, type FollowerFetch } from "./fetch-messages.js";
+import { FIRST_RESPONSE_BYTES, nextResponseBytes } from "./link-limits.js";
 import { REPLICA_SOFTWARE, tokenAsVersion } from "./replica-handshake.js";
 
 export { ConnectionLost };
@@ -33,6 +34,7 @@ export interface PeerAddress {
 
 export class ReplicaClient {
   #lastFrame: Uint8Array | null = null;
+  #responseBytes = FIRST_RESPONSE_BYTES;
 
   private constructor(
     readonly connection: BrokerConnection,
@@ -82,8 +84,19 @@ export class ReplicaClient {
     return new ReplicaClient(connection, software, world.clock.nowMs() - begunMs);
   }
 
-  async fetch(request: FollowerFetch, deadlineMs: number): Promise<FetchReply> {
-    return fromMessage(await this.ask(FetchRequest, FetchResponse, FETCH_VERSION, toMessage(request), deadlineMs));
+  /** Sizes the response to the link. @param silenceMs the longest time without a received byte */
+  async fetch(request: FollowerFetch, silenceMs: number): Promise<FetchReply> {
+    const { connection } = this;
+    const { clock, receivedBytes, receivedForMs } = connection;
+    const sentMs = clock.nowMs();
+    const maxBytes = Math.min(request.maxBytes, this.#responseBytes);
+    const message = toMessage({ ...request, maxBytes });
+    const response = await this.ask(FetchRequest, FetchResponse, FETCH_VERSION, message, silenceMs);
+    const bytes = connection.receivedBytes - receivedBytes;
+    const receivingMs = connection.receivedForMs - receivedForMs;
+    const idleMs = clock.nowMs() - sentMs - receivingMs;
+    this.#responseBytes = nextResponseBytes(maxBytes, { bytes, receivingMs, idleMs }, this.roundTripMs);
+    return fromMessage(response);
   }
 
   /**
