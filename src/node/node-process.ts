@@ -223,7 +223,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
 function warnOfAuthenticationBypass(lines: Logger, { settings }: ProcessConfig): void {
   const setting = (name: string) => settings.text(name);
   if (!authenticatesClients(setting)) return;
-  for (const found of unauthenticatedListeners(setting))
+  for (const found of unauthenticatedListeners(setting).filter((one) => one.isDeclaredPrivate !== true))
     lines.warn({ event: "authentication-bypass", ...found }, "listener bypasses authentication");
 }
 

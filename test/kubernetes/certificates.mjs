@@ -19,7 +19,19 @@ export function authority(name = "ca") {
       const alternatives = names.map((one) => `${/^[\d.]+$|:/.test(one) ? "IP" : "DNS"}:${one}`).join(",");
       openssl(
         folder,
-        ...["req", "-x509", ...KEY, "-keyout", "tls.key", "-out", "tls.crt", "-subj", `/CN=${subject}`, "-days", "30"],
+        ...[
+          "req",
+          "-x509",
+          ...KEY,
+          "-keyout",
+          "tls.key",
+          "-out",
+          "tls.crt",
+          "-subj",
+          subject === "" ? "/" : `/CN=${subject}`,
+          "-days",
+          "30",
+        ],
         ...["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", `subjectAltName=${alternatives}`],
         ...["-addext", "basicConstraints=critical,CA:FALSE"],
       );

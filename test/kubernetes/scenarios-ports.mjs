@@ -24,13 +24,13 @@ const VALUES = {
 };
 
 /** @returns a certificate from the nodes' CA that is not a node's */
-async function createSecrets() {
+async function createSecrets({ hasSubjects = true } = {}) {
   const signer = authority();
   try {
-    await secret("kontiki-tls", signer.sign("kontiki", NAMES));
+    await secret("kontiki-tls", signer.sign(hasSubjects ? "kontiki" : "", NAMES));
     await secret("kontiki-admin", ADMINISTRATOR);
     await secret("shop", { username: "shop", password: "of the shop", "ca.crt": signer.certificate });
-    return signer.sign("shop", ["shop"]);
+    return signer.sign(hasSubjects ? "shop" : "", ["shop"]);
   } finally {
     signer.remove();
   }
@@ -64,7 +64,7 @@ export const PORT_SCENARIOS = {
     layout: "none",
     what: "a first install with SASL and no ACLs: every port rejects a client without a password",
     async play({ cluster }) {
-      const certificate = await createSecrets();
+      const certificate = await createSecrets({ hasSubjects: false }); // as from cert-manager without commonName
       Object.assign(cluster.values, VALUES, { "schemas.enabled": true });
       await assert.rejects(cluster.install(), /port 9094 would accept anyone/);
       cluster.values["listeners.external.protocol"] = "SASL_SSL";

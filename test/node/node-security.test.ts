@@ -159,3 +159,13 @@ describe("a listener in kontiki.nodes.only.listeners", () => {
     expect(() => admitted({ "ssl.client.auth": "requested" })).toThrow("replication.ssl.client.auth=required");
   });
 });
+
+test("a peer with an empty subject is a node only by its alternative names", () => {
+  const own = authority.issue({ subject: [], names: ["node-1", "localhost"], addresses: [] });
+  const file = join(folder, "no-subject.pem");
+  writeFileSync(file, own.key + own.chain);
+  const security = securityOf({ ...SECURE, "ssl.keystore.location": file, "super.users": "User:DNS:node-2" });
+  expect(security?.isNode("", ["DNS:localhost", "DNS:node-1"])).toBe(true);
+  expect(security?.isNode("", ["DNS:node-2"])).toBe(true);
+  for (const names of [[], ["DNS:localhost"], ["DNS:shop"]]) expect(security?.isNode("", names)).toBe(false);
+});

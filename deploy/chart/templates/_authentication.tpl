@@ -134,6 +134,8 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- end -}}
 {{- if not (include "kontiki.restrictsReplication" .) }}
   port 9091: the replication listener accepts clients as User:ANONYMOUS
+{{- else if and (not .Values.image.digest) (regexMatch "^v?0\\.[0-3]([.-]|$)" (toString .Values.image.tag)) }}
+  port 9091: image {{ .Values.image.tag }} accepts any certificate from the nodes' CA there; set image.tag={{ .Chart.AppVersion }}
 {{- end -}}
 {{- if ne .Values.tls.nodes "only" }}
   port 9093: any broker can join the cluster, and change users and ACLs

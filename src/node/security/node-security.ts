@@ -3,7 +3,7 @@
  * a node of the cluster if its certificate maps to the same principal as our own, or to one of `super.users`.
  */
 import { assert } from "../../platform/base/assert.js";
-import { subjectOfChain } from "../../platform/host/tls/subject.js";
+import { altNamesOfChain, subjectOfChain } from "../../platform/host/tls/subject.js";
 import type { RpcSecurity } from "../../platform/host/rpc/security.js";
 import type { PeerTls } from "../../broker/replication/follower/replica-client.js";
 import { principalTexts, readSuperUsers } from "../../protocol/security/principal.js";
@@ -62,9 +62,17 @@ function nodeMatcher(settings: Settings, tls: ListenerTls): NodeSecurity["isNode
   const superUsers = readSuperUsers(settings.text("super.users") ?? "");
   if ("wrong" in superUsers) throw new SettingsError(`super.users: ${superUsers.wrong}`);
   const nameOfOwn = remembered((material) => certificateNames(principals, ownSubject(material))?.name);
-  return (subject) => {
+  const ownAltNames = remembered((material) => altNamesOfChain(material.own?.chain ?? ""));
+  return (subject, altNames = []) => {
     if (subject === null) return false;
     const shown = certificateNames(principals, subject);
+    if (subject === "" && (shown?.name ?? "") === "") {
+      // A CA can issue any number of certificates with an empty subject: only their alternative names tell them apart.
+      const own = ownAltNames(tls.current());
+      const coversOwn =
+        nameOfOwn(tls.current()) === shown?.name && own.length > 0 && own.every((name) => altNames.includes(name));
+      return coversOwn || altNames.some((name) => superUsers.has(`User:${name}`));
+    }
     if (shown === null) return false;
     return (
       shown.name === nameOfOwn(tls.current()) ||
@@ -104,7 +112,8 @@ export function restrictToNodes(settings: Settings, security: ListenerSecurity):
   const isNode = nodeMatcher(settings, tls);
   const subjectOfOwn = remembered(ownSubject);
   // Mapping rules that were written for clients may not match the nodes' own subject.
-  const admits = (subject: string) => subject === subjectOfOwn(tls.current()) || isNode(subject);
+  const admits = (subject: string, altNames?: readonly string[]) =>
+    (subject !== "" && subject === subjectOfOwn(tls.current())) || isNode(subject, altNames);
   const rejection = `the listener is in ${NODES_ONLY}, and this certificate is not a node's`;
   return { ...security, tls: { ...tls, admits, rejection } };
 }

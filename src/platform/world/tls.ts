@@ -22,7 +22,7 @@ export interface TlsServerOptions extends TlsIdentity {
   /** Whether clients present a certificate. One that is presented must be trusted in any case. */
   readonly clients: "none" | "requested" | "required";
   /** Whether a client with this certificate subject is accepted. Default: every trusted one. */
-  readonly admits?: (subject: string) => boolean;
+  readonly admits?: (subject: string, altNames?: readonly string[]) => boolean;
   /** For the log: why `admits` rejects a certificate. Default: no principal mapping rule matches it. */
   readonly rejection?: string;
 }
@@ -36,4 +36,6 @@ export interface TlsClientOptions extends TlsIdentity {
 export interface TlsPeer {
   /** Its certificate's subject as RFC 2253 writes it, `CN=alice,O=Example`; null if it presented none. */
   readonly subject: string | null;
+  /** Only if the subject is empty: the alternative names that identify the peer instead, such as `DNS:node-1`. */
+  readonly altNames?: readonly string[];
 }

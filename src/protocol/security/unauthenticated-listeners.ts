@@ -11,6 +11,8 @@ export interface UnauthenticatedListener {
   readonly listener: string;
   /** What a client without credentials can do there, and how to prevent it. */
   readonly detail: string;
+  /** The port is open, but the operator has declared that only nodes can reach it. */
+  readonly isDeclaredPrivate?: true;
 }
 
 interface Listener {
@@ -57,9 +59,12 @@ function openNodePort(setting: SettingLookup): readonly UnauthenticatedListener[
   if (port === undefined) return [];
   const accepts = items(setting, ACCEPTS);
   const isMigrating = accepts.includes("PLAINTEXT") && accepts.includes("SSL");
-  // PLAINTEXT alone is the operator's declaration that only nodes can reach the port.
-  if (!isMigrating && (accepts.length > 0 || port.protocol.endsWith("SSL"))) return [];
+  if (!isMigrating && port.protocol.endsWith("SSL")) return [];
   const subject = name === undefined ? `the RPC port next to listener ${port.name}` : `listener ${name}`;
+  if (!isMigrating && accepts.includes("PLAINTEXT")) {
+    const detail = `${subject} accepts any peer as a node of the cluster, and is only declared private by ${ACCEPTS}=PLAINTEXT: make sure that a firewall protects it, or enable TLS; ${PROCEDURE}`;
+    return [{ listener: port.name, detail, isDeclaredPrivate: true }];
+  }
   const fix = isMigrating
     ? `once all nodes use TLS there, set ${ACCEPTS}=SSL`
     : `enable TLS on ${port.name}, or set ${ACCEPTS}=PLAINTEXT if only nodes can reach it`;

@@ -42,6 +42,7 @@ const CHANGES = [
   ["install", NO_TLS, /9091 and 9093 would accept anyone/],
   ["install", `${NO_TLS},tls.nodes=plain`, /WARNING[^]*port 9091[^]*port 9093[^]*=SECRET\n.*=both\n.*=only/],
   ["install", `${OPEN_INSIDE},service.type=LoadBalancer`, /would also expose listeners\.internal/],
+  ["install", `${SASL},image.tag=0.3.0`, /WARNING[^]*port 9091: image 0\.3\.0 accepts any certificate/],
   ["template", SASL, /cannot see whether this cluster is already running/],
   ["template", `${ONLY},${EXTERNAL}`, /port 9094 would accept anyone/],
   [PLAIN, SASL, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],
@@ -69,6 +70,10 @@ export async function checkSecurity({ check, chart, objectsOf }) {
   const signer = authority();
   const secrets = { tls: signer.sign("kontiki", ["127.0.0.1"]), admin: ADMINISTRATOR };
   const otherCertificate = signer.sign("shop", ["localhost"]);
+  const subjectless = {
+    node: signer.sign("", ["127.0.0.1", "node.test"]),
+    other: signer.sign("", ["127.0.0.1", "shop.test"]),
+  };
   signer.remove();
   saveSecrets(work, secrets);
   const object = (kind, name, data) => [name, { apiVersion: "v1", kind, metadata: { name }, data }];
@@ -121,6 +126,14 @@ export async function checkSecurity({ check, chart, objectsOf }) {
         assert.equal(report.authentication.bypasses.length, open.length);
       });
     });
+
+  await check("security: certificates with an empty subject are told apart by their alternative names", async () => {
+    saveSecrets(work, { tls: subjectless.node });
+    await withNode(work, settingsIn(await render(4, "install", SASL)).data, async ({ target }) => {
+      assert.deepEqual(await openPorts({ ...target, certificate: subjectless.other }), []);
+      assert.deepEqual(await openPorts({ ...target, certificate: subjectless.node }), [9091, 9093]);
+    });
+  });
   rmSync(work, { recursive: true });
 }
 

@@ -48,7 +48,7 @@ test.each<[string, string[], Values]>([
     { ...PLAIN_QUORUM, "process.roles": "controller", "sasl.enabled.mechanisms": "PLAIN" },
   ],
   ["a quorum that is migrating to TLS", ["CONTROLLER"], { [ACCEPTS]: "PLAINTEXT,SSL" }],
-  ["a quorum on a network that is declared private", [], { ...PLAIN_QUORUM, [ACCEPTS]: "PLAINTEXT" }],
+  ["a quorum on a network that is declared private", ["CONTROLLER"], { ...PLAIN_QUORUM, [ACCEPTS]: "PLAINTEXT" }],
   ["ZooKeeper and TLS between brokers", [], { ...ZOOKEEPER, ...BROKER }],
   [
     "ZooKeeper and SASL without TLS",

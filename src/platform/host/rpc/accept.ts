@@ -112,7 +112,7 @@ class Acceptor {
         lastWords: refusalFrame,
       });
       const { subject } = secured.peer;
-      if (security.isNode(subject)) return this.#welcome(secured.socket, socket);
+      if (security.isNode(subject, secured.peer.altNames)) return this.#welcome(secured.socket, socket);
       const why = notANodeReason(subject, security.serving.current().own?.chain);
       security.onUntrusted({ dial: "theirs", peer, subject, why });
       secured.socket.end(refusalFrame(why));

@@ -22,6 +22,8 @@ function withoutCode(message: string, code: string): string {
 
 /** Why a trusted certificate is not accepted, and what to do. @param own  this node's certificate chain */
 export function notANodeReason(subject: string | null, own: string | undefined): string {
+  if (subject === "")
+    return "the certificate has an empty subject, and its alternative names are not a node's: if it belongs to a node, add User:DNS:NAME with its DNS name to super.users on all nodes";
   const ours = own === undefined ? "" : `, ${subjectOfChain(own)}`;
   return `${subject ?? "no certificate"} is not a node of this cluster: use the same subject for all nodes${ours}, or add each to super.users`;
 }

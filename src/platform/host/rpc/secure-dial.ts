@@ -36,7 +36,7 @@ export async function secureDialled(
   try {
     const secured = await dialTls(socket, dialling, { timeoutMs, alpn: ALPN });
     ({ subject } = secured.peer);
-    if (!security.isNode(subject)) {
+    if (!security.isNode(subject, secured.peer.altNames)) {
       secured.socket.destroy();
       throw new NetworkFault("untrusted", notANodeReason(subject, dialling.current().own?.chain));
     }

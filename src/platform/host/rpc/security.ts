@@ -10,7 +10,7 @@ export interface RpcSecurity {
   /** Null: this node still connects in plaintext. */
   dialling(host: string): TlsClientOptions | null;
   /** Whether a peer with this certificate is a node of the cluster. @param subject of a trusted certificate; null if none was presented */
-  isNode(subject: string | null): boolean;
+  isNode(subject: string | null, altNames?: readonly string[]): boolean;
   /** Called for each attempt of a peer that was rejected, or that has rejected this node. */
   onUntrusted(refusal: Untrusted): void;
 }

@@ -13,7 +13,7 @@ import { clearTimeout, setImmediate, setTimeout } from "../real-timers.js";
 import { LastAlert } from "./alert.js";
 import { contextOf } from "./context.js";
 import { NotTls, tlsFault } from "./fault.js";
-import { subjectOf } from "./subject.js";
+import { altNamesOf, subjectOf } from "./subject.js";
 import { PendingPeers, HandshakeQueue } from "./queue.js";
 
 export interface Secured {
@@ -198,7 +198,7 @@ function verifyPeer(socket: tls.TLSSocket, { clients, admits, rejection }: TlsSe
   if (subject === null) return clients === "requested" ? peer : tlsFault(NONE_SHOWN);
   const wrong = verifyError(socket);
   if (wrong !== null) return tlsFault(wrong);
-  return admits?.(subject) === false
+  return admits?.(subject, peer.altNames) === false
     ? new NetworkFault(
         "untrusted",
         `${rejection ?? "no rule of ssl.principal.mapping.rules matches its certificate"}, ${subject}`,
@@ -210,7 +210,9 @@ function verifyPeer(socket: tls.TLSSocket, { clients, admits, rejection }: TlsSe
 function peerOf(socket: tls.TLSSocket): TlsPeer | NetworkFault {
   try {
     const shown = socket.getPeerX509Certificate();
-    return { subject: shown === undefined ? null : subjectOf(shown) };
+    if (shown === undefined) return { subject: null };
+    const subject = subjectOf(shown);
+    return subject === "" ? { subject, altNames: altNamesOf(shown) } : { subject };
   } catch (cause) {
     return new NetworkFault("untrusted", "its certificate is malformed", { cause });
   }

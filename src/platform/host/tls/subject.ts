@@ -31,6 +31,15 @@ export function subjectOfChain(pem: string): string {
   return subjectOf(new X509Certificate(pem));
 }
 
+/** Node escapes commas within a name, so a name cannot pose as several. */
+export function altNamesOf(certificate: X509Certificate): readonly string[] {
+  return certificate.subjectAltName?.split(", ") ?? [];
+}
+
+export function altNamesOfChain(pem: string): readonly string[] {
+  return altNamesOf(new X509Certificate(pem));
+}
+
 export function subjectOf(certificate: X509Certificate): string {
   const [body] = itemsOf(itemsOf(certificate.raw)[0]?.content);
   const fields = itemsOf(body?.content);
