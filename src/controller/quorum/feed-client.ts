@@ -34,11 +34,15 @@ export class FeedClient {
   #stream: PacedStream | null = null;
   #source: RpcAddress | null = null;
 
-  /** @param addresses controllers as they are known now, in order of preference, the own node's first */
+  /**
+   * @param addresses controllers as they are known now, in order of preference, the own node's first
+   * @param local the one of them that is in this process: its feed crosses no link, so pacing would only delay it
+   */
   constructor(
     readonly world: World,
     readonly addresses: () => readonly RpcAddress[],
     readonly onImage: (image: ClusterImage, previous: ClusterImage, changes: ImageChanges) => void,
+    readonly local?: RpcAddress,
   ) {}
 
   get image(): ClusterImage {
@@ -153,6 +157,7 @@ export class FeedClient {
   }
 
   #follow(from: bigint): void {
-    this.#stream?.send(encodeCall(0, { kind: "follow", from, clusterId: this.image.clusterId, parts: true }));
+    const pacing = this.#source === this.local ? {} : { parts: true };
+    this.#stream?.send(encodeCall(0, { kind: "follow", from, clusterId: this.image.clusterId, ...pacing }));
   }
 }

@@ -98,6 +98,7 @@ export class QuorumMembership implements Membership {
         if (this.#controller === null) this.#hurry();
         this.#session?.advanced({ image, previous, changes });
       },
+      controllers.find(isOwn),
     );
   }
 
