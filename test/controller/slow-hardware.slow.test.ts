@@ -260,6 +260,20 @@ test.each([
   expect(await live.balanced()).toBeLessThan(15_000);
 });
 
+test("a restarted broker gets no leaders back while some of its replicas are catching up", async () => {
+  const live = await Cluster.of();
+  await live.create([topic("t", 6)]);
+  const id = (live.active.id % 3) + 1;
+  live.sim.network.fault([`n${id}`], [`n${(id % 3) + 1}`], { state: "black-hole" });
+  live.kill(id);
+  await live.sim.sleep(25_000);
+  expect(live.isReady(id)).toBe(true);
+  expect(live.leaders[id - 1]).toBe(0);
+  live.sim.network.heal();
+  await live.healthy();
+  expect(await live.balanced()).toBeLessThan(6_000);
+});
+
 test("a broker that keeps crashing waits twice as long for its leaders each time", async () => {
   const live = await Cluster.of();
   await live.create([topic("t", 6)]);

@@ -89,6 +89,17 @@ export function isDisplaced(image: ClusterImage, broker: NodeId): boolean {
   return false;
 }
 
+/** Whether a replica of the broker has yet to rejoin an ISR. Reassignments and full or failed disks do not count. */
+export function isCatchingUp(image: ClusterImage, broker: NodeId): boolean {
+  const wanted = (row: RowFacts): boolean => row.holds && !row.inIsr && row.leader >= 0 && !row.reassigning;
+  for (const topic of image.topics())
+    for (const index of topic.columns.scan(broker, wanted, Infinity)) {
+      const partition = topic.partition(index);
+      if (partition !== null && conditionOf(partition, broker) === "online") return true;
+    }
+  return false;
+}
+
 /** Leaders that can go back to their preferred replica, at most `limit` at a time; with `to`, only to that broker. */
 export function rebalanceRecords(
   image: ClusterImage,

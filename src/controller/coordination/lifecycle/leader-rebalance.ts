@@ -6,7 +6,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import { isAlive, type DecideContext } from "../decide/context.js";
-import { isDisplaced, rebalanceRecords } from "../decide/elections.js";
+import { isCatchingUp, isDisplaced, rebalanceRecords } from "../decide/elections.js";
 import type { DecisionLog } from "../decision-log.js";
 
 /** Partitions that move at a time. */
@@ -98,7 +98,8 @@ export class LeaderRebalance {
       broker.timer = null;
       return;
     }
-    const hasMoved = await this.#move(id);
+    // A catch-up saturates its link or disk, which would slow down the partitions that it leads.
+    const hasMoved = !isCatchingUp(image, id) && (await this.#move(id));
     if (this.#brokers.get(id) !== broker) return;
     if (hasMoved) broker.movedMs = this.world.clock.nowMs();
     this.#scheduleReturn(id, broker, hasMoved ? PAUSE_MS.moving : PAUSE_MS.waiting);
