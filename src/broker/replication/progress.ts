@@ -123,7 +123,12 @@ export class ReplicationProgress {
       const partition = image.topicById(replica.topicId)?.partition(replica.partition);
       if (partition == null || conditionOf(partition, id) !== "online") continue;
       let meter = this.#meters.get(id);
-      if (meter === undefined) this.#meters.set(id, (meter = new CatchUpMeter(nowMs)));
+      if (meter === undefined) {
+        // A follower that was removed from the ISR for stalling this partition has been idle since the stall began.
+        const wait = this.#waits.get(replica);
+        const hasStalled = wait !== undefined && follower.copiedEnd >= 0 && follower.copiedEnd <= wait.highWatermark;
+        this.#meters.set(id, (meter = new CatchUpMeter(hasStalled ? wait.sinceMs : nowMs)));
+      }
       meter.add(replica.log, follower.copiedEnd);
     }
   }

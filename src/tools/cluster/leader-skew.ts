@@ -20,12 +20,17 @@ export function leaderSkew(
   topics: readonly { readonly partitions: readonly Omit<Placement, "adding">[] }[],
   up: ReadonlySet<number>,
 ): LeaderSkew | null {
+  // A broker that is still catching up anywhere needs its link and disk for that, not for more leaderships.
+  const ready = new Set(up);
+  for (const { partitions } of topics)
+    for (const { leaderId, replicaNodes, isrNodes } of partitions)
+      for (const id of replicaNodes) if (leaderId >= 0 && !isrNodes.includes(id)) ready.delete(id);
   const [now, then] = [new Map<number, number>(), new Map<number, number>()];
   for (const { partitions } of topics)
     for (const { leaderId, replicaNodes, isrNodes } of partitions) {
       if (!up.has(leaderId)) continue;
       const preferred = replicaNodes[0] ?? leaderId;
-      const next = up.has(preferred) && isrNodes.includes(preferred) ? preferred : leaderId;
+      const next = ready.has(preferred) && isrNodes.includes(preferred) ? preferred : leaderId;
       now.set(leaderId, (now.get(leaderId) ?? 0) + 1);
       then.set(next, (then.get(next) ?? 0) + 1);
     }

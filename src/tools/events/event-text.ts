@@ -47,7 +47,8 @@ const LEADER_LOSSES: { readonly [cause: string]: string } = {
 
 const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
   refused: "its port refuses connections, so its process is gone",
-  silent: "its port accepts connections and nothing answers, so it is frozen or too busy",
+  silent:
+    "its port for other nodes accepts connections but did not respond in time, so it is frozen or too busy, or the link to it is congested or broken",
   unreachable: "it cannot be reached, so it is cut off or its machine is down",
   declined: "it runs an older build, or does not accept the asked broker",
 };

@@ -212,6 +212,8 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
   const { topic, leader, isr, replicas, minIsr } = partition;
   if (leader < 0 || minIsr === null || isr.length >= Math.min(minIsr, replicas.length)) return null;
   const missing = [...troubles].filter(([id]) => !isr.includes(id)).map(([, trouble]) => trouble);
+  const isLeaderIsolated =
+    isr.length === 1 && missing.length > 1 && missing.every(({ cause }) => cause === "broker-cut-off");
   const why = missing.length === 0 ? "" : `: ${missing.map(({ clause }) => clause).join(", and ")}`;
   return {
     cause: "too-few-replicas",
@@ -220,6 +222,13 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
     brief: "too few replicas in sync",
     evidence: [`it has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
     remedies: [
+      ...(isLeaderIsolated
+        ? [
+            remedy(
+              `every follower is cut off, so first check the network and the inter-broker listener of the leader, broker ${leader}`,
+            ),
+          ]
+        : []),
       ...missing.flatMap(({ remedies }) => remedies),
       remedy(
         "or take writes with fewer copies, and set it back afterwards: acknowledged records are lost if those copies fail",

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { createTopics } from "../../../src/client/admin/topics.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
+import { leaderSkew } from "../../../src/tools/cluster/leader-skew.js";
 import type { CatchUp } from "../../../src/tools/cluster/replication.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { explainPartition } from "../../../src/tools/explain/explain.js";
@@ -97,8 +98,6 @@ test("a follower that cannot fetch first stalls the partition, then makes no pro
   await expect(on.write(10)).rejects.toThrow();
   expect(await on.status()).toMatchObject({ exitCode: 2, data: { stalled: [{ partition: 0, waitsFor: [follower] }] } });
   await live.sim.sleep(20_000);
-  expect((await on.console()).troubles).toMatchObject([{ reason: `broker ${follower} is catching up` }]);
-  await live.sim.sleep(30_000);
   expect((await on.status()).data).toMatchObject({ stalled: [], catchUps: [{ follower, state: "no-progress" }] });
   expect((await on.console()).troubles).toMatchObject([
     { reason: `broker ${follower} is behind and making no progress` },
@@ -156,4 +155,11 @@ test("skewed leadership is reported once an election can fix it, and the advised
   expect(live.leaderOf("t", displaced)).toBe(3);
   expect((await on.status()).text).not.toContain("skewed");
   expect((await run(electLeaders)).text).toContain("nothing to do");
+});
+
+test("no election is advised in favor of a broker that is still catching up in another partition", () => {
+  const displaced = { leaderId: 1, replicaNodes: [2, 1], isrNodes: [1, 2] };
+  const skew = (isrNodes: number[]) =>
+    leaderSkew([{ partitions: [displaced, displaced, { ...displaced, isrNodes }] }], new Set([1, 2]));
+  expect([skew([1]), skew([1, 2])]).toEqual([null, { broker: 1, leaders: 3, balanced: 0 }]);
 });

@@ -14,13 +14,15 @@ const broker = (id: number): BrokerFacts => ({
   disks: [],
 });
 
-function causeOf(events: readonly ClusterEvent[], facts: Partial<PartitionFacts> = {}) {
-  const brokers = new Map([1, 2].map((id) => [id, broker(id)]));
+function findingOf(events: readonly ClusterEvent[], facts: Partial<PartitionFacts> = {}) {
+  const brokers = new Map([1, 2, 3].map((id) => [id, broker(id)]));
   const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null };
   const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
   const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
-  return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0].cause;
+  return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0];
 }
+
+const causeOf = (...given: Parameters<typeof findingOf>) => findingOf(...given).cause;
 
 const LAGGED = {
   kind: "replica-lagged",
@@ -71,4 +73,13 @@ test.each([
   const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
   const [{ remedies }] = diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map([[2, trouble]]) });
   expect(remedies.map(({ text }) => text).join()).toContain(command);
+});
+
+test("if no follower reaches the leader, the leader's network is checked first", () => {
+  const events = [2, 3].flatMap((id): ClusterEvent[] => [
+    { ...LAGGED, replica: id },
+    { leader: 1, node: id, by: id, kind: "leader-unreachable", fault: "timeout", atMs: 41_000 },
+  ]);
+  const { remedies } = findingOf(events, { replicas: [1, 2, 3], minIsr: 2 });
+  expect(remedies[0]?.text).toContain("inter-broker listener of the leader, broker 1");
 });
