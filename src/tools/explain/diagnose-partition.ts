@@ -33,7 +33,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     damage(cluster, partition),
     unread?.cause === "too-few-replicas" ? null : tooFewReplicas(partition, troubles),
     ...others,
-    stalled(cluster, partition),
+    unread?.cause === "partition-stalled" ? null : stalled(cluster, partition),
     openTransaction(cluster, partition),
   ]);
   const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
@@ -117,6 +117,7 @@ export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Fi
   // A new leader tells no offsets until its high watermark has moved, which takes min.insync.replicas.
   return (
     tooFewReplicas(partition, troublesOf(cluster, partition)) ??
+    stalled(cluster, partition) ??
     notYet(`${partitionKey(partition)} is not served by its leader yet`, [`broker ${leader} does not tell its offsets`])
   );
 }

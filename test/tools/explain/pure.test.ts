@@ -1,5 +1,6 @@
 /** States that last too briefly in a small cluster to be asked about. */
 import { expect, test } from "vitest";
+import { NOTHING_REPORTED } from "../../../src/tools/cluster/replication.js";
 import { diagnosePartition } from "../../../src/tools/explain/diagnose-partition.js";
 import type { BrokerFacts, PartitionFacts } from "../../../src/tools/explain/facts.js";
 import type { ClusterEvent } from "../../../src/platform/base/events.js";
@@ -14,9 +15,13 @@ const broker = (id: number): BrokerFacts => ({
   disks: [],
 });
 
-function findingOf(events: readonly ClusterEvent[], facts: Partial<PartitionFacts> = {}) {
+function findingOf(
+  events: readonly ClusterEvent[],
+  facts: Partial<PartitionFacts> = {},
+  replication = NOTHING_REPORTED,
+) {
   const brokers = new Map([1, 2, 3].map((id) => [id, broker(id)]));
-  const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null };
+  const cluster = { nowMs: 600_000, brokers, noQuorum: null, isOnZooKeeper: false, events, revive: null, replication };
   const place = { topic: "t", partition: 0, leader: 1, isr: [1], replicas: [1, 2], elr: [], adding: [], minIsr: 1 };
   const log = { offsets: { start: 0, stable: 9, end: 9 }, damagedFrom: null, transaction: null };
   return diagnosePartition(cluster, { ...place, ...log, diskTroubles: new Map(), ...facts })[0];
@@ -82,4 +87,10 @@ test("if no follower reaches the leader, the leader's network is checked first",
   ]);
   const { remedies } = findingOf(events, { replicas: [1, 2, 3], minIsr: 2 });
   expect(remedies[0]?.text).toContain("inter-broker listener of the leader, broker 1");
+});
+
+test("a new leader that cannot commit is stalled, not in an election", () => {
+  const stall = { topic: "t", partition: 0, leader: 1, stalledMs: 12_000, records: 1, waitsFor: [2] };
+  const replication = { ...NOTHING_REPORTED, stalled: new Map([["t-0", stall]]) };
+  expect(causeOf([], { isr: [1, 2], offsets: null }, replication)).toBe("partition-stalled");
 });
