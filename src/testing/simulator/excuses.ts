@@ -8,6 +8,7 @@ export const EXCUSES = [
   "process-failure",
   "lost-records",
   "log-never-written",
+  "torn-write",
   "compacted-tail",
   "offline-directory",
   "slow-disk",

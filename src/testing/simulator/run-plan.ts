@@ -225,8 +225,7 @@ class Running {
     const { balancedMs } = this.plan.phases;
     if (balancedMs !== undefined)
       await this.#until("leader-balance", balancedMs, () => unbalancedReason(this.#cluster));
-    const healthyMs = this.#sim.nowMs;
-    await this.#until("write-liveness", boundMs, () => workload.unwrittenSince(healthyMs));
+    await this.#until("write-liveness", boundMs, workload.probeWrites());
     if (this.#isOver()) return;
     this.#restoreHardware();
     workload.stop();

@@ -9,13 +9,13 @@ import { drawSettings, drawTopicConfigs } from "./draw-settings.js";
 import { drawTimes, PLAIN_SETTINGS, RESTART_MS } from "./draw.js";
 import type { ClientPlan, FaultPlan, Plan } from "./plan.js";
 
-const IDS = [1, 2, 3];
+const IDS: readonly number[] = [1, 2, 3];
 const TOPIC = "t1";
 /** The cluster is bootstrapped and the clients are running by then. */
 const READY_MS = 5_000;
 /** Time to recover on fast hardware. */
 const RECOVERY_MS = 15_000;
-const RESTARTS = ["kill", "power-loss", "controlled-stop"];
+const RESTARTS: readonly string[] = ["kill", "power-loss", "controlled-stop"];
 
 type Profile = (
   seeded: SeededRandom,
@@ -24,6 +24,20 @@ type Profile = (
 
 const PROFILES = {
   crashes: (seeded) => swarm(seeded, ["kill", "power-loss", "kill-at-call"]),
+
+  /** A follower with both a slow link and a slow disk returns, and the producer keeps using 45 % of the link. */
+  "slow-link-and-disk": (seeded) => {
+    const bytesPerSecond = logUniform(seeded, 50_000, 120_000);
+    const syncDelayMs = logUniform(seeded, 700, 2_000);
+    const node = seeded.pick(IDS);
+    return {
+      ...load(1, { everyMs: 250, recordBytes: Math.floor((0.45 * bytesPerSecond) / 4), requestTimeoutMs: 30_000 }),
+      hardware: [{ node, fromMs: READY_MS, bytesPerSecond, syncDelayMs, roundTripMs: logUniform(seeded, 20, 150) }],
+      faults: [fault(seeded.pick(["kill", "power-loss"]), READY_MS, logUniform(seeded, 3_000, 8_000), [node])],
+      phases: { healedMs: RECOVERY_MS + 60 * syncDelayMs },
+    };
+  },
+
   partitions: (seeded) => swarm(seeded, ["isolate", "one-way", "flapping", "half-open", "late-messages", "kill"]),
   "disk-errors": (seeded) => swarm(seeded, ["one-sync-fails", "bit-flip", "disk-wiped", "disk-slow", "power-loss"]),
 

@@ -9,15 +9,34 @@ import type { Run } from "../run.js";
 import type { LogProbe } from "./log-probe.js";
 import type { PartitionFacts } from "./partition-facts.js";
 
-const DESTRUCTIVE = ["bit-flipped", "disk-wiped", "volume-replaced", "volume-failed", "sync-failed", "sync-lied"];
-const IO_ERRORS = [...DESTRUCTIVE, "write-failed", "read-failed"];
-const CRASHES = ["killed", "power-lost", "write-failed", "read-failed"];
+const DESTRUCTIVE: readonly string[] = [
+  "bit-flipped",
+  "disk-wiped",
+  "volume-replaced",
+  "volume-failed",
+  "sync-failed",
+  "sync-lied",
+];
+const IO_ERRORS: readonly string[] = [...DESTRUCTIVE, "write-failed", "read-failed"];
+const CRASHES: readonly string[] = ["killed", "power-lost", "write-failed", "read-failed"];
 /** A disk call also takes long if the thread that awaits it does not run. */
-const DELAYS = ["disk-stalled", "disk-slow", "call-slow", "frozen", "busy"];
+const DELAYS: readonly string[] = ["disk-stalled", "disk-slow", "call-slow", "frozen", "busy"];
+const START_DELAYS: readonly string[] = [
+  ...DELAYS,
+  "bytes-held",
+  "bytes-slow",
+  "connection-reset",
+  "connection-half-open",
+  "dial-refused",
+  "dial-unanswered",
+  "disk-full",
+];
 
 export class InjectedFaults {
   /** The nodes that have ever stored a batch of each partition. */
   readonly #holders = new Map<PartitionFacts, Set<number>>();
+  /** The nodes whose recovery has truncated each partition. */
+  readonly #truncated = new Map<PartitionFacts, Set<number>>();
 
   constructor(
     private readonly run: Run,
@@ -27,12 +46,23 @@ export class InjectedFaults {
     logs.onAdded.on(({ replica }) => void getOrInsert(this.#holders, replica.facts, () => new Set()).add(replica.node));
   }
 
+  truncatedInRecovery(node: number, facts: PartitionFacts): void {
+    getOrInsert(this.#truncated, facts, () => new Set()).add(node);
+  }
+
   explainsLoss(node: number, topic: string, { topicId, index }: Pick<PartitionImage, "topicId" | "index">): boolean {
     const facts = this.logs.partitions.get(`${topicId}/${index}`);
     if (this.run.isDamaged(node) || this.#had(node, DESTRUCTIVE)) return this.#grant("lost-records", node, true);
     // The topic was created while the node was down or starting, or just before a crash.
     if (facts === undefined || facts.committedEnd === 0 || this.#holders.get(facts)?.has(node) !== true)
-      return this.#grant("log-never-written", node, true);
+      return this.#grant(
+        "log-never-written",
+        node,
+        this.run.cluster.node(node).machine.starts > 1 || this.#had(node, START_DELAYS),
+      );
+    // A power loss can keep a later unsynced batch and drop an earlier one, which looks like corruption.
+    if (this.#had(node, ["page-lost"]) && this.#truncated.get(facts)?.has(node) === true)
+      return this.#grant("torn-write", node, true);
     // Recovery cannot tell the offset gaps of compacted batches that it never synced from corruption.
     if (facts.compacted && this.#had(node, CRASHES)) return this.#grant("compacted-tail", node, true);
     const lostCache = (facts.nonDurable || this.isNonDurable(topic)) && this.#had(node, ["power-lost"]);

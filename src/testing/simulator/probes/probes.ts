@@ -179,8 +179,10 @@ export class ProbeObserver implements Observer {
   }
 
   truncated(disk: DiskIdentity, _path: string, file: FileContent): void {
-    this.#at(disk, ({ raft }) => {
+    this.#at(disk, ({ raft, node }) => {
       const replica = this.probes.logs.tracked.get(file);
+      if (replica !== undefined && node.current?.broker === null)
+        this.probes.injected.truncatedInRecovery(node.id, replica.facts);
       if ((replica ?? raft).truncated(file)) this.probes.onTailCut.emit(replica === undefined ? "quorum" : "partition");
     });
   }

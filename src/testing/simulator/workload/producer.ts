@@ -44,6 +44,7 @@ interface Identity {
 
 const SEQUENCES = 2 ** 31;
 const RETRY_MS = 100;
+const PROBE_EVERY_MS = 1_000;
 const INIT_MS = 5_000;
 
 export class Producer implements Actor {
@@ -104,6 +105,15 @@ export class Producer implements Actor {
           flight.state === "in-flight" ? "info" : outcomeOfAll(flight.write),
           "its producer died",
         );
+  }
+
+  /** Writes to idle partitions until each has an acknowledgement since then: a random pause can last minutes. */
+  probeWrites(sinceMs: number): void {
+    this.body.world.clock.after(PROBE_EVERY_MS, () => {
+      if (this.unwrittenSince(sinceMs) === null) return;
+      for (const lane of this.#lanes) if (lane.acknowledgedMs < sinceMs && lane.queue.length === 0) this.#enqueue(lane);
+      this.probeWrites(sinceMs);
+    });
   }
 
   /** @returns a partition in which it has had no acknowledgement since then; null if there is none */
@@ -175,13 +185,17 @@ export class Producer implements Actor {
   #tick(lane: Lane): void {
     const { world, context, draws } = this.body;
     if (context.stopping) return;
+    this.#enqueue(lane);
+    const { everyMs, steady = false } = this.plan;
+    world.clock.after(steady ? everyMs : draws.around(everyMs, everyMs * 10), () => this.#tick(lane));
+  }
+
+  #enqueue(lane: Lane): void {
     const identity = this.#identity;
     if (identity !== null && lane.queue.length < this.plan.inFlight) {
       lane.queue.push(this.#batch(lane, identity));
       this.#pump(lane);
     }
-    const { everyMs, steady = false } = this.plan;
-    world.clock.after(steady ? everyMs : draws.around(everyMs, everyMs * 10), () => this.#tick(lane));
   }
 
   #batch(lane: Lane, { writer, producer }: Identity): Flight {

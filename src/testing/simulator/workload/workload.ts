@@ -120,13 +120,23 @@ export class Workload {
     }
   }
 
-  /** @returns the first producer with acks=all that has not written to all its partitions since then, or null */
-  unwrittenSince(sinceMs: number): string | null {
-    for (const { name, actor } of this.#clients) {
-      const partition = actor instanceof Producer && actor.plan.acks === -1 ? actor.unwrittenSince(sinceMs) : null;
-      if (partition !== null) return `${name} gets no acknowledgement for ${partition}`;
-    }
-    return null;
+  /**
+   * Has each producer with acks=all write to all its partitions.
+   * @returns a check that names one without an acknowledgement from now on, or null
+   */
+  probeWrites(): () => string | null {
+    const { sim } = this.run;
+    const sinceMs = sim.nowMs;
+    const producers = this.#clients.flatMap(({ actor }) =>
+      actor instanceof Producer && actor.plan.acks === -1 ? [actor] : [],
+    );
+    for (const producer of producers) sim.at(sinceMs, () => producer.probeWrites(sinceMs));
+    return () => {
+      const stuck = producers.find((producer) => producer.unwrittenSince(sinceMs) !== null);
+      return stuck === undefined
+        ? null
+        : `${stuck.plan.name} gets no acknowledgement for ${stuck.unwrittenSince(sinceMs)}`;
+    };
   }
 
   /** The first client that has begun something without an outcome yet, or the final read. */
