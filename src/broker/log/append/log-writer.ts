@@ -330,9 +330,8 @@ export class LogWriter implements SyncTarget, JournalMember {
     try {
       if (!this.files.compacted.isDurable) await this.files.compacted.sync(); // before batches copied from a compacted log are acknowledged
       // A new segment's name and data may become durable in either order, so a roll waits for both at the same time.
-      if (folder && !this.lostMarker)
-        await Promise.all([this.#behind.sync(file), disk.syncDirectory(this.files.folder)]);
-      else await this.#behind.sync(file);
+      const data = this.#behind.sync(file);
+      await (folder && !this.lostMarker ? Promise.all([data, disk.syncDirectory(this.files.folder)]) : data);
       if (folder && this.lostMarker) await disk.unlink(this.files.path(LOST)); // the controller has registered this replica anew: the loss is known
       if (folder && this.lostMarker) await disk.syncDirectory(this.files.folder);
     } catch (error) {
