@@ -96,7 +96,7 @@ test("a voter that is removed on request counts with the damaged: both together 
     isUp: true,
     current: { controller: { inspect: () => ({ quorum: quorum(id), image: { topics: () => [] } }) } },
   }));
-  const damage = new DamageTracker(sim, { nodes, ensemble: [] } as unknown as SimCluster); // as much as it looks at
+  const damage = new DamageTracker(sim, { nodes, voters: [1, 2, 3], ensemble: [] } as unknown as SimCluster);
   expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([true, true, true]);
   expect(damage.removals.begin(3)).toBe(true);
   expect([1, 2, 3].map((id) => damage.mayDamage(id))).toEqual([false, false, true]);
