@@ -250,7 +250,10 @@ export const brokerEpoch: Invariant = {
         );
       }
     });
-    controllers.onHeartbeat.on((beat) => applied.set(beat.from, Number(beat.applied)));
+    // The highest position counts: the next process may send a heartbeat before the decision about this one commits.
+    controllers.onHeartbeat.on((beat) =>
+      applied.set(beat.from, Math.max(applied.get(beat.from) ?? -1, Number(beat.applied))),
+    );
     controllers.onRegistered.on(({ to, epoch }) => assigned.push({ to, epoch: Number(epoch) }));
     const settle = () => {
       for (let i = assigned.length - 1; i >= 0; i--) {
