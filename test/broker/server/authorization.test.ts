@@ -150,6 +150,7 @@ function servicesOf(reached: string[]): BrokerServices {
       describeDirectories: () => Promise.resolve([]),
     },
     groups: {
+      whenLoaded: () => null,
       find: () => ({ error: "COORDINATOR_NOT_AVAILABLE", message: "" }),
       consumerHeartbeat: (group: string) => {
         reached.push(group);
@@ -171,6 +172,7 @@ function servicesOf(reached: string[]): BrokerServices {
     peers: { linkState: () => "no-peer" },
     reporting: { reports: null },
     transactions: {
+      whenLoaded: () => null,
       find: (id: string) => {
         reached.push(id);
         return { error: "NONE", message: "", nodeId: 1, host: "h", port: 1 };
