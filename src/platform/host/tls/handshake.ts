@@ -246,7 +246,7 @@ export function dialTls(
       reject(tlsFault(error));
     };
     const deadline = setTimeout(
-      () => refuse(new NetworkFault("timed-out", `no TLS handshake within ${timeoutMs} ms`)),
+      () => refuse(new NetworkFault("timed-out", `no TLS handshake within ${Math.round(timeoutMs)} ms`)),
       timeoutMs,
     );
     let socket: tls.TLSSocket;
