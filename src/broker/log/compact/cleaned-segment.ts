@@ -20,9 +20,11 @@ const UNSYNCED_MAX_BYTES = 16 * 1024 * 1024;
 const POSITION_MAX = 0x7fffffff;
 
 /** @param bytes of the new segment so far. @throws PassEnded */
-export function checkRoom(room: RoomWatch, bytes: number): void {
-  if (room.isFull || !hasRoomToCompact(room, bytes))
-    throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
+export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
+  const hasSpace = () => !room.isFull && hasRoomToCompact(room, bytes);
+  // A write during the last measurement may have been counted twice, and a failed pass is not retried for minutes.
+  if (!hasSpace()) await room.measure();
+  if (!hasSpace()) throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
 }
 
 export class CleanedSegment {
@@ -65,7 +67,7 @@ export class CleanedSegment {
       const piece = batches.subarray(at, at + WRITE_BYTES);
       const { room } = this.services;
       const position = end - batches.length + at;
-      checkRoom(room, position);
+      await checkRoom(room, position);
       this.#file.writeAt(position, [piece]);
       room.take(piece.length);
       room.written(piece.length);

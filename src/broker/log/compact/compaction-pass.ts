@@ -142,7 +142,7 @@ export class CompactionPass {
     const { services, files, state } = this.parts;
     const before = old.reduce((sum, one) => sum + one.written, 0);
     await services.room.measure();
-    checkRoom(services.room, 0);
+    await checkRoom(services.room, 0);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
     state.leaving.add(open);
