@@ -11,6 +11,7 @@ export const EXCUSES = [
   "torn-write",
   "compacted-tail",
   "offline-directory",
+  "transaction-log-down",
   "slow-disk",
   "unclean-election",
   "non-durable-topic",

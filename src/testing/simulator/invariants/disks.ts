@@ -1,4 +1,5 @@
 /** Invariants of disks that fill up, fail or are replaced. */
+import { TRANSACTIONS_TOPIC } from "../../../broker/transactions/transactions-topic.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { UNDER_PRESSURE } from "../../../controller/metadata/setting-layers.js";
 import { partitionsOf } from "../controllers.js";
@@ -124,6 +125,16 @@ export const servedElsewhere: Invariant = {
         if (replica === null || run.isDamaged(id) || room.at(id, replica.folder)?.hasRoom !== true) return false;
         return (facts.nonDurable ? replica.end : replica.durableEnd) >= facts.committedEnd;
       });
+    /** As in Kafka, a transactional batch gets NOT_ENOUGH_REPLICAS while its coordinator cannot write. */
+    const lacksOnlyCoordinator = ({ topicId, topic, partition }: PartitionFacts) => {
+      const { image } = metadata;
+      const own = image.topicById(topicId)?.partition(partition) ?? null;
+      if (own === null || own.isr.length < minIsrOf(run.cluster, image, topic, own)) return false;
+      return [...partitionsOf(image)].some(([state, name]) => {
+        const log = name === TRANSACTIONS_TOPIC ? logs.partitions.get(`${state.topicId}/${state.index}`) : undefined;
+        return log !== undefined && ableOf(log, state).length < minIsrOf(run.cluster, image, name, state);
+      });
+    };
     const trouble = (facts: PartitionFacts, atMs: number, what: string) => {
       const watch = watched.get(facts);
       const state = metadata.image.topicById(facts.topicId)?.partition(facts.partition) ?? null;
@@ -139,6 +150,8 @@ export const servedElsewhere: Invariant = {
     clients.onRefused.on((refused) => {
       const { node, error, partition, call } = refused;
       const facts = logs.partitions.get(`${metadata.topic(refused)?.id ?? ""}/${partition}`);
+      if (facts !== undefined && error === "NOT_ENOUGH_REPLICAS" && lacksOnlyCoordinator(facts))
+        return run.excuse?.("transaction-log-down", facts.name);
       if (facts !== undefined && (error === "KAFKA_STORAGE_ERROR" || error === "NOT_ENOUGH_REPLICAS"))
         trouble(facts, askedMs.get(call) ?? 0, `node ${node} refuses records of ${facts.name} with ${error}`);
     });

@@ -91,11 +91,12 @@ export const laggardsLeave: Invariant = {
     const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
     const lagMaxMs = setting("replica.lag.time.max.ms") * DRIFT;
     const beatMaxMs = setting("broker.heartbeat.interval.ms") + BEAT_SLACK_MS;
-    /** Times of each broker's last two heartbeats; the second one is only sent after a response to the first. */
+    /** Times of each broker's last two heartbeats while it was registered with a controller. */
     const beats = new Map<number, { readonly before: number; readonly last: number }>();
-    controllers.onHeartbeat.on(
-      ({ from }) => void beats.set(from, { before: beats.get(from)?.last ?? -Infinity, last: run.sim.nowMs }),
-    );
+    controllers.onHeartbeat.on(({ from }) => {
+      if (!controllers.registering.has(from))
+        beats.set(from, { before: beats.get(from)?.last ?? -Infinity, last: run.sim.nowMs });
+    });
     let behind = new Map<string, Behind>();
     /** Committed position at the last scan, if more was written but not committed. */
     let waitedAt: number | null = null;

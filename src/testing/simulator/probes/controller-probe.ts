@@ -64,6 +64,8 @@ export class ControllerProbe {
   uncleanAsked = false;
   /** Brokers that give up leadership, according to their last heartbeats. */
   readonly yielding = new Set<number>();
+  /** Brokers that wait for the response to a registration. They send keepalives, but cannot make requests yet. */
+  readonly registering = new Set<number>();
   /** Brokers that have registered with a new disk. */
   readonly renewed = new Set<number>();
   readonly #disks = new Map<number, string>();
@@ -114,6 +116,7 @@ export class ControllerProbe {
       case "refused":
         return this.onRefused.emit({ to, error: message.error });
       case "register":
+        this.registering.add(from);
         return this.onRegister.emit({ from, ask: message.broker });
       case "heartbeat":
         if ("ends" in message) {
@@ -122,6 +125,7 @@ export class ControllerProbe {
         } else if (!message.fenced && message.unconfirmed !== true) this.onStands.emit({ to });
         return;
       case "registered":
+        this.registering.delete(to);
         if (message.epoch === undefined) return; // with ZooKeeper a broker knows its epoch before it registers
         this.onRegistered.emit({ to, epoch: message.epoch });
         if (!message.fenced) this.onStands.emit({ to });
