@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 
 function run(...words: string[]) {
@@ -15,7 +16,7 @@ function run(...words: string[]) {
   const logs = entries
     .filter((name) => name.endsWith(".log"))
     .map((name) => ({ name: basename(name), text: readFileSync(join(parent, name), "utf8") }));
-  return { stderr, entries, logs };
+  return { stderr: stripVTControlCharacters(stderr), entries, logs };
 }
 
 const script = (ending: string) =>
