@@ -35,6 +35,7 @@ export async function get<T>(route: string, query: Query = {}, signal?: AbortSig
 
 /** A slow answer may be due to the cluster, or to a frozen node: the session comes at once from one that runs. */
 function probe(): void {
+  if (document.hidden) return;
   const stop = new AbortController();
   const silence = setTimeout(() => {
     stop.abort();
@@ -79,8 +80,10 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
     if (!timeout.signal.aborted) timer = setTimeout(onSilence, TIMEOUT_MS);
   };
   // The page sees neither its upload nor the server's transfers from brokers. A server that is alive times those out.
+  // A hidden page sends nothing, so it checks the server once it is visible again.
   const onSilence = () => {
     if (hasHeaders || path === "session") abort();
+    else if (document.hidden) onProgress();
     else request("session", {}, AbortSignal.timeout(DOUBT_MS)).then(onProgress, abort);
   };
   onProgress();
