@@ -29,6 +29,8 @@ const SLOW = 3;
 const PARTITIONS = 12;
 const WAIT_MAX_MS = 120_000;
 const link = { roundTripMs: 0, bytesPerSecond: undefined };
+/** By broker, since its last start. Kafka fetches before it is unfenced, so both moments are reported. */
+const firstRequestMs = new Map();
 const nodes = await (options.kafka ? KafkaNodes : Nodes).make(3);
 const retry = { retries: 600, initialRetryTime: 20, maxRetryTime: 100 };
 const kafka = new Kafka({ brokers: nodes.brokers, logLevel: logLevel.NOTHING, retry });
@@ -41,7 +43,9 @@ async function addReplicationListener(id, port) {
   const front = net.createServer({ noDelay: true }, (near) => {
     near.on("error", () => undefined);
     near.once("data", (first) => {
-      const isSlow = id === SLOW || new RegExp(`(replica|broker)-${SLOW}`).test(first.toString("latin1"));
+      const from = Number(/(?:replica|broker)-(\d)/.exec(first.toString("latin1"))?.[1]);
+      if (!firstRequestMs.has(from)) firstRequestMs.set(from, performance.now());
+      const isSlow = id === SLOW || from === SLOW;
       const far = net.connect({ host: HOST, port: isSlow ? relay.port : port, noDelay: true });
       far.on("error", () => near.destroy()).write(first);
       near.on("close", () => far.destroy());
@@ -79,17 +83,18 @@ async function createTopic(topic, assignment) {
   await untilInSync(topic, 3);
 }
 
-/** @returns the seconds from the moment at which the broker is unfenced until it is in every ISR of the topic */
+/** @returns the seconds until the broker is in every ISR of the topic: from its first request, and from unfencing */
 async function restart(id, topic, whileDown = () => undefined) {
   await nodes.stop(id);
   await untilInSync(topic, 2);
   await untilBrokers(2);
   await whileDown();
+  firstRequestMs.delete(id);
   const launched = nodes.launch(id);
   await untilBrokers(3);
-  const fromMs = performance.now();
+  const unfencedMs = performance.now();
   await untilInSync(topic, 3);
-  const seconds = (performance.now() - fromMs) / 1_000;
+  const seconds = [firstRequestMs.get(id), unfencedMs].map((fromMs) => (performance.now() - fromMs) / 1_000);
   await launched;
   return seconds;
 }
@@ -123,7 +128,7 @@ async function underLoad(topic, partitions, work) {
 async function measure(ids, topic, whileDown) {
   const seconds = [];
   for (const id of ids) seconds.push(await restart(id, topic, whileDown));
-  return seconds.map(short).join(", ");
+  return [0, 1].map((column) => seconds.map((run) => short(run[column])).join(", "));
 }
 
 async function writeBacklog() {
@@ -138,18 +143,18 @@ try {
   await Promise.all([admin.connect(), producer.connect()]);
   await untilBrokers(3);
   const runs = Array(Number(options.runs)).fill(SLOW);
-  const rows = [[options.kafka ? "Apache Kafka" : "Kontiki", "seconds until in sync"]];
+  const rows = [[options.kafka ? "Apache Kafka" : "Kontiki", "seconds from first request", "from unfencing"]];
 
   await createTopic("backlog", Array(PARTITIONS).fill([1, 2, 3]));
   link.bytesPerSecond = 1_000_000;
-  rows.push(["12 MB behind at 1 MB/s", await measure(runs, "backlog", writeBacklog)]);
+  rows.push(["12 MB behind at 1 MB/s", ...(await measure(runs, "backlog", writeBacklog))]);
   link.bytesPerSecond = undefined;
 
   for (const roundTripMs of [60, 300]) {
     const topic = `rtt-${roundTripMs}`;
     link.roundTripMs = roundTripMs;
     await createTopic(topic, [[1, 2, 3]]);
-    rows.push([`${roundTripMs} ms RTT, under load`, await underLoad(topic, 1, () => measure(runs, topic))]);
+    rows.push([`${roundTripMs} ms RTT, under load`, ...(await underLoad(topic, 1, () => measure(runs, topic)))]);
   }
 
   link.roundTripMs = 60;
@@ -157,7 +162,7 @@ try {
     "roll",
     nodes.ids.map((id) => [id, ...nodes.ids.filter((other) => other !== id)]),
   );
-  rows.push(["rolling restart, 60 ms RTT", await underLoad("roll", 3, () => measure(nodes.ids, "roll"))]);
+  rows.push(["rolling restart, 60 ms RTT", ...(await underLoad("roll", 3, () => measure(nodes.ids, "roll")))]);
   console.log(table(rows));
 } finally {
   await nodes.end();
