@@ -10,6 +10,7 @@ import {
 import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { SecurityProtocol } from "../../protocol/security/listener-security.js";
+import type { MemoryClient } from "../../platform/world/memory.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import type { AccessCheck } from "./audit-log.js";
 import type { Addressed } from "./dialled-address.js";
@@ -78,6 +79,11 @@ export class RequestContext {
 
   get clientId(): string | null {
     return this.parts.clientId;
+  }
+
+  get memoryClient(): MemoryClient {
+    const { principal, remoteHost } = this.connection;
+    return { principal: `${principal.type}:${principal.name}`, clientId: this.clientId ?? "", host: remoteHost };
   }
 
   /** May the client do that? A denial is logged. There is one cluster; every other resource has to be named. */

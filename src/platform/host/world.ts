@@ -5,15 +5,18 @@
 import { EventRing } from "../world/event-ring.js";
 import type { Halt } from "../world/lifetime.js";
 import type { LogFields } from "../world/logger.js";
+import { MemoryBudget } from "../world/memory.js";
 import type { Labels } from "../world/meter.js";
 import { WorldRandom } from "../world/random.js";
 import { type Carrier, CarrierRpc } from "../world/rpc-carrier.js";
+import { Slices } from "../world/slices.js";
 import type { World } from "../world/world.js";
 import { HostClock } from "./clock.js";
 import { HostDisk } from "./disk/disk.js";
 import { MORE_FILES } from "./disk/fault.js";
 import type { SyncClass } from "./disk/traffic.js";
 import { Life } from "./process/life.js";
+import { memoryLimits } from "./process/memory-limits.js";
 import type { LogSink } from "./logging/logger.js";
 import { HostMeter, type MetricSnapshot } from "./metrics/meter.js";
 import { HostNetwork, type NetworkOptions } from "./network/network.js";
@@ -55,6 +58,9 @@ export function makeWorld(options: WorldOptions): HostWorld {
   const disk = new HostDisk(life, options.root, options.syncClass);
   meter.observe("kontiki_disk_syncs_total", "Number of syncs to disk.", () => disk.syncs);
   const clock = new HostClock(life);
+  const own: World["own"] = (promise, what) => {
+    promise.catch((error: unknown) => life.halt(`${what} failed`, error)); // ignored once halted
+  };
   return {
     clock,
     pass: life.pass,
@@ -69,11 +75,11 @@ export function makeWorld(options: WorldOptions): HostWorld {
     logger: options.log.logger(options.logFields ?? {}, life),
     events: new EventRing(clock),
     meter,
+    memoryBudget: new MemoryBudget(memoryLimits()),
+    slices: new Slices(clock, (promise) => own(promise, "sliced work")),
     ...makeOffload(life, options.jobs ?? {}),
     watchThread: (onPause) => watchThread(life, onPause),
-    own(promise, what) {
-      promise.catch((error: unknown) => life.halt(`${what} failed`, error)); // ignored once halted
-    },
+    own,
     halt: (reason, cause) => life.halt(reason, cause),
     get halted() {
       return life.halted;

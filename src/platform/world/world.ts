@@ -11,11 +11,13 @@ import type { Disk } from "./disk.js";
 import type { EventRing } from "./event-ring.js";
 import type { Expiry } from "./expiry.js";
 import type { Logger } from "./logger.js";
+import type { MemoryBudget } from "./memory.js";
 import type { Meter } from "./meter.js";
 import type { Network } from "./network.js";
 import type { Pass } from "./pass.js";
 import type { Random } from "./random.js";
 import type { Rpc } from "./rpc.js";
+import type { Slices } from "./slices.js";
 
 export interface World {
   readonly clock: Clock;
@@ -29,6 +31,8 @@ export interface World {
   readonly logger: Logger;
   readonly events: EventRing;
   readonly meter: Meter;
+  readonly memoryBudget: MemoryBudget;
+  readonly slices: Slices;
   /**
    * Runs work in a pool of threads. `job` names a pure function over bytes that node/jobs.ts has registered. Rejects
    * with the job's error.

@@ -3,11 +3,13 @@ import { assert } from "../../platform/base/assert.js";
 import { EventRing } from "../../platform/world/event-ring.js";
 import type { Halt } from "../../platform/world/lifetime.js";
 import type { LogFields, Logger } from "../../platform/world/logger.js";
+import { MemoryBudget, type ShareLimits } from "../../platform/world/memory.js";
 import type { WaterMarks } from "../../platform/world/network.js";
 import { type Pass, TurnPass } from "../../platform/world/pass.js";
 import { WorldRandom } from "../../platform/world/random.js";
 import type { Rpc } from "../../platform/world/rpc.js";
 import { CarrierRpc } from "../../platform/world/rpc-carrier.js";
+import { Slices } from "../../platform/world/slices.js";
 import { workerHere } from "../../platform/world/worker-here.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, World } from "../../platform/world/world.js";
 import { SimClock, type MachineClock } from "./clock.js";
@@ -28,6 +30,10 @@ export interface WorldKnobs {
   readonly rpcMarks?: WaterMarks;
   /** Offloaded work takes no time. */
   readonly instantJobs?: boolean;
+  /** Limits of memory shares, in bytes. The others are those of a node with 4 GiB. */
+  readonly memoryShares?: ShareLimits;
+  /** Steps per slice of long work. */
+  readonly sliceSteps?: number;
 }
 
 /** What a World is made of. */
@@ -64,6 +70,7 @@ export interface WorldCounts {
   readonly calls: number;
 }
 
+const MEMORY_LIMITS = { processBytes: 2 ** 32, heapBytes: 2 ** 31 };
 const JOB_MS = 0.15;
 const JOB_BYTES_PER_MS = 200_000;
 
@@ -76,6 +83,8 @@ export class SimWorld implements World {
   readonly rpc: Rpc;
   readonly logger: Logger;
   readonly events: EventRing;
+  readonly memoryBudget: MemoryBudget;
+  readonly slices: Slices;
   readonly meter = { observe: () => undefined }; // metrics are not simulated
   /** Used by the simulation to crash and freeze it. */
   readonly life: Life;
@@ -101,6 +110,8 @@ export class SimWorld implements World {
     this.rpc = new CarrierRpc(life, this.#carrier, knobs.rpcMarks);
     this.logger = simLogger(life, parts.log, parts.logFields);
     this.events = new EventRing(this.clock);
+    this.memoryBudget = new MemoryBudget(MEMORY_LIMITS, knobs.memoryShares);
+    this.slices = new Slices(this.clock, (promise) => this.own(promise, "sliced work"), knobs.sliceSteps);
   }
 
   get halted(): boolean {

@@ -13,6 +13,8 @@ import { readRecords } from "../../../src/protocol/records/record.js";
 import { readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
 import type { Logger } from "../../../src/platform/world/logger.js";
 import { COMPACT_JOB, compactJob } from "../../../src/broker/log/compact/compact-job.js";
+import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { Slices } from "../../../src/platform/world/slices.js";
 import type { OffloadMemory, OwnWorker, World } from "../../../src/platform/world/world.js";
 import { DiskView, MemoryDisk } from "./memory-disk.js";
 
@@ -83,6 +85,10 @@ export class Incarnation {
           }),
         yield: () => new Promise((resolve) => setImmediate(resolve)),
       },
+      memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
+      slices: new Slices({ nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() }, (promise) =>
+        this.world.own(promise, "sliced work"),
+      ),
       pass: new TurnPass((fn) => this.world.clock.soon(fn)),
       events: new EventRing({ wallMs: () => NOW + this.nowMs }),
       random: {

@@ -9,6 +9,8 @@ import { uuid } from "../../../src/platform/base/ids.js";
 import { EventRing } from "../../../src/platform/world/event-ring.js";
 import { NetworkFault } from "../../../src/platform/world/network.js";
 import type { RpcAddress, RpcEnd, RpcStream } from "../../../src/platform/world/rpc.js";
+import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { Slices } from "../../../src/platform/world/slices.js";
 import type { World } from "../../../src/platform/world/world.js";
 
 interface Timer {
@@ -126,6 +128,10 @@ export class TestNode {
         soon: (fn: () => void) => void net.after(this, 0, fn),
         yield: () => new Promise((resolve) => net.after(this, 0, resolve)),
       },
+      memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
+      slices: new Slices({ nowMs: () => this.world.clock.nowMs(), yield: () => this.world.clock.yield() }, (promise) =>
+        this.world.own(promise, "sliced work"),
+      ),
       pass: { step: never },
       random: {
         below: (end: number) => net.draw() % end,

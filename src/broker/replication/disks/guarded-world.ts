@@ -40,6 +40,8 @@ export class DiskGuard {
       logger: parent.logger,
       events: parent.events,
       meter: parent.meter,
+      memoryBudget: parent.memoryBudget,
+      slices: parent.slices,
       offload: (...job) => parent.offload(...job),
       worker: (limits) => parent.worker(limits),
       own: (promise, what) =>

@@ -1,0 +1,51 @@
+/** How a node's memory is divided. What no share covers is left to the runtime, metadata and garbage. */
+const MIB = 2 ** 20;
+
+export interface MemoryLimits {
+  /** The cgroup limit, or the machine's memory. */
+  readonly processBytes: number;
+  /** The limit of this thread's old generation. */
+  readonly heapBytes: number;
+}
+
+interface ShareRule {
+  /** Buffers are outside the heap, and count against the process only. */
+  readonly of: "process" | "heap";
+  readonly fraction: number;
+  /** More than this would not make the node faster. */
+  readonly maxBytes?: number;
+}
+
+const SHARE_RULES = {
+  requests: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
+  responses: { of: "process", fraction: 1 / 16, maxBytes: 64 * MIB },
+  replication: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
+  connections: { of: "process", fraction: 1 / 8 },
+  "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 64 * MIB },
+
+  "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
+
+  "fetch-sessions": { of: "heap", fraction: 0.03 },
+
+  producers: { of: "heap", fraction: 0.12 },
+  schemas: { of: "heap", fraction: 0.08 },
+
+  groups: { of: "heap", fraction: 0.2 },
+  transactions: { of: "heap", fraction: 0.08 },
+  "share-state": { of: "heap", fraction: 0.04 },
+} as const satisfies Record<string, ShareRule>;
+
+export type ShareName = keyof typeof SHARE_RULES;
+
+export const SHARE_NAMES = Object.keys(SHARE_RULES) as readonly ShareName[];
+
+/** A heap limit above half of the process's memory cannot be used: buffers and other threads need the rest. */
+export function usableHeapBytes({ processBytes, heapBytes }: MemoryLimits): number {
+  return Math.min(heapBytes, processBytes / 2);
+}
+
+export function shareBytes(name: ShareName, limits: MemoryLimits): number {
+  const rule: ShareRule = SHARE_RULES[name];
+  const totalBytes = rule.of === "heap" ? usableHeapBytes(limits) : limits.processBytes;
+  return Math.floor(Math.min(totalBytes * rule.fraction, rule.maxBytes ?? Infinity));
+}
