@@ -3,11 +3,12 @@
  * a failing liveness probe would restart the node, and the recovery with it.
  */
 import { Coalesced } from "../platform/base/coalesced.js";
+import { Semaphore } from "../platform/base/semaphore.js";
 import { serveHttp, type HttpServer } from "../platform/host/http/http.js";
 import type { MetricSnapshot } from "../platform/host/metrics/meter.js";
 import { uptimeMs, deadline } from "../platform/host/process/process.js";
 import { observeThread } from "../platform/host/metrics/process-metrics.js";
-import { PROMETHEUS_CONTENT_TYPE, prometheusText } from "../platform/host/metrics/prometheus.js";
+import { PROMETHEUS_CONTENT_TYPE, prometheusPieces } from "../platform/host/metrics/prometheus.js";
 import type { RoleThread } from "../platform/host/threads/thread.js";
 import type { HostWorld } from "../platform/host/world.js";
 import type { BrokerRole, Recovery } from "./broker-role.js";
@@ -15,6 +16,8 @@ import type { ControllerStatus } from "./controller-thread.js";
 import { processMeter } from "./node-reports.js";
 import { mayStopText, type StopRequest, type StopRequests, type NodeShutdown } from "./stopping.js";
 
+/** Each scraper holds a copy of all values until it has received them. Further ones wait. */
+const SCRAPERS_MAX = 3;
 const WAIT_MOST_MS = 24 * 3_600_000;
 /** The default of controller.quorum.fetch.timeout.ms in Kafka. */
 const BEHIND_MAX_MS = 2_000;
@@ -46,8 +49,9 @@ export async function serveRoutes(
   const scrape = new Coalesced(async () => {
     const controller = node.thread !== null && node.started ? await node.thread.ask("metrics") : [];
     const broker = (await node.world?.metrics()) ?? [];
-    return prometheusText([broker, controller as readonly MetricSnapshot[], await meter.scrape()]);
+    return [broker, controller as readonly MetricSnapshot[], await meter.scrape()];
   });
+  const scrapers = new Semaphore(SCRAPERS_MAX);
   const pulse = node.thread === null ? null : new Pulse(node.thread);
   const text = (status: number, body: string) => ({ status, contentType: "text/plain; charset=utf-8", body });
   return serveHttp({
@@ -75,8 +79,8 @@ export async function serveRoutes(
         const { may, text: why } = await mayStopText(node.shutdown);
         return text(may ? 200 : 503, `${why}\n`);
       },
-      "/metrics": async () => {
-        const body = Buffer.concat(await scrape.run());
+      "/metrics": () => {
+        const body = scrapers.stream(async () => prometheusPieces(await scrape.run()));
         return { status: 200, contentType: PROMETHEUS_CONTENT_TYPE, body };
       },
     },

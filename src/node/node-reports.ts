@@ -96,7 +96,7 @@ function checked(sent: NodeReport): NodeReport | null {
       memoryMb: sent.memoryMb | 0,
       metrics: sent.metrics.map(({ name, labels, values }) => ({
         name: text(name),
-        labels: labels.map(String),
+        labels: values.map((_, i) => String(labels.at(i))),
         values: values.map((value) => (typeof value === "number" ? value : NaN)),
       })),
     };

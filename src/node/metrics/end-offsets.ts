@@ -38,14 +38,18 @@ export class EndOffsets {
   async find(wanted: Wanted): Promise<ReadonlyMap<string, Bounds>> {
     const found: Found = new Map();
     const elsewhere = new Map<NodeId, Map<string, number[]>>();
+    const slice = this.world.slices.task("looking up end offsets");
     for (const [topic, partitions] of wanted) {
       const known = this.coordination.image.topic(topic);
       for (const partition of partitions) {
+        if (slice.isOver()) await slice.next();
         const leader = known?.partition(partition)?.leader ?? null;
         if (leader === this.self) await this.#ask(found, { topic, partition });
         else if (leader !== null) {
           const topics = elsewhere.get(leader) ?? new Map<string, number[]>();
-          topics.set(topic, [...(topics.get(topic) ?? []), partition]);
+          const led = topics.get(topic) ?? [];
+          led.push(partition);
+          topics.set(topic, led);
           elsewhere.set(leader, topics);
         }
       }

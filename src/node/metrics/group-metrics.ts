@@ -1,9 +1,11 @@
 /**
  * Consumer groups, by the names of kafka_exporter. A group's coordinator reports them. Committed offsets are read first and the ends of their partitions after them, in the same
  * scrape, so that no lag is below the truth by more than what was written meanwhile.
+ * Groups beyond DETAILED_OFFSETS_MAX are read after the ends, since their offsets are not copied.
  */
 import type { GroupSummary } from "../../broker/groups/describe.js";
-import { labelText, SampleList, type Meter, type Scrape } from "../../platform/world/meter.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { SampleTable, type Meter, type Scrape } from "../../platform/world/meter.js";
 import { type EndOffsets, keyOf } from "./end-offsets.js";
 
 const METRICS = {
@@ -22,13 +24,17 @@ const METRICS = {
     name: "kontiki_consumergroup_deleted_unread",
     help: "Offsets of this topic that were deleted before this group had committed them. Only where there are any.",
   },
+  summed: {
+    name: "kontiki_consumergroups_without_partition_series",
+    help: "Groups that have only sums by topic, because this broker reports at most 100,000 offsets by partition.",
+  },
 } as const;
 const NAMES = Object.keys(METRICS) as (keyof typeof METRICS)[]; // its own keys
 
-type GroupSamples = { readonly [Name in keyof typeof METRICS]: SampleList };
+/** Offsets that get series of their own: 26 MB of text. Groups beyond that have their sums by topic only. */
+export const DETAILED_OFFSETS_MAX = 100_000;
 
-interface Place {
-  readonly group: string;
+interface Offset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
@@ -41,61 +47,66 @@ export interface ObservedGroups {
   readonly byPartition: () => boolean;
 }
 
-export function observeGroups(meter: Meter, observed: ObservedGroups): void {
-  const read = (scrape: Scrape) => readGroups(observed, scrape);
+export function observeGroups(meter: Meter, observed: ObservedGroups, detailedMax = DETAILED_OFFSETS_MAX): void {
+  const read = (scrape: Scrape) => readGroups(observed, detailedMax, scrape);
   for (const name of NAMES)
     meter.observe(METRICS[name].name, METRICS[name].help, async (scrape) => (await scrape.share(read))[name]);
 }
 
-async function readGroups({ groups, ends, byPartition }: ObservedGroups, scrape: Scrape): Promise<GroupSamples> {
-  const each = byPartition();
-  const [members, current, lag] = [new SampleList(), new SampleList(), new SampleList()];
-  const places: Place[] = [];
+/** Finds the partitions that groups read, and copies up to `detailedMax` offsets: first those of groups with members. */
+async function survey(groups: ObservedGroups["groups"], detailedMax: number, scrape: Scrape) {
   const wanted = new Map<string, Set<number>>();
-  for (const { id, members: count, offsets } of groups()) {
-    members.add(labelText({ consumergroup: id }), count);
-    for (const { topic, partition, value } of offsets) {
-      places.push({ group: id, topic, partition, offset: Number(value.offset) });
-      const partitions = wanted.get(topic);
-      if (partitions === undefined) wanted.set(topic, new Set([partition]));
-      else partitions.add(partition);
+  const detailed = new Map<string, readonly Offset[]>();
+  let left = detailedMax;
+  for (const hasMembers of [true, false])
+    for (const group of groups()) {
+      const offsets = group.members > 0 === hasMembers ? offsetsOf(group) : [];
+      for (const { topic, partition } of offsets) wanted.set(topic, (wanted.get(topic) ?? new Set()).add(partition));
+      if (offsets.length > 0 && offsets.length <= left) {
+        detailed.set(group.id, offsets);
+        left -= offsets.length;
+      }
       await scrape.pause();
     }
-    await scrape.pause();
-  }
-  const found = await ends.find(wanted);
+  return { wanted, detailed };
+}
 
-  const sums = new Map<string, { offset: number; lag: number; lost: number; whole: boolean }>();
-  for (const { group, topic, partition, offset } of places) {
-    const bounds = found.get(keyOf(topic, partition));
-    const behind = bounds === undefined ? null : Math.max(0, bounds.end - Math.max(offset, bounds.start)); // committed beyond the end: the topic was deleted and created again
-    if (each) {
-      const labels = labelText({ consumergroup: group, topic, partition });
-      current.add(labels, offset);
-      if (behind !== null) lag.add(labels, behind);
+function offsetsOf({ offsets }: GroupSummary): readonly Offset[] {
+  return Array.from(offsets, ({ topic, partition, value }) => ({ topic, partition, offset: Number(value.offset) }));
+}
+
+async function readGroups({ groups, ends, byPartition }: ObservedGroups, detailedMax: number, scrape: Scrape) {
+  const each = byPartition();
+  const { wanted, detailed } = await survey(groups, detailedMax, scrape);
+  const found = await ends.find(wanted);
+  const table = (...labels: string[]) => new SampleTable(["consumergroup", ...labels]);
+  const [members, current, lag] = [table(), table("topic", "partition"), table("topic", "partition")];
+  const [currentSum, lagSum, lost] = [table("topic"), table("topic"), table("topic")];
+  let summed = 0;
+  for (const group of groups()) {
+    const copied = detailed.get(group.id);
+    detailed.delete(group.id);
+    const offsets = copied ?? offsetsOf(group);
+    members.add([group.id], group.members);
+    if (each && copied === undefined && offsets.length > 0) summed++;
+    for (const [topic, ofTopic] of groupBy(offsets, (one) => one.topic)) {
+      const sum = { offset: 0, lag: 0, lost: 0 };
+      for (const { partition, offset } of ofTopic) {
+        const bounds = found.get(keyOf(topic, partition));
+        // An offset is beyond the end if its topic was deleted and recreated.
+        const behind = bounds === undefined ? NaN : Math.max(0, bounds.end - Math.max(offset, bounds.start));
+        sum.offset += offset;
+        sum.lag += behind;
+        sum.lost += Math.max(0, (bounds?.start ?? 0) - offset);
+        if (!each || copied === undefined) continue;
+        current.add([group.id, topic, partition], offset);
+        if (bounds !== undefined) lag.add([group.id, topic, partition], behind);
+      }
+      currentSum.add([group.id, topic], sum.offset);
+      if (!Number.isNaN(sum.lag)) lagSum.add([group.id, topic], sum.lag); // a partial sum would look like progress
+      if (sum.lost > 0) lost.add([group.id, topic], sum.lost);
     }
-    const key = labelText({ consumergroup: group, topic });
-    const sum = sums.get(key) ?? { offset: 0, lag: 0, lost: 0, whole: true };
-    sums.set(key, {
-      offset: sum.offset + offset,
-      lag: sum.lag + (behind ?? 0),
-      lost: sum.lost + Math.max(0, (bounds?.start ?? 0) - offset),
-      whole: sum.whole && behind !== null,
-    });
     await scrape.pause();
   }
-  const [currentSum, lagSum, lost] = [new SampleList(), new SampleList(), new SampleList()];
-  for (const [labels, sum] of sums) {
-    if (sum.lost > 0) lost.add(labels, sum.lost);
-    currentSum.add(labels, sum.offset);
-    if (sum.whole) lagSum.add(labels, sum.lag); // a part of it would look like progress
-  }
-  return {
-    members,
-    current: each ? current : currentSum,
-    lag: each ? lag : lagSum,
-    currentSum,
-    lagSum,
-    lost,
-  };
+  return { members, current: each ? current : currentSum, lag: each ? lag : lagSum, currentSum, lagSum, lost, summed };
 }

@@ -11,9 +11,24 @@ export class Semaphore {
     try {
       return await work();
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running--;
-      else next();
+      this.#leave();
     }
+  }
+
+  /** The same for a stream, which runs from its first item until its reader stops. */
+  async *stream<T>(open: () => Promise<AsyncIterable<T>>): AsyncGenerator<T> {
+    if (this.#running >= this.limit) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    else this.#running++;
+    try {
+      yield* await open();
+    } finally {
+      this.#leave();
+    }
+  }
+
+  #leave(): void {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#running--;
+    else next();
   }
 }

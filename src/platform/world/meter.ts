@@ -22,7 +22,8 @@ export type Reading = number | null | Samples;
 
 /** Values, each with all its labels as `labelText` writes them. Two lists, since there may be a hundred thousand. */
 export interface Samples {
-  readonly labels: readonly string[];
+  /** Only an array can be sent to another thread. */
+  readonly labels: { at(index: number): string | undefined };
   readonly values: readonly number[];
 }
 
@@ -43,6 +44,28 @@ export class SampleList implements Samples {
   }
 }
 
+/** Formats labels only while they are written: their text would take more memory than the state that they describe. */
+export class SampleTable implements Samples {
+  readonly values: number[] = [];
+  readonly #cells: (string | number)[] = [];
+  readonly labels = {
+    at: (row: number): string =>
+      `{${this.names.map((name, i) => pairText(name, this.#cells[row * this.names.length + i] ?? "")).join(",")}}`,
+  };
+
+  constructor(private readonly names: readonly string[]) {}
+
+  /** @param labels a value for each of `names` */
+  add(labels: readonly (string | number)[], value: number): void {
+    this.#cells.push(...labels);
+    this.values.push(value);
+  }
+}
+
+export function labelsOf({ labels, values }: Samples): readonly string[] {
+  return values.map((_, i) => labels.at(i) ?? "");
+}
+
 export function samples(rows: Iterable<readonly [labels: Labels, value: number]>): Samples {
   const list = new SampleList();
   for (const [labels, value] of rows) list.add(labelText(labels), value);
@@ -51,10 +74,12 @@ export function samples(rows: Iterable<readonly [labels: Labels, value: number]>
 
 /** Labels as Prometheus reads them: `{topic="orders",partition="3"}`, or nothing. */
 export function labelText(labels: Labels): string {
-  const pairs = Object.entries(labels).map(
-    ([name, value]) => `${name}="${typeof value === "number" ? value : escaped(value)}"`,
-  );
+  const pairs = Object.entries(labels).map(([name, value]) => pairText(name, value));
   return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+}
+
+function pairText(name: string, value: string | number): string {
+  return `${name}="${typeof value === "number" ? value : escaped(value)}"`;
 }
 
 function escaped(value: string): string {

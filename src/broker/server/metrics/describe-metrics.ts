@@ -11,7 +11,7 @@ import type {
   DescribeMetricsResponse,
 } from "../../../protocol/wire/internal/describe-metrics.js";
 import type { Infer, Input } from "../../../protocol/wire/schema.js";
-import type { Clock } from "../../../platform/world/clock.js";
+import type { Slice, Slices } from "../../../platform/world/slices.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
@@ -21,14 +21,15 @@ import type { Metric, Reporting } from "./node-report.js";
 const SERIES_MAX = 1_000;
 /** Longer labels are cut: a string of this API has at most 32,767 bytes, and so may a group's name alone. */
 const LABELS_MAX_LENGTH = 1_000;
-/** Series between two pauses, in which clients are served. */
-const TURN_SERIES = 5_000;
+const SERIES_STEPS = 2;
+/** Names whose visibility is cached during one request. */
+const KNOWN_NAMES_MAX = 10_000;
 const PUSHED = "kafka_client_";
 
 interface Services {
   readonly nodeId: NodeId;
   readonly reporting: Reporting;
-  readonly world: { readonly clock: Pick<Clock, "yield"> };
+  readonly world: { readonly slices: Slices };
 }
 
 export const describeMetrics = handler("DescribeMetrics", metricsFor);
@@ -48,7 +49,7 @@ export async function metricsFor(
   const metrics = [];
   for (const [name, parts] of groupBy(report.metrics, (one) => one.name)) {
     if (name.startsWith(PUSHED)) continue;
-    const found = await largest(parts, most, isVisible, world.clock);
+    const found = await largest(parts, most, isVisible, world.slices.task("DescribeMetrics"));
     if (found.count > 0) metrics.push({ name, ...found });
   }
   return { body: { ...report, metrics } };
@@ -70,6 +71,7 @@ function visibility(context: Pick<RequestContext, "could">): (labels: string) =>
     for (const [label, key = "", escaped = ""] of labels.matchAll(LABEL)) {
       const type = NAMES.get(key);
       if (type === undefined) continue;
+      if (known.size > KNOWN_NAMES_MAX) known.clear();
       if (!known.has(label)) known.set(label, context.could("describe", type, unescaped(escaped)));
       if (known.get(label) !== true) return false;
     }
@@ -80,21 +82,17 @@ function visibility(context: Pick<RequestContext, "could">): (labels: string) =>
 const unescaped = (value: string): string => value.replace(/\\([^])/g, (_, one: string) => (one === "n" ? "\n" : one));
 
 /** In the order in which they came, unless some had to be left out. */
-async function largest(
-  parts: readonly Metric[],
-  most: number,
-  isVisible: (labels: string) => boolean,
-  clock: Pick<Clock, "yield">,
-) {
+async function largest(parts: readonly Metric[], most: number, isVisible: (labels: string) => boolean, slice: Slice) {
   let series: { readonly labels: string; readonly value: number }[] = [];
   let count = 0;
   const cut = () => series.sort((a, b) => b.value - a.value).slice(0, most);
   for (const { labels: all, values } of parts)
-    for (const [i, labels] of all.entries()) {
-      if (i % TURN_SERIES === TURN_SERIES - 1) await clock.yield();
+    for (const [i, value] of values.entries()) {
+      if (slice.isOver(SERIES_STEPS)) await slice.next();
+      const labels = all.at(i) ?? "";
       if (!isVisible(labels)) continue;
       count++;
-      series.push({ labels: labels.slice(0, LABELS_MAX_LENGTH), value: values[i] ?? NaN });
+      series.push({ labels: labels.slice(0, LABELS_MAX_LENGTH), value });
       if (series.length >= most + SERIES_MAX) series = cut();
     }
   return { count, series: count > most ? cut() : series };

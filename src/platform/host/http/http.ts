@@ -4,7 +4,8 @@
  */
 import * as http from "node:http";
 import type { Socket } from "node:net";
-import { errorCode } from "../../base/realm.js";
+import { pipeline } from "node:stream/promises";
+import { errorCode, isBytes } from "../../base/realm.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
 
 export interface HttpAnswer {
@@ -13,9 +14,14 @@ export interface HttpAnswer {
   readonly body: string | Uint8Array;
 }
 
+/** The next piece is requested once the client has taken the earlier ones. */
+export interface StreamedAnswer extends Omit<HttpAnswer, "body"> {
+  readonly body: AsyncIterable<Uint8Array>;
+}
+
 /** By path, for instance "/metrics". An exception becomes a 500 without details. */
 export interface HttpRoutes {
-  readonly [path: string]: () => HttpAnswer | Promise<HttpAnswer>;
+  readonly [path: string]: () => StreamedAnswer | HttpAnswer | Promise<HttpAnswer>;
 }
 
 /** By path; called with the query string. */
@@ -84,19 +90,25 @@ function refuse(error: Error & { readonly rawPacket?: Uint8Array }, socket: Sock
 
 async function answer(served: Served, request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
   const { status, contentType, body } = await judge(served, request);
+  const isWhole = typeof body === "string" || isBytes(body);
   const head: http.OutgoingHttpHeaders = {
     "content-type": contentType,
-    "content-length": Buffer.byteLength(body),
+    ...(isWhole ? { "content-length": Buffer.byteLength(body) } : {}),
     "cache-control": "no-store",
     "x-content-type-options": "nosniff",
   };
   if (status === 405) head["allow"] = "GET, HEAD";
   if (status === 405 || status === 413 || request.method === "POST") head["connection"] = "close"; // its body is not read
   response.writeHead(status, head);
-  response.end(request.method === "HEAD" ? undefined : body);
+  if (request.method === "HEAD") response.end();
+  else if (isWhole) response.end(body);
+  else await pipeline(body, response).catch(() => response.destroy()); // the client sees that it is incomplete
 }
 
-async function judge({ routes, commands = {} }: Served, request: http.IncomingMessage): Promise<HttpAnswer> {
+async function judge(
+  { routes, commands = {} }: Served,
+  request: http.IncomingMessage,
+): Promise<HttpAnswer | StreamedAnswer> {
   const [path = "/", words = ""] = (request.url ?? "/").split("?", 2);
   const command = request.method === "POST" && Object.hasOwn(commands, path) ? commands[path] : undefined;
   if (command === undefined && request.method !== "GET" && request.method !== "HEAD") return text(405, "only GET\n");

@@ -1,6 +1,7 @@
-/** Reads a role's metrics when the node is scraped. The result is plain data, which may come from another thread; prometheus.ts writes it as text. */
+/** Reads a role's metrics when the node is scraped. The controller's come from another thread; prometheus.ts writes it as text. */
 import { assert } from "../../base/assert.js";
 import {
+  labelsOf,
   labelText,
   type Labels,
   type Meter,
@@ -9,6 +10,7 @@ import {
   type Samples,
   type Scrape,
 } from "../../world/meter.js";
+import { Slices } from "../../world/slices.js";
 import { realNowMs, setImmediate } from "../real-timers.js";
 
 export interface MetricSnapshot extends Samples {
@@ -81,30 +83,21 @@ async function samplesOf(labels: string, read: Read, scrape: Scrape): Promise<Sa
 }
 
 function joined(found: readonly Samples[]): Samples {
-  return { labels: found.flatMap(({ labels }) => labels), values: found.flatMap(({ values }) => values) };
+  return { labels: found.flatMap(labelsOf), values: found.flatMap(({ values }) => values) };
 }
 
-/** A turn of the loop: clients wait no longer for a scrape. */
-const TURN_MS = 3;
+/** A scrape cannot use the slices of a World: it spans several, and works before they start and after they halt. */
+export const scrapeSlice = new Slices(
+  { nowMs: () => realNowMs(), yield: () => new Promise((resolve) => setImmediate(resolve)) },
+  () => undefined,
+).task("a metrics scrape");
 
-/** Lets others have their turn in the middle of long work. */
-export class Turns {
-  #sinceMs = realNowMs();
-
-  /** Null, and nothing to wait for, while the turn is short. */
-  pause(): Promise<void> | null {
-    if (realNowMs() - this.#sinceMs < TURN_MS) return null;
-    return new Promise((resolve) => {
-      setImmediate(() => {
-        this.#sinceMs = realNowMs();
-        resolve();
-      });
-    });
-  }
-}
-
-class HostScrape extends Turns implements Scrape {
+class HostScrape implements Scrape {
   readonly #shared = new Map<unknown, unknown>();
+
+  pause(): Promise<void> | null {
+    return scrapeSlice.isOver() ? scrapeSlice.next() : null;
+  }
 
   share<Value>(read: (scrape: Scrape) => Value): Value {
     if (!this.#shared.has(read)) this.#shared.set(read, read(this));

@@ -1,36 +1,40 @@
 /** Writes metrics in the text format of Prometheus. */
-import { Turns, type MetricSnapshot } from "./meter.js";
+import { scrapeSlice, type MetricSnapshot } from "./meter.js";
 
 export const PROMETHEUS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 const PIECE_CHARS = 1 << 14;
+const PIECE_STEPS = 300;
 
-/** @param snapshots of several meters. Prometheus requires all lines of a metric together */
+/** The whole text in memory. */
 export async function prometheusText(
   snapshots: readonly (readonly MetricSnapshot[])[],
 ): Promise<readonly Uint8Array[]> {
+  const pieces: Uint8Array[] = [];
+  for await (const piece of prometheusPieces(snapshots)) pieces.push(piece);
+  return pieces;
+}
+
+/** @param snapshots of several meters. Prometheus requires all lines of a metric together */
+export async function* prometheusPieces(snapshots: readonly (readonly MetricSnapshot[])[]): AsyncGenerator<Uint8Array> {
   const byName = new Map<string, MetricSnapshot[]>();
   for (const metric of snapshots.flat()) {
     const same = byName.get(metric.name);
     if (same === undefined) byName.set(metric.name, [metric]);
     else same.push(metric);
   }
-  const turns = new Turns();
-  const pieces: Uint8Array[] = [];
   let text = "";
   for (const [name, metrics] of byName) {
     text += `# HELP ${name} ${metrics[0]?.help}\n# TYPE ${name} ${metrics[0]?.type}\n`;
     for (const { labels, values } of metrics) {
       for (let i = 0; i < values.length; i++) {
-        text += `${name}${labels[i]} ${values[i]}\n`;
+        text += `${name}${labels.at(i)} ${values[i]}\n`;
         if (text.length < PIECE_CHARS) continue;
-        pieces.push(Buffer.from(text));
+        yield Buffer.from(text);
         text = "";
-        await turns.pause();
+        if (scrapeSlice.isOver(PIECE_STEPS)) await scrapeSlice.next();
       }
     }
   }
-  pieces.push(Buffer.from(text));
-  await turns.pause(); // joining them takes time, too
-  return pieces;
+  yield Buffer.from(text);
 }
