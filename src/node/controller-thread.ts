@@ -6,6 +6,7 @@ import { observeThread } from "../platform/host/metrics/process-metrics.js";
 import { RpcHub } from "../platform/host/rpc/hub.js";
 import { threadSide, type ThreadSide } from "../platform/host/threads/thread.js";
 import { makeWorld } from "../platform/host/world.js";
+import { watchStalls } from "../platform/host/process/stall-watch.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
 import { nodeConfig } from "./config.js";
 import { startController } from "./controller-role.js";
@@ -65,6 +66,7 @@ async function run(side: ThreadSide): Promise<void> {
     whereClientsConnect(role.inspect().image, config),
   );
   hub.attach(side.rpcPort); // streams of the broker have been queued until here
+  watchStalls(world, "controller");
   if (config.http !== null) observeThread(world.meter, "controller");
   if (!config.roles.broker) serveReport(world);
   side.answer("metrics", () => world.metrics());

@@ -21,6 +21,7 @@ import type { RoleThread } from "../platform/host/threads/thread.js";
 import { runtimeVersion } from "../platform/host/process/machine-facts.js";
 import { releaseToUse } from "../platform/host/process/runtime-version.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { watchStalls } from "../platform/host/process/stall-watch.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
 import { addressText } from "../platform/world/address.js";
 import type { Logger } from "../platform/world/logger.js";
@@ -184,6 +185,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     };
     const [broker] = await Promise.all([world === null ? null : load(world), controller]);
     running.broker = broker;
+    if (world !== null) watchStalls(world, "main"); // loading the modules is no stall
     if (broker !== null) {
       const givenUp = (missing: string) =>
         lines.warn(

@@ -353,7 +353,9 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
         ...image.brokers().map((broker) => broker.nodePort.host),
         ...this.membership.servers.map(({ host }) => host),
       ]);
+    const beganMs = this.world.clock.nowMs();
     for (const listener of this.#imageListeners) listener(image, before, changes);
+    this.world.slices.times.record("applying metadata", this.world.clock.nowMs() - beganMs);
     this.heartbeatSoon();
   }
 

@@ -49,6 +49,10 @@ export const EVENTS = {
   "node-stopping": "The node is shutting down, and hands over its leadership first.",
   "node-failed": "The node terminates because of the fault in `reason` and `cause`.",
   "role-stopped": "The broker or the controller of the node, as `role` says, has shut down on request.",
+  "event-loop-stalled":
+    "A thread served nothing for `stalledMs`, at least 250 ms. `reason` and `detail` give the cause.",
+  "memory-share-full":
+    "The broker rejects requests that need more of the memory `share`. `detail` names the client responsible.",
   "role-halted": "The broker or the controller of the node has stopped because of the fault in `reason` and `cause`.",
 } as const;
 

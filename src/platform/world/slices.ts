@@ -11,6 +11,7 @@
  * load concurrently would hold the loop for fifty slices.
  */
 import type { Clock } from "./clock.js";
+import { WorkTimes } from "./work-times.js";
 
 const SLICE_MS = 5;
 /** Steps end a slice too, because work takes no time in a simulation. */
@@ -24,6 +25,9 @@ export interface Slice {
 }
 
 export class Slices {
+  readonly times = new WorkTimes();
+  /** The task whose synchronous run is being timed. */
+  #running: string | null = null;
   /** Start of the current turn's slice; null while no task runs or waits. */
   #startMs: number | null = null;
   #steps = 0;
@@ -35,17 +39,23 @@ export class Slices {
     private readonly stepsMax = SLICE_STEPS,
   ) {}
 
-  /** @param _name what an operator would call the work, such as "group expiry" */
-  task(_name: string): Slice {
+  /** @param name what an operator would call the work, such as "group expiry" */
+  task(name: string): Slice {
     return {
       isOver: (steps = 1) => {
         const startMs = this.#open();
+        this.#time(name);
         this.#steps += steps;
         return this.#steps >= this.stepsMax || this.clock.nowMs() - startMs >= SLICE_MS;
       },
       next: () => {
         this.#open();
-        return new Promise((resolve) => this.#waiting.push(resolve));
+        return new Promise((resolve) =>
+          this.#waiting.push(() => {
+            resolve();
+            this.#time(name);
+          }),
+        );
       },
     };
   }
@@ -57,6 +67,19 @@ export class Slices {
       visit(item);
       if (slice.isOver()) await slice.next();
     }
+  }
+
+  /** A microtask runs when the task reaches its next `await`, so that other work is not attributed to it. */
+  #time(name: string): void {
+    if (this.#running !== null) return;
+    this.#running = name;
+    const beganMs = this.clock.nowMs();
+    this.own(
+      Promise.resolve().then(() => {
+        this.#running = null;
+        this.times.record(name, this.clock.nowMs() - beganMs);
+      }),
+    );
   }
 
   #open(): number {

@@ -42,6 +42,7 @@ replica. \`kafka_topic_partition_leader*\` are absent with \`kontiki.metrics.par
     title: "Consumer groups",
     note: "A group's coordinator reports these.",
     rules: [
+      [/^kontiki_consumergroups_without_partition_series$/, "role"],
       [/^kafka_consumergroup_members$/, "consumergroup"],
       [/^kafka_consumergroup_.*_sum$|^kontiki_consumergroup_deleted_unread$/, "consumergroup", "topic"],
       [/^kafka_consumergroup_(current_offset|lag)$/, "consumergroup", "topic", "partition"],
@@ -126,6 +127,10 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
     title: "Process",
     note: `\`thread\` is \`main\`, which serves clients, or \`controller\`. Delays and shares of time cover the time since the last scrape.
 Open files and disk traffic are reported on Linux only.`,
-    rules: [[/^nodejs_/, "thread"], [/^process_|^kafka_server_kafkaserver_linux_|avgidle_percent$/]],
+    rules: [
+      [/^nodejs_/, "thread"],
+      [/^kontiki_event_loop_stalls_total$/, "thread", "cause"],
+      [/^process_|^kafka_server_kafkaserver_linux_|avgidle_percent$/],
+    ],
   },
 ];

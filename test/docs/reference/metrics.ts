@@ -13,6 +13,7 @@ import { meterController } from "../../../src/node/metrics/controller-metrics.js
 import { UntrustedNodes } from "../../../src/node/security/untrusted-nodes.js";
 import { HostMeter } from "../../../src/platform/host/metrics/meter.js";
 import { observeProcess, observeThread } from "../../../src/platform/host/metrics/process-metrics.js";
+import { stallReporter } from "../../../src/platform/host/process/stall-watch.js";
 import { makeWorld } from "../../../src/platform/host/world.js";
 import type { Meter, MetricType } from "../../../src/platform/world/meter.js";
 import { code, linkTo, page, plain, table } from "./markdown.js";
@@ -51,6 +52,7 @@ export function declaredMetrics(): readonly Metric[] {
   new RegistryMetrics(meter);
   new ClientTelemetry(part, part, part);
   new UntrustedNodes().logTo(part, part);
+  stallReporter(part, "main");
   observeProcess(meter);
   observeThread(meter, "main");
   const ownMeter = vi.spyOn(HostMeter.prototype, "observe").mockImplementation((...given) => meter.observe(...given));

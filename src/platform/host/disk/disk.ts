@@ -21,6 +21,7 @@ import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
 import { fileQuirks, makeFolder, retryWhileOpen } from "./file-quirks.js";
 import type { Life } from "../process/life.js";
+import { loopTime } from "../process/loop-time.js";
 
 const STATS_AT_ONCE = 16;
 const QUIRKS = fileQuirks(process.platform);
@@ -80,7 +81,7 @@ export class HostDisk implements Disk {
     let fd = -1;
     try {
       const flags = (options.readOnly === true ? O_RDONLY : O_RDWR) | (options.create === true ? O_CREAT : 0);
-      fd = this.#room.now(() => fs.openSync(full, flags, FILE_MODE));
+      fd = this.#room.now(() => loopTime.inDiskCall(() => fs.openSync(full, flags, FILE_MODE)));
       if (!fs.fstatSync(fd).isFile()) throw new DiskFault("failed", full, "not a file");
       return new HostFile(this.life, this.#traffic, withSlashes(this.#root, full), fd);
     } catch (error) {

@@ -6,6 +6,7 @@ import { FileBytes, resetReaders } from "../network/kernel-send.js";
 import type { DiskTraffic } from "./traffic.js";
 import { never } from "../../world/lifetime.js";
 import type { Life } from "../process/life.js";
+import { loopTime } from "../process/loop-time.js";
 
 const WRITE_MAX_PARTS = 1000; // IOV_MAX is 1024
 
@@ -158,7 +159,7 @@ export class HostFile implements DiskFile {
 
   #try<T>(act: () => T): T {
     try {
-      return act();
+      return loopTime.inDiskCall(act);
     } catch (error) {
       throw diskFault(error, this.path);
     }

@@ -6,7 +6,7 @@ import { diskFault } from "./fault.js";
 import { never } from "../../world/lifetime.js";
 import { PendingCalls } from "../../world/disk.js";
 import type { Life } from "../process/life.js";
-import { realNowMs } from "../real-timers.js";
+import { loopTime } from "../process/loop-time.js";
 import { dataGate, type PoolWork } from "../threads/thread-pool.js";
 
 export type SyncClass = "raft" | "data";
@@ -18,7 +18,7 @@ export type SyncClass = "raft" | "data";
 export type DiskWork = PoolWork | "space" | "bounded";
 
 export class DiskTraffic {
-  readonly silence = new PendingCalls(() => realNowMs());
+  readonly silence = new PendingCalls(() => loopTime.responsiveMs());
   /** Number of syncs. */
   syncs = 0;
   #running = 0;
