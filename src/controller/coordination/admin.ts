@@ -10,12 +10,19 @@ export type AdminCommand =
       readonly topics: readonly NewTopic[];
       readonly validateOnly: boolean;
       readonly sharesConfigs?: true;
+      /** See decide/replica-capacity.ts. Older builds omit and ignore this. */
+      readonly stateBytes?: number;
     }
   | {
       readonly kind: "delete-topics";
       readonly topics: readonly { readonly name: string | null; readonly id: Uuid | null }[];
     }
-  | { readonly kind: "create-partitions"; readonly topics: readonly MorePartitions[]; readonly validateOnly: boolean }
+  | {
+      readonly kind: "create-partitions";
+      readonly topics: readonly MorePartitions[];
+      readonly validateOnly: boolean;
+      readonly stateBytes?: number;
+    }
   | {
       readonly kind: "incremental-alter-configs";
       readonly resources: readonly ConfigAlteration[];

@@ -111,6 +111,8 @@ export interface BrokerRegistration {
   readonly listeners: readonly ListenerImage[];
   readonly nodePort: { readonly host: string; readonly port: number };
   readonly rack: string | null;
+  /** Limits its replicas, and the state that other brokers accept. */
+  readonly heapBytes?: number;
   /** Its own file says that it takes no new partitions. */
   readonly cordoned?: boolean;
   /** Why nothing protects its rules of access, where that keeps a new cluster from beginning. */

@@ -189,6 +189,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   admin(command: AdminCommand | VoterCommand, deadlineMs: number): Promise<AdminReply> {
+    if (command.kind === "create-topics" || command.kind === "create-partitions")
+      command = { ...command, stateBytes: this.world.memoryBudget.stateBytes };
     return this.#caller.admin((leftMs) => {
       const sent =
         command.kind === "add-voter" || command.kind === "remove-voter"

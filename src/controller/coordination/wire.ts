@@ -153,6 +153,7 @@ function isValid(request: BrokerRequest): boolean {
         list([broker.nodePort, broker.features]) &&
         typeof broker.clusterId === "string" &&
         (broker.patienceMs === undefined || (Number.isInteger(broker.patienceMs) && broker.patienceMs > 0)) &&
+        (broker.heapBytes === undefined || (Number.isFinite(broker.heapBytes) && broker.heapBytes > 0)) &&
         (broker.epoch === undefined || typeof broker.epoch === "bigint") &&
         (request.applied === undefined || typeof request.applied === "bigint")
       );

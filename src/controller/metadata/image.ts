@@ -83,6 +83,8 @@ export interface BrokerImage {
   readonly cordoned?: true;
   /** How long it may be silent before others lead in its place: coordination/failure-detector/verdict.ts. Left out, or unknown to the build: until its lease ends. */
   readonly patienceMs?: number;
+  /** Its usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
+  readonly heapBytes?: number;
 }
 
 /** The broker, unless it was unregistered. */

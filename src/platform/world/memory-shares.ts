@@ -33,6 +33,8 @@ const SHARE_RULES = {
   groups: { of: "heap", fraction: 0.2 },
   transactions: { of: "heap", fraction: 0.08 },
   "share-state": { of: "heap", fraction: 0.04 },
+
+  partitions: { of: "heap", fraction: 0.5 },
 } as const satisfies Record<string, ShareRule>;
 
 export type ShareName = keyof typeof SHARE_RULES;
@@ -48,4 +50,28 @@ export function shareBytes(name: ShareName, limits: MemoryLimits): number {
   const rule: ShareRule = SHARE_RULES[name];
   const totalBytes = rule.of === "heap" ? usableHeapBytes(limits) : limits.processBytes;
   return Math.floor(Math.min(totalBytes * rule.fraction, rule.maxBytes ?? Infinity));
+}
+
+const REPLICATED: readonly ShareName[] = ["producers", "schemas", "groups", "transactions", "share-state"];
+
+/** Whether other brokers have to hold this state too, as followers or after a failover. */
+export function isReplicated(name: ShareName): boolean {
+  return REPLICATED.includes(name);
+}
+
+/** The measured heap of an idle replica with its metadata. */
+export const REPLICA_BYTES = 10 * 1024;
+/** Replicas and replicated state compete for this fraction of the heap: few clusters have much of both. */
+const LASTING_FRACTION = 0.7;
+const STATE_FRACTION = REPLICATED.reduce((sum, name) => sum + SHARE_RULES[name].fraction, 0);
+
+export function replicasMax(heapBytes: number, stateBytes: number): number {
+  const bytes = Math.min(SHARE_RULES.partitions.fraction * heapBytes, LASTING_FRACTION * heapBytes - stateBytes);
+  return Math.max(0, Math.floor(bytes / REPLICA_BYTES));
+}
+
+/** The heap from which the shares of replicated state are computed: less than all of it if there are many replicas. */
+export function stateHeapBytes(heapBytes: number, replicas: number): number {
+  const replicaBytes = Math.min(replicas, replicasMax(heapBytes, 0)) * REPLICA_BYTES;
+  return Math.min(heapBytes, (LASTING_FRACTION * heapBytes - replicaBytes) / STATE_FRACTION);
 }

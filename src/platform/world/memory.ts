@@ -2,14 +2,19 @@
  * The memory budget of a node. A share only counts: its owner decides whether to wait, evict or reject when it is full.
  * State that is already stored is always added, even beyond the limit, so that replication and restarts never fail.
  */
-import { type MemoryLimits, SHARE_NAMES, shareBytes, type ShareName } from "./memory-shares.js";
+import { ClientUsage, type MemoryClient } from "./client-usage.js";
+import {
+  isReplicated,
+  REPLICA_BYTES,
+  stateHeapBytes,
+  usableHeapBytes,
+  type MemoryLimits,
+  SHARE_NAMES,
+  shareBytes,
+  type ShareName,
+} from "./memory-shares.js";
 
-/** The client on whose behalf memory is taken. */
-export interface MemoryClient {
-  readonly principal: string;
-  readonly clientId: string;
-  readonly host: string;
-}
+export type { MemoryClient };
 
 export type ShareLimits = { readonly [Name in ShareName]?: number };
 
@@ -19,6 +24,10 @@ export class MemoryShare {
   peakBytes = 0;
   rejections = 0;
   waits = 0;
+  readonly clients = new ClientUsage();
+  /** The node sets these two, since a share has no clock and no logger. */
+  onRejection: ((client: MemoryClient) => void) | null = null;
+  lastRejection: { readonly client: MemoryClient; readonly atMs: number } | null = null;
 
   /** @param limitBytes may change while the node runs */
   constructor(
@@ -37,11 +46,14 @@ export class MemoryShare {
   }
 
   /** Records that a client caused this much growth, to name it when the share is full. Does not change `usedBytes`. */
-  attribute(_client: MemoryClient, _bytes: number): void {}
+  attribute(client: MemoryClient, bytes: number): void {
+    this.clients.add(client, bytes, this.limitBytes);
+  }
 
   /** Records that a request was rejected for lack of memory. */
-  noteRejection(_client: MemoryClient): void {
+  noteRejection(client: MemoryClient): void {
     this.rejections++;
+    this.onRejection?.(client);
   }
 
   /** Records that a request had to wait for memory. */
@@ -52,16 +64,33 @@ export class MemoryShare {
 
 export class MemoryBudget {
   readonly shares: { readonly [Name in ShareName]: MemoryShare };
+  #stateHeapBytes: number | null = null;
 
   /** @param overrides limits in place of the derived ones, for simulations */
   constructor(
     readonly limits: MemoryLimits,
-    overrides: ShareLimits = {},
+    private readonly overrides: ShareLimits = {},
   ) {
     const entries = SHARE_NAMES.map((name) => [
       name,
       new MemoryShare(name, overrides[name] ?? shareBytes(name, limits)),
     ]);
     this.shares = Object.fromEntries(entries) as MemoryBudget["shares"];
+  }
+
+  /** The producer, coordinator and schema state that this broker holds. */
+  get stateBytes(): number {
+    return SHARE_NAMES.filter(isReplicated).reduce((sum, name) => sum + this.shares[name].usedBytes, 0);
+  }
+
+  /** Limits replicated state to what the smallest broker can hold next to this many replicas. */
+  adjust(smallestHeapBytes: number, replicas: number): void {
+    const { partitions } = this.shares;
+    partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
+    const heapBytes = stateHeapBytes(Math.min(smallestHeapBytes, usableHeapBytes(this.limits)), replicas);
+    if (heapBytes === (this.#stateHeapBytes ?? usableHeapBytes(this.limits))) return;
+    this.#stateHeapBytes = heapBytes;
+    for (const name of SHARE_NAMES.filter(isReplicated))
+      this.shares[name].limitBytes = this.overrides[name] ?? shareBytes(name, { ...this.limits, heapBytes });
   }
 }

@@ -150,6 +150,7 @@ export function decideRegister(
     secret,
     ...(ask.cordoned === true ? { cordoned: true } : {}),
     ...(ask.epoch === undefined ? {} : { epoch: ask.epoch }),
+    ...(ask.heapBytes === undefined ? {} : { heapBytes: ask.heapBytes }),
     ...(ask.patienceMs === undefined ? {} : { patienceMs: ask.patienceMs }),
   });
   return { records, reply: { ok: true, again: null } };

@@ -18,6 +18,7 @@ import {
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
 import { checkAssignment, place, Refused } from "./placement.js";
+import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
@@ -44,6 +45,7 @@ export function decideCreateTopics(
   const repeated = namedTwice(names);
   const fold = (name: string) => foldedTopicName(name, context.ignoresCase);
   const taken = takenNames(image, names, context.ignoresCase === true);
+  const capacity = new ReplicaCapacity(image, command.stateBytes);
   let inherited: ShownConfigs | null = null;
   const results = command.topics.map((topic): AdminResult => {
     try {
@@ -54,6 +56,7 @@ export function decideCreateTopics(
       const asks = topic.configs.length > 0 && !isInternalTopic(topic.name); // an internal topic is not refused for the defaults of a broker
       const conflict = asks ? topicConflict(next, topic.name, context) : null;
       if (conflict !== null) throw new Refused("INVALID_CONFIG", conflict);
+      if (!isInternalTopic(topic.name)) capacity.reserve(made.rows);
       left -= made.rows.length;
       if (!command.validateOnly) {
         records.push(...made.records);
@@ -287,11 +290,13 @@ export function decideCreatePartitions(
 ): MakingDecision {
   const records: MetadataRecord[] = [];
   let left = partitionsMax;
+  const capacity = new ReplicaCapacity(image, command.stateBytes);
   const repeated = namedTwice(command.topics.map((topic) => topic.name));
   const results = command.topics.map((one): AdminResult => {
     try {
       if (repeated.has(one.name)) throw new Refused("INVALID_REQUEST", "the request names this topic more than once");
       const record = moreOf(image, one, left, context);
+      capacity.reserve(record.rows);
       left -= record.rows.length;
       if (!command.validateOnly) records.push(record);
       return { error: "NONE", message: null, name: one.name };

@@ -1,0 +1,44 @@
+/** Rejects new partitions that a broker has no memory for: it would run out of heap, and again after each restart. */
+import type { NodeId } from "../../../platform/base/ids.js";
+import { replicasMax } from "../../../platform/world/memory-shares.js";
+import type { ClusterImage } from "../../metadata/cluster-image.js";
+import { Refused } from "./placement.js";
+
+/** Lasts for one decision. */
+export class ReplicaCapacity {
+  readonly #stored = new Map<NodeId, number>();
+  #added = new Map<NodeId, number>();
+
+  /** @param stateBytes producer and coordinator state on the broker that forwarded the request; it stands for all */
+  constructor(
+    private readonly image: ClusterImage,
+    private readonly stateBytes = 0,
+  ) {}
+
+  /** @throws Refused */
+  reserve(partitions: readonly { readonly replicas: readonly NodeId[] }[]): void {
+    const added = new Map(this.#added);
+    for (const { replicas } of partitions) for (const id of replicas) added.set(id, (added.get(id) ?? 0) + 1);
+    for (const [id, count] of added) {
+      const heapBytes = this.image.broker(id)?.heapBytes;
+      const max = heapBytes === undefined ? Infinity : replicasMax(heapBytes, this.stateBytes);
+      if (this.image.partitionCount + count <= max) continue; // no need to count
+      const total = this.#storedOn(id) + count;
+      if (total > max)
+        throw new Refused(
+          "POLICY_VIOLATION",
+          `broker ${id} would hold ${total} replicas, but has memory for ${max}: use fewer partitions, delete topics, or give it more memory`,
+        );
+    }
+    this.#added = added;
+  }
+
+  #storedOn(id: NodeId): number {
+    let count = this.#stored.get(id);
+    if (count !== undefined) return count;
+    count = 0;
+    for (const { columns } of this.image.topics()) count += columns.scan(id, (row) => row.holds, Infinity).length;
+    this.#stored.set(id, count);
+    return count;
+  }
+}
