@@ -43,8 +43,10 @@ import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
 import { SharePartitions } from "../broker/share/share-partitions.js";
 import { ShareCoordinator } from "../broker/share/state/coordinator.js";
 import { TransactionCoordinator } from "../broker/transactions/coordinator.js";
+import { usableHeapBytes } from "../platform/world/memory-shares.js";
 import type { World } from "../platform/world/world.js";
 import type { BrokerConfig } from "./config.js";
+import { watchMemory } from "./memory-watch.js";
 import { watchCertificates } from "./security/certificate-watch.js";
 
 /** How many of the logs that were found on the disk are open. */
@@ -180,6 +182,7 @@ export async function startBroker(
     limits.update(image, changed);
   });
   await replicas.start(); // before registration, which reports data that recovery has lost
+  const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);
   const admission = new Admission(world, nodeId, coordination);
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
   const schemas: RegistryRouter = new RegistryRouter(world, {
@@ -262,6 +265,7 @@ export async function startBroker(
     listeners: advertised,
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,
+    heapBytes: usableHeapBytes(world.memoryBudget.limits),
     cordoned: coversAll(config.settings.list(CORDONED), config.dataDirectories.length),
     ...(config.exposure?.isRefused === true ? { exposed: config.exposure.why } : {}),
     previousBrokerEpoch: directories.online[0]?.previousBrokerEpoch ?? -1n,
@@ -291,6 +295,7 @@ export async function startBroker(
     async close() {
       if (config.settings.flag("controlled.shutdown.enable"))
         await coordination.shutdown.leave({ waitMs: config.settings.number("kontiki.stop.wait.ms"), moveMs: MOVE_MS });
+      memoryWatch.cancel();
       schemas.close();
       groups.close();
       transactions.close();

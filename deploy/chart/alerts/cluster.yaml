@@ -136,6 +136,14 @@ groups:
           summary: 'The disk of {{ $labels.pod }} has not responded for {{ $value | humanizeDuration }}'
           runbook: 'Other brokers have taken over its leaderships. Check the volume and its machine, and delete the pod once the volume responds or has moved.'
 
+      - alert: KontikiMemoryShareFull
+        expr: increase(kontiki_memory_rejections_total{job="JOB"}[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.pod }} rejects requests, because its memory for {{ $labels.share }} is exhausted'
+          runbook: 'kontiki status names the client responsible, and says how to free memory. Or raise the memory limit of every broker.'
+
       - alert: KontikiVoterMissing
         expr: sum(kafka_server_raftmetrics_current_state{job="JOB",current_state!="observer"}) < max(kontiki_raft_voters{job="JOB"})
         for: 10m

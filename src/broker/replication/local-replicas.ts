@@ -94,6 +94,10 @@ export class LocalReplicas {
     return this.#held.values();
   }
 
+  get count(): number {
+    return this.#held.size;
+  }
+
   get(key: string): Replica | undefined {
     return this.#held.get(key);
   }

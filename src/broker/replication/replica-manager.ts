@@ -320,6 +320,10 @@ export class ReplicaManager {
     return this.#replicas.all;
   }
 
+  get heldCount(): number {
+    return this.#replicas.count;
+  }
+
   replica(topicId: Uuid, partition: number): Replica | undefined {
     return this.#replicas.get(keyOf(topicId, partition));
   }

@@ -1,6 +1,7 @@
 /** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
 import { SHARE_GROUPS_LEVEL } from "../../controller/metadata/records.js";
 import { CLUSTER } from "./authorizer.js";
+import { memoryPressure } from "./memory-pressure.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
 
@@ -11,7 +12,7 @@ const SILENT_DISK_MS = 3_000;
  * This broker's own state, for `kontiki status` and other commands of ours. It is served before the broker has joined
  * the cluster, when nothing else is.
  *
- * `troubles` may name addresses, so they are only sent to clients that may describe the cluster.
+ * `troubles` and `memory` may name addresses, so they are only sent to clients that may describe the cluster.
  */
 export function brokerStateOf(
   { admission, authorizer, coordination, nodeId, replicas, settings, world }: BrokerServices,
@@ -31,6 +32,7 @@ export function brokerStateOf(
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["its log has the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
+    memory: mayDescribe ? memoryPressure(world) : [],
   };
 }
 

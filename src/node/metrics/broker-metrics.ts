@@ -17,6 +17,7 @@ import { observeCompaction } from "./compaction-metrics.js";
 import { observeDisks } from "./disk-metrics.js";
 import { EndOffsets } from "./end-offsets.js";
 import { observeGroups } from "./group-metrics.js";
+import { observeMemory } from "./memory-metrics.js";
 import { observePartitions } from "./partition-metrics.js";
 import { observeProgress } from "./progress-metrics.js";
 import { observeQuotas } from "./quota-metrics.js";
@@ -59,6 +60,7 @@ export function observeBroker(broker: ObservedBroker): void {
   const { meter } = world;
   const byPartition = () => settings.flag("kontiki.metrics.partitions");
   observeOwn(broker);
+  observeMemory(world);
   observeAsKafka(broker);
   observeAuthentication(meter, services.authenticator.counts);
   observeReplicas(broker);

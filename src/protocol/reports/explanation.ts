@@ -15,6 +15,7 @@ export type Cause =
   | "disk-full"
   | "disk-slow"
   | "disk-failed"
+  | "memory-full"
   // Of a partition.
   | "no-leader"
   | "too-few-replicas"

@@ -33,6 +33,7 @@ import {
   whyUnhealthy,
 } from "./health.js";
 import type { Layout, Placement, TopicLayout } from "./layout.js";
+import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
 import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
 import {
@@ -171,11 +172,13 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const { layout, disks, infos, brokers, partitions, stranded } = assessment;
   const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
+  const memory = memoryPressures(states);
   const problems = [
     ...brokerStateProblems(brokers, refused),
     ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
     ...(quorum === null ? [] : laggingVoters(quorum)),
     ...diskProblems(disks.statuses),
+    ...memoryProblems(memory),
     ...replication.unanswered.map((id) => `broker ${id} did not report whether its partitions are stalled`),
     ...assessment.impact,
   ];
@@ -194,6 +197,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...diskAdvice(disks.statuses, adviser),
     ...(stranded === undefined ? [] : [strandedNote(stranded, adviser)]),
     ...disks.notes,
+    ...memoryNotes(memory),
     ...exposure,
   ];
   const shortened = lossesByTopic(disks.deletedEarly).map(({ topic }) => topic);

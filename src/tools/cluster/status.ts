@@ -13,6 +13,7 @@ import { disksText } from "./disk-status.js";
 import { disksOf } from "./disk-usage.js";
 import { isPassing, partitionsTable, reasonsTable } from "./health.js";
 import { readLayout } from "./layout.js";
+import { memoryPressures } from "./memory.js";
 import { readReplication } from "./replication.js";
 import { controllerText, quorumText } from "./status-text.js";
 
@@ -64,6 +65,7 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
     stalled: [],
     catchUps: [],
     leaderSkew: null,
+    memory: [],
     disks: [],
     notes: [],
   };
@@ -125,6 +127,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     stalled: assessment.stalled,
     catchUps: replication.catchUps,
     leaderSkew: assessment.skew,
+    memory: memoryPressures(states),
     disks,
     notes,
   };

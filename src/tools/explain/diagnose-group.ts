@@ -11,6 +11,7 @@ import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
 import { concerns } from "./diagnose-replica.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
+import { memoryFull } from "./diagnose-memory.js";
 import { ago, gravestFirst, pastEvent, records, remedy, someLines, sumOf } from "./words.js";
 
 /** Of partitions without a leader: a few brokers are the cause for all. */
@@ -44,6 +45,7 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
         ? []
         : [...diagnoseMembers(facts, free), unassigned(facts, free)]),
     givenUp(facts),
+    memoryFull("group", group, cluster.brokers.values()),
   ]);
   const isStuck = unserved.length > 0;
   const effect = `${group} ${isStuck ? "cannot read all its partitions" : "would stop if a broker failed"}`;

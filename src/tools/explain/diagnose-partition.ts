@@ -10,6 +10,7 @@ import { blockerText, catchUpOf, catchUpText, NOTHING_REPORTED, stallOf } from "
 import { adviserFor, commandOn } from "../common/advice.js";
 import { concerns, replicaTrouble, type Trouble } from "./diagnose-replica.js";
 import { type ClusterFacts, type PartitionFacts, PATIENCE_MS } from "./facts.js";
+import { memoryFull } from "./diagnose-memory.js";
 import { gravestFirst, pastEvent, records, remedy } from "./words.js";
 
 const MAY_BE_LOST: ReadonlySet<Cause> = new Set(["broker-killed", "broker-down", "disk-failed"] as const);
@@ -35,6 +36,11 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     ...others,
     unread?.cause === "partition-stalled" ? null : stalled(cluster, partition),
     openTransaction(cluster, partition),
+    memoryFull(
+      "partition",
+      partitionKey(partition),
+      [...cluster.brokers.values()].filter(({ id }) => id === leader),
+    ),
   ]);
   const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
   const effect =

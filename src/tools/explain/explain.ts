@@ -24,6 +24,7 @@ import { diagnoseGroup } from "./diagnose-group.js";
 import { lagOf } from "./diagnose-members.js";
 import { diagnosePartition } from "./diagnose-partition.js";
 import type { ExplainOptions } from "./facts.js";
+import { memoryFull } from "./diagnose-memory.js";
 import { groupFacts } from "./gather-group.js";
 import { inspect, locate } from "./gather-partitions.js";
 import { rebalancesAt } from "./rebalances.js";
@@ -95,7 +96,10 @@ export async function explainGroup(
   const survey = await Survey.open(client, options);
   const facts = await groupFacts(survey, group, { withTimeline: true }).catch(async (error: unknown) => {
     if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
-    throw new UnknownGroup((await unknownGroup(client, group)).message);
+    const full = memoryFull("group", group, survey.probes.values());
+    const why =
+      full === null ? [] : ["it may have been rejected:", ...full.evidence, ...full.remedies.map((one) => one.text)];
+    throw new UnknownGroup([(await unknownGroup(client, group)).message, ...why].join("\n"));
   });
   const { cluster, readings, noCoordinator, history } = facts;
   const [first, ...also] = diagnoseGroup(facts);

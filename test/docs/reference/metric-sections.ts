@@ -124,6 +124,11 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
     rules: [[/^kontiki_telemetry_/, "role"]],
   },
   {
+    title: "Memory",
+    note: "[Production](../operate/production.md#memory) lists the values of `share`, and what happens at each limit.",
+    rules: [[/^kontiki_memory_/, "share"]],
+  },
+  {
     title: "Process",
     note: `\`thread\` is \`main\`, which serves clients, or \`controller\`. Delays and shares of time cover the time since the last scrape.
 Open files and disk traffic are reported on Linux only.`,

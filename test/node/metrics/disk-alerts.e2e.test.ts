@@ -13,9 +13,10 @@ const MINUTES = 600;
 const [SLOW, FAST] = ["KontikiDiskFillsUp", "KontikiDiskFillsUpFast"];
 const { groups } = parse(readFileSync(RULES, "utf8")) as { groups: { rules: { alert: string }[] }[] };
 const [STALLED, CATCH_UP, SKEWED] = ["KontikiPartitionsStalled", "KontikiCatchUpStalled", "KontikiLeadershipSkewed"];
+const MEMORY = "KontikiMemoryShareFull";
 const rules = groups
   .flatMap((group) => group.rules)
-  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED].includes(alert));
+  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED, MEMORY].includes(alert));
 
 /** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
@@ -83,4 +84,9 @@ test.runIf(hasPromtool)("leadership is skewed from a fifth of a broker's partiti
   const leaders = constant("replicas_leaders", 100);
   expectFiring([leaders, constant("partitions_not_preferred", 20)], { 14: [], 15: [SKEWED] });
   expectFiring([leaders, constant("partitions_not_preferred", 19)], { 20: [] });
+});
+
+test.runIf(hasPromtool)("a memory share alerts while it rejects requests", () => {
+  const rejections = { ...constant("memory_rejections_total", 0), values: "0x4 1+1x5 6x20" };
+  expectFiring([rejections], { 4: [], 7: [MEMORY], 20: [] });
 });

@@ -9,7 +9,7 @@
  *
  * In a tagged field, which other brokers skip, our commands ask for the broker's state. This is the only request that is answered before it serves clients.
  */
-import { array, bool, defaults, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
+import { array, bool, defaults, float64, ignorable, int16, int32, int64, OWN_TAGS, request, response, since, string, struct, tagged, type Infer } from "../schema.js";
 
 export const ApiVersionsRequest = request({ key: 18, versions: [0, 4], flexibleSince: 3 }, {
   clientSoftwareName: ignorable(since(3, string())),
@@ -44,6 +44,14 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
     troubles: array(string()), // what keeps it from its cluster, each in a sentence
     registry: tagged(0, string()), // the schema registry on this broker: "on" or "off"; empty from a build that has none
     hasReplicationReport: tagged(1, bool()), // DescribeReplication is supported and may have something to report
+    memory: tagged(2, array(struct({ // shares of the memory budget that are full or nearly full
+      share: string(),
+      usedBytes: float64(),
+      limitBytes: float64(),
+      isRejecting: bool(),
+      detail: string(),
+      advice: string(),
+    }))),
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

@@ -1,0 +1,50 @@
+/** Describes the memory shares that are full or nearly so, for the log, `kontiki status` and `kontiki explain`. */
+import { sizeText } from "../../platform/format/sizes.js";
+import type { MemoryClient, MemoryShare } from "../../platform/world/memory.js";
+import { isReplicated, type ShareName } from "../../platform/world/memory-shares.js";
+import type { World } from "../../platform/world/world.js";
+
+/** A share is reported as full for this long after a rejection, and logged at most this often. */
+export const REJECTING_MS = 60_000;
+const NEARLY_FULL = 0.8;
+
+const MORE_MEMORY = "give every broker more memory";
+const ADVICE: { readonly [Name in ShareName]?: string } = {
+  producers: "reuse producers instead of creating one per request, and lower producer.id.expiration.ms",
+  transactions: "reuse transactional ids, and lower transactional.id.expiration.ms",
+  groups: "reuse group ids, and delete the groups that are no longer used",
+  "share-state": "delete the share groups that are no longer used",
+  schemas: "permanently delete the subjects that are no longer used",
+  connections: "reuse connections",
+  partitions: "delete topics, or move partitions to more brokers",
+};
+
+export function memoryPressure({ memoryBudget, clock }: Pick<World, "memoryBudget" | "clock">) {
+  return Object.values(memoryBudget.shares).flatMap((share) => {
+    const isRejecting = clock.nowMs() - (share.lastRejection?.atMs ?? -Infinity) < REJECTING_MS;
+    // Caches and buffers are meant to be full.
+    const isState = isReplicated(share.name) || share.name === "partitions";
+    const isNearlyFull = isState && share.usedBytes > NEARLY_FULL * share.limitBytes;
+    return isRejecting || isNearlyFull ? [describeShare(share, isRejecting)] : [];
+  });
+}
+
+export function describeShare(share: MemoryShare, isRejecting: boolean) {
+  const { name, usedBytes, limitBytes, lastRejection } = share;
+  const top = share.clients.top();
+  const culprit =
+    top !== null
+      ? `${clientText(top.client)} caused ${Math.floor(100 * top.fraction)} % of its recent growth`
+      : isRejecting && lastRejection !== null
+        ? `no single client is known to have filled it; ${clientText(lastRejection.client)} was rejected last`
+        : "";
+  const state = isRejecting ? "is exhausted, and requests that need more are rejected" : "is nearly exhausted";
+  const detail = `memory for ${name} (${sizeText(limitBytes)}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
+  const advice = ADVICE[name] === undefined ? MORE_MEMORY : `${ADVICE[name]}; or ${MORE_MEMORY}`;
+  return { share: name, usedBytes, limitBytes, isRejecting, detail, advice };
+}
+
+function clientText({ principal, clientId, host }: MemoryClient): string {
+  const from = host === "" ? "" : ` from ${host === "*" ? "several hosts" : host}`;
+  return `client ${JSON.stringify(clientId.slice(0, 100))} (${principal.slice(0, 100)}${from})`;
+}

@@ -1,0 +1,38 @@
+/** Keeps a broker's memory budget in line with its cluster and its replicas, and logs rejections. */
+import { describeShare, REJECTING_MS } from "../broker/server/memory-pressure.js";
+import type { Coordination } from "../controller/coordination/coordination.js";
+import type { Timer } from "../platform/world/clock.js";
+import type { World } from "../platform/world/world.js";
+
+/** Replicas are opened and closed some time after the metadata has changed. */
+const REFRESH_MS = 5_000;
+
+export function watchMemory(
+  { clock, logger, memoryBudget }: World,
+  coordination: Pick<Coordination, "image" | "onImage">,
+  replicaCount: () => number,
+): Timer {
+  for (const share of Object.values(memoryBudget.shares)) {
+    let loggedMs = -Infinity;
+    share.onRejection = (client) => {
+      const atMs = clock.nowMs();
+      share.lastRejection = { client, atMs };
+      if (atMs - loggedMs < REJECTING_MS) return;
+      loggedMs = atMs;
+      const { isRejecting: _, ...facts } = describeShare(share, true);
+      logger.warn({ event: "memory-share-full", ...facts }, "out of memory budget: rejecting requests");
+    };
+  }
+  const refresh = () => {
+    // A fenced broker counts too: it has to catch up when it returns.
+    const heaps = coordination.image.brokers().map(({ heapBytes }) => heapBytes ?? Infinity);
+    memoryBudget.adjust(Math.min(...heaps), replicaCount());
+  };
+  const tick = () => {
+    refresh();
+    timer = clock.after(REFRESH_MS, tick);
+  };
+  let timer = clock.after(REFRESH_MS, tick);
+  coordination.onImage(refresh);
+  return { cancel: () => timer.cancel() };
+}

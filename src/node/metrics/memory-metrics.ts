@@ -1,0 +1,16 @@
+/** The memory budget, by share. */
+import type { MemoryShare } from "../../platform/world/memory.js";
+import { samples } from "../../platform/world/meter.js";
+import type { World } from "../../platform/world/world.js";
+
+export function observeMemory({ meter, memoryBudget }: Pick<World, "meter" | "memoryBudget">): void {
+  const observe = (name: string, help: string, read: (share: MemoryShare) => number) =>
+    meter.observe(`kontiki_memory_${name}`, help, () =>
+      samples(Object.values(memoryBudget.shares).map((share) => [{ share: share.name }, read(share)])),
+    );
+  observe("used_bytes", "Memory that this share holds. Sizes on the heap are estimates.", (share) => share.usedBytes);
+  observe("peak_bytes", "The most that this share has held since the node started.", (share) => share.peakBytes);
+  observe("limit_bytes", "The limit of this share.", (share) => share.limitBytes);
+  observe("waits_total", "Requests that had to wait for memory of this share.", (share) => share.waits);
+  observe("rejections_total", "Requests that were rejected because this share was full.", (share) => share.rejections);
+}
