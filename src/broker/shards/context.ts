@@ -10,6 +10,7 @@ import type { LeaderLog, LeaderLogAppend } from "../replication/leader/leader-lo
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
+import { ShardMemory } from "./memory.js";
 import { replayBatch } from "./replay.js";
 import type { CoordinatorShard, CoordinatorWrite, PrunedLog } from "./shard.js";
 
@@ -47,6 +48,8 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   readonly createdMs: number;
   readonly #log: LeaderLog;
   readonly #topic: string;
+  readonly #memory: ShardMemory;
+  #replayed = false;
   #loaded = false;
   #unreadable = false;
   #closed = false;
@@ -63,6 +66,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
       readonly partition: number;
       readonly log: LeaderLog;
       readonly shard: Shard;
+      readonly memory?: ShardMemory;
       readonly options: ContextOptions;
     },
   ) {
@@ -71,6 +75,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     this.shard = from.shard;
     this.#topic = from.topic;
     this.#log = from.log;
+    this.#memory = from.memory ?? new ShardMemory();
     this.options = from.options;
   }
 
@@ -125,7 +130,13 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
       if (!this.leading) return;
     }
     if (!(await this.#committedUpTo(end))) return;
-    this.#loaded = true;
+    this.#replayed = true;
+    const slice = this.world.slices.task("coordinator loading");
+    for (const steps of this.shard.prepare?.(this) ?? []) {
+      if (slice.isOver(steps)) await slice.next();
+      if (!this.leading) return;
+    }
+    this.#loaded = this.#memory.isLoaded = true;
     this.shard.onLoaded(this);
     this.world.logger.info(
       {
@@ -178,7 +189,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
 
   /** Queues records for this tick's append. They are atomic: all are in the log, or none. */
   write(write: CoordinatorWrite): void {
-    assert(this.#loaded, "nothing is written before the state is known");
+    assert(this.#replayed, "nothing is written before the state is known");
     const bytes = write.records.reduce(
       (sum, record) => sum + record.key.length + (record.value?.length ?? 0) + RECORD_OVERHEAD_BYTES,
       0,
@@ -318,5 +329,6 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     this.#queue = [];
     this.#timer?.cancel();
     this.shard.onClosed();
+    this.#memory.close();
   }
 }

@@ -21,10 +21,12 @@ import { LogError } from "../log/partition-log.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { ShareName } from "../../platform/world/memory-shares.js";
 import { Signal } from "../../platform/world/signal.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import { CoordinatorContext, type ContextOptions } from "./context.js";
+import { CoordinatorMemory, ShardMemory } from "./memory.js";
 import type { CoordinatorShard } from "./shard.js";
 
 /** What coordinators need of the replicas on their broker. */
@@ -33,7 +35,9 @@ export type CoordinatorReplicas = Pick<ReplicaManager, "onLeadership" | "leaderL
 export interface RuntimeOptions<Shard extends CoordinatorShard> extends ContextOptions {
   readonly topic: string;
   /** Called each time that this broker becomes the leader of a partition. */
-  readonly shard: () => Shard;
+  readonly shard: (memory: ShardMemory) => Shard;
+  /** The share of the memory budget that limits the state. */
+  readonly share?: ShareName;
   /**
    * The shard is kept while this broker leads consecutive leader epochs, as it does when followers are reassigned.
    * Transaction coordinators reload, as in Kafka, because their pending markers carry the epoch.
@@ -63,6 +67,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   /** For those who read in one turn. */
   #asking: Promise<boolean> | null = null;
   readonly #loads: Signal;
+  readonly #memory: CoordinatorMemory | null;
   #closed = false;
 
   constructor(
@@ -72,6 +77,9 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     readonly options: RuntimeOptions<Shard>,
   ) {
     this.#loads = new Signal(world);
+    const share = options.share && world.memoryBudget.shares[options.share];
+    const topic = () => coordination.image.topic(options.topic);
+    this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic);
     this.#lease = new Coalesced(() => coordination.confirmLease(CONFIRM_MS));
     replicas.onLeadership(options.topic, (partition, leadership) => this.#onLeadership(partition, leadership));
     replicas.onTransactionEnd(
@@ -192,11 +200,13 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     if (leadership === null) return;
     const log = this.replicas.leaderLog(topic, partition, leadership.epoch, { spansEpochs });
     if (log === null) return; // a newer leader epoch has begun already
+    const memory = new ShardMemory(this.#memory, partition);
     const context = new CoordinatorContext(this.world, {
       topic,
       partition,
       log,
-      shard: this.options.shard(),
+      shard: this.options.shard(memory),
+      memory,
       options: this.options,
     });
     this.#contexts.set(partition, context);

@@ -9,6 +9,11 @@ export interface CoordinatorShard {
   replay(record: StoredRecord, producerId: bigint | null): void;
   /** Replays the end of a transaction, while loading and later. */
   replayMarker(producerId: bigint, result: "commit" | "abort"): void;
+  /**
+   * Work on the whole state that precedes `onLoaded` and the first request. It may write, and runs in slices.
+   * @returns the number of steps taken, at each point where it can pause
+   */
+  prepare?(log: PrunedLog): Iterable<number>;
   /** Everything is loaded and committed: timers start, and new records go through `log`. */
   onLoaded(log: PrunedLog): void;
   /** This broker no longer leads the partition: the shard replies to pending requests, and writes nothing more. */

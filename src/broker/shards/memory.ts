@@ -1,0 +1,124 @@
+/**
+ * Accounts for the state of coordinators, and decides whether it may grow.
+ *
+ * Only the leader of a partition holds its state in memory, but any replica may have to take over. So each partition
+ * has a quota: the share's limit divided by the number of partitions on its busiest replica. A broker pools the quotas
+ * of the partitions that it leads, which lets one large group use what the others leave free. With three brokers and
+ * three replicas each leader accepts a third of the limit, and the last survivor can hold everything.
+ *
+ * Brokers do not know each other's usage. If a lender moves to another leader and fills up there, the sum exceeds the
+ * limit by what was borrowed. That state still loads, and its leader accepts no more until it is within its quotas.
+ */
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import type { Clock } from "../../platform/world/clock.js";
+import type { MemoryClient, MemoryShare } from "../../platform/world/memory.js";
+
+/** The fraction of the quotas up to which each kind of demand is accepted. */
+const LEVELS = {
+  /** A group or id that does not exist yet. */
+  new: 0.8,
+  /** More state for one that exists. */
+  growth: 0.9,
+  /** What an existing one needs to keep working at about its size, such as a member that replaces another. */
+  upkeep: 1,
+} as const;
+
+export type Demand = keyof typeof LEVELS;
+
+/** The fraction of a quota that is never lent, so that one runaway group does not block the other partitions. */
+const GUARANTEED = 0.25;
+/** An empty shard accepts this much under any limit. */
+const FIRST_ENTRY_MAX_BYTES = 64 * 1024;
+
+/** Heap bytes of a flat string. V8 uses two bytes for every character if one is outside Latin-1. */
+export function stringBytes(text: string | null): number {
+  if (text === null || text === "") return 0;
+  return 24 + text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
+}
+
+/** The memory of one shard. Without a pool it only counts. */
+export class ShardMemory {
+  usedBytes = 0;
+  /** Admitted in this tick. The records are still queued, so `usedBytes` does not include them yet. */
+  reservedBytes = 0;
+  /** False while the size of the state is unknown. */
+  isLoaded = false;
+  #pool: CoordinatorMemory | null;
+
+  constructor(
+    pool: CoordinatorMemory | null = null,
+    readonly partition = 0,
+  ) {
+    this.#pool = pool;
+    pool?.shards.add(this);
+  }
+
+  /** Counts memory that is now held, even beyond the limit; a negative number releases it. */
+  add(bytes: number): void {
+    this.usedBytes += bytes;
+    this.#pool?.share.add(bytes);
+  }
+
+  fits(demand: Demand, bytes: number): boolean {
+    return bytes <= 0 || (this.#pool?.fits(this, demand, bytes) ?? true);
+  }
+
+  /** Decides on a request before its records are written, and records the outcome under the client's name. */
+  admit(demand: Demand, bytes: number, client: MemoryClient | null): boolean {
+    const pool = this.#pool;
+    if (pool === null || bytes <= 0) return true;
+    if (!this.fits(demand, bytes)) {
+      pool.share.noteRejection(client ?? { principal: "", clientId: "", host: "" });
+      return false;
+    }
+    if (client !== null) pool.share.attribute(client, bytes);
+    if (this.reservedBytes === 0) pool.clock.soon(() => (this.reservedBytes = 0));
+    this.reservedBytes += bytes;
+    return true;
+  }
+
+  /** Releases everything. Later calls no longer affect the share. */
+  close(): void {
+    this.add(-this.usedBytes);
+    this.#pool?.shards.delete(this);
+    this.#pool = null;
+  }
+}
+
+type Topic = ReturnType<MetadataImage["topic"]>;
+
+/** The shards of one internal topic that this broker leads. */
+export class CoordinatorMemory {
+  readonly shards = new Set<ShardMemory>();
+  #placement: { readonly topic: Topic; readonly divisors: readonly number[] } = { topic: null, divisors: [] };
+
+  constructor(
+    readonly share: MemoryShare,
+    readonly clock: Pick<Clock, "soon">,
+    private readonly topic: () => Topic,
+  ) {}
+
+  fits(asking: ShardMemory, demand: Demand, bytes: number): boolean {
+    if (asking.usedBytes + asking.reservedBytes === 0 && bytes <= FIRST_ENTRY_MAX_BYTES) return true;
+    const topic = this.topic();
+    if (topic !== this.#placement.topic) this.#placement = { topic, divisors: quotaDivisors(topic) };
+    let freeBytes = 0;
+    for (const shard of this.shards) {
+      const quotaBytes = this.share.limitBytes / (this.#placement.divisors[shard.partition] ?? this.shards.size);
+      const allowedBytes = quotaBytes * LEVELS[demand];
+      const heldBytes = shard.usedBytes + shard.reservedBytes + (shard === asking ? bytes : 0);
+      if (shard === asking && heldBytes <= allowedBytes * GUARANTEED) return true;
+      const lends = shard.isLoaded || shard === asking;
+      freeBytes += allowedBytes - Math.max(heldBytes, lends ? quotaBytes * GUARANTEED : allowedBytes);
+    }
+    return freeBytes >= 0;
+  }
+}
+
+/** For each partition, the largest number of this topic's partitions that one of its replicas hosts. */
+function quotaDivisors(topic: Topic): readonly number[] {
+  const replicas = Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i)?.replicas ?? []);
+  const hosted = new Map<number, number>();
+  for (const broker of replicas.flat()) hosted.set(broker, (hosted.get(broker) ?? 0) + 1);
+  return replicas.map((brokers) => Math.max(1, ...brokers.map((broker) => hosted.get(broker) ?? 0)));
+}
