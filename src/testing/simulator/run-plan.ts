@@ -36,6 +36,7 @@ import { type Counts, type Phase, type Run, type RunResult, textOf, type Violati
 import { Simulation } from "../sim-host/simulation.js";
 import { Excuses } from "./excuses.js";
 import { applyHardware } from "./hardware.js";
+import { limitState } from "./memory.js";
 import type { Progress, RunOptions } from "./run-options.js";
 import { sorted, timeline } from "./run-report.js";
 import type { Workload } from "./workload/workload.js";
@@ -150,6 +151,7 @@ class Running {
       checker.onEvent === undefined ? [] : [() => checker.onEvent?.()],
     );
     this.#restoreHardware = applyHardware(this.#run);
+    limitState(this.#run);
     this.#cluster.start();
     this.#workload = this.parts.workload(this.#run);
     this.#faults.begin(0);

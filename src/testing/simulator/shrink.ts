@@ -48,6 +48,7 @@ class Shrinking {
       shrunk = (await this.#fewer("clients")) || shrunk;
       shrunk = (await this.#simplerTopics()) || shrunk;
       shrunk = (await this.#fasterHardware()) || shrunk;
+      shrunk = (await this.#moreMemory()) || shrunk;
       shrunk = (await this.#gentlerFaults()) || shrunk;
     }
     return this.#plan;
@@ -135,6 +136,14 @@ class Shrinking {
       Object.keys(configs).length === 0 ? null : simpler(name, plan, { configs: {} }),
     );
     return unused || fewer || settings || configs;
+  }
+
+  #moreMemory(): Promise<boolean> {
+    return this.#each(Object.keys(this.#plan.memory?.shares ?? {}), (name, plan) => {
+      if (plan.memory === undefined) return plan;
+      const { [name]: _, ...shares } = plan.memory.shares;
+      return { ...plan, memory: { ...plan.memory, shares } };
+    });
   }
 
   #fasterHardware(): Promise<boolean> {

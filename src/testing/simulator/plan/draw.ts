@@ -1,4 +1,5 @@
 /** Draws a plan from a seed: kinds and rate of faults, settings, topics and clients. Each seed uses a different subset (swarm testing). */
+import { isReplicated, SHARE_NAMES } from "../../../platform/world/memory-shares.js";
 import type { DiskOptions } from "../../sim-host/machine-disk.js";
 import type { MachineOptions } from "../../sim-host/machine.js";
 import { MEMBERS } from "../cluster/ensemble-member.js";
@@ -8,6 +9,7 @@ import type { ClientPlan, FaultPlan, Plan, TopicPlan } from "./plan.js";
 import { drawDisks, type DrawnDisks } from "./draw-disks.js";
 import { type Extra, withExtras } from "./draw-extras.js";
 import { withDistantNode } from "./draw-hardware.js";
+import { drawMemory } from "./draw-memory.js";
 import { drawSettings, drawTopicConfigs, onZooKeeper } from "./draw-settings.js";
 import { drawTransactions } from "./draw-transactions.js";
 import { SeededRandom } from "../../sim-host/seeded-random.js";
@@ -61,6 +63,8 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     ...transactions.clients,
     ...disks.clients([...topics, ...transactions.topics]),
   ];
+  const isSwarm = (options.faults ?? "swarm") === "swarm";
+  const memory = seeded.fork("memory");
   const plan: Plan = {
     version: 1,
     seed: String(seed),
@@ -71,11 +75,11 @@ export function drawPlan(seed: number | string, options: DrawOptions = {}): Plan
     settings,
     restartMs: RESTART_MS,
     ...(disks.ballastBytes > 0 ? { ballastBytes: disks.ballastBytes } : {}),
+    ...(isSwarm && memory.chance(WITH_TINY_MEMORY) ? { memory: drawMemory(memory) } : {}),
     topics: [...topics, ...transactions.topics],
     clients: "offsets.retention.minutes" in settings ? withAbsences(clients, seeded.fork("absences")) : clients,
     faults: options.faults === "none" ? [] : drawFaults(seeded.fork("faults"), ids, faultsMs, options, disks),
   };
-  const isSwarm = (options.faults ?? "swarm") === "swarm";
   const hardware = seeded.fork("hardware");
   const isUnequal = isSwarm && nodes >= 3 && hardware.chance(WITH_DISTANT_NODE);
   return withExtras(
@@ -301,6 +305,7 @@ export function drawTimes(
   return faults;
 }
 
+const WITH_TINY_MEMORY = 0.4;
 const FAULTS_MAX = 2_000;
 
 /** A random subset of all kinds. */
@@ -320,8 +325,16 @@ export function machineOptions(plan: Plan, id: number | string): MachineOptions 
     disk: { ...disk, ballastBytes: plan.ballastBytes ?? 0 },
     wallAheadMs: seeded.chance(0.3) ? Math.round(seeded.between(-300, 300)) : 0,
     rate: seeded.chance(0.3) ? 1 + seeded.between(-0.0005, 0.0005) : 1,
-    knobs: small
-      ? { connectionMarks: { highBytes: 4_096, lowBytes: 1_024 }, rpcMarks: { highBytes: 4_096, lowBytes: 1_024 } }
-      : {},
+    knobs: {
+      ...(small
+        ? { connectionMarks: { highBytes: 4_096, lowBytes: 1_024 }, rpcMarks: { highBytes: 4_096, lowBytes: 1_024 } }
+        : {}),
+      ...(plan.memory === undefined ? {} : memoryKnobs(plan.memory)),
+    },
   };
+}
+
+function memoryKnobs({ shares, sliceSteps }: NonNullable<Plan["memory"]>) {
+  const lasting = SHARE_NAMES.filter((name) => name in shares && !isReplicated(name));
+  return { sliceSteps, memoryShares: Object.fromEntries(lasting.map((name) => [name, shares[name]])) };
 }

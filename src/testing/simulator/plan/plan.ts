@@ -2,6 +2,7 @@
  * What happens in a run, as data: drawn from a seed (plan/draw.ts), saved as JSON, read (plan/read.ts), replayed and shrunk. Everything else is random with a separate
  * generator for each link, disk, client and node, so that removing one thing does not affect the others.
  */
+import { SHARE_NAMES } from "../../../platform/world/memory-shares.js";
 import { topicSetting } from "../../../controller/metadata/topic-settings.js";
 import { invalidReason } from "../../../controller/metadata/setting-value.js";
 import {
@@ -243,6 +244,13 @@ const HARDWARE = object({
   syncDelayMs: optional(ms(0)),
 });
 
+const shareLimit =
+  (name: string): Field<number> =>
+  (value, at, around) => {
+    oneOf(...SHARE_NAMES)(name, at, around);
+    return whole(1, 2 ** 40)(value, at, around);
+  };
+
 export const PLAN = {
   version,
   seed: text,
@@ -271,6 +279,8 @@ export const PLAN = {
   /** Size of the files that nodes delete when a disk is full; none if left out. */
   ballastBytes: optional(whole(0, 2 ** 24)),
   hardware: optional(list(HARDWARE)),
+  /** Limits of memory shares in bytes, by name, and the steps in a slice of long work. */
+  memory: optional(object({ shares: record(shareLimit), sliceSteps: whole(1) })),
   /** Unused topics with large settings add about this much to the metadata. */
   metadataBytes: optional(whole(0, 2 ** 24)),
   topics: list(TOPIC),
