@@ -12,6 +12,7 @@ test.each([
   [{ cpuMs: 950, gcMs: 800, work }, "garbage-collection", "during retention"],
   [{ cpuMs: 10, diskMs: 900 }, "disk", "file system calls blocked"],
   [{ cpuMs: 100, runQueueMs: 900, diskMs: 900 }, "cpu-starvation", "CPU limit"],
+  [{ diskMs: 990, wasStopped: true }, "not-running", "by a signal"],
   [{ cpuMs: 2, work }, "not-running", "suspended"],
 ])("a stall with %j has the cause %s", (facts, cause, detail) => {
   const found = stallCause({ ...IDLE, ...facts });

@@ -1,6 +1,8 @@
 /** Decides why an event loop stalled, from what its thread did meanwhile. */
 export interface StallFacts {
   readonly stalledMs: number;
+  /** The process has received SIGCONT since. Whatever it was doing when it was stopped only looks slow. */
+  readonly wasStopped?: boolean;
   readonly cpuMs: number;
   /** The thread was runnable, but had no CPU. */
   readonly runQueueMs: number;
@@ -17,6 +19,7 @@ export function stallCause(facts: StallFacts): { readonly cause: StallCause; rea
   const isMost = (ms: number) => ms >= stalledMs / 2;
   const name = work !== null && isMost(work.ms) ? work.name : null;
   const during = name === null ? "" : ` during ${name}`;
+  if (facts.wasStopped === true) return { cause: "not-running", detail: "the process was suspended by a signal" };
   // The other times include the wait for a CPU, so this comes first.
   if (isMost(runQueueMs))
     return { cause: "cpu-starvation", detail: `waited for a CPU${during}: check the CPU limit and the machine's load` };

@@ -18,6 +18,8 @@ export function watchStalls(world: World, thread: string): void {
   let pauses: Pause[] = [];
   const watch = world.watchThread?.((pause) => pauses.push(pause));
   const read = () => ({ atMs: realNowMs(), busyMs: watch?.busyMs() ?? 0, ...readCpu() });
+  let continuedMs = -Infinity;
+  process.on("SIGCONT", () => (continuedMs = realNowMs()));
   let before = read();
   /** It is reported one tick later, because Node announces garbage collections with a delay. */
   let stall: Stall | null = null;
@@ -25,7 +27,7 @@ export function watchStalls(world: World, thread: string): void {
     const { diskMs } = loopTime;
     loopTime.tick();
     if (world.halted) return;
-    if (stall !== null) report({ ...stall, gcMs: overlapMs(pauses, stall) });
+    if (stall !== null) report({ ...stall, gcMs: overlapMs(pauses, stall), wasStopped: continuedMs > stall.fromMs });
     const now = read();
     const work = world.slices.times.takeLongest();
     // A stall may begin anywhere between two ticks, so the lateness alone would miss its first part.
