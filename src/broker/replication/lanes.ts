@@ -1,7 +1,11 @@
 /** Runs the work on each partition in order, one piece at a time. Lanes go by topic id and folders by topic name, so it also tracks which folders are being left. */
 import type { World } from "../../platform/world/world.js";
 
+/** What it takes to begin opening or deleting a log. */
+const LOG_STEPS = 200;
+
 export class Lanes {
+  #paced: Promise<void> = Promise.resolve();
   /** By `topic id/partition`. */
   readonly #lanes = new Map<string, Promise<void>>();
   /** By folder: resolves when the replica that used it last has left it. */
@@ -13,8 +17,10 @@ export class Lanes {
     return this.#lanes.has(key);
   }
 
-  keys(): IterableIterator<string> {
-    return this.#lanes.keys();
+  /** Lets lanes continue in slices, since one change of the metadata can start thousands. */
+  pace(): Promise<void> {
+    const slice = this.world.slices.task("opening and deleting logs");
+    return (this.#paced = this.#paced.then(() => (slice.isOver(LOG_STEPS) ? slice.next() : undefined)));
   }
 
   async settled(): Promise<void> {

@@ -58,6 +58,8 @@ export class LocalReplicas {
   readonly #checkpointLater: DeferredTask;
   /** Retention and time-based rolling, while there are logs. */
   readonly #maintainLater: DeferredTask;
+  /** The partitions of a topic are opened and configured together. */
+  #lastRules: { readonly image: MetadataImage; readonly topic: string; readonly rules: TopicRules } | null = null;
   #closed = false;
 
   constructor(
@@ -123,8 +125,9 @@ export class LocalReplicas {
   }
 
   /** Keys of one topic's partitions that are here, or are being opened. */
-  keysOf(topicId: Uuid): ReadonlySet<string> {
-    return new Set([...this.#held.keys(), ...this.lanes.keys()].filter((key) => key.startsWith(`${topicId}/`)));
+  keysOf(topicId: Uuid, partitionCount: number): ReadonlySet<string> {
+    const keys = Array.from({ length: partitionCount }, (_, partition) => keyOf(topicId, partition));
+    return new Set(keys.filter((key) => this.#held.has(key) || this.lanes.has(key)));
   }
 
   /** Opens all logs on the disk. @returns those that have lost synced records */
@@ -215,6 +218,7 @@ export class LocalReplicas {
     if (present !== undefined) return present;
     await this.lanes.left(topic, index);
     await this.#withoutId.clear(topic, index);
+    await this.lanes.pace();
     if (!isWanted()) return null; // its disk may have failed meanwhile
     const rules = this.#rules(topic);
     const found = this.#found.get(key);
@@ -263,7 +267,10 @@ export class LocalReplicas {
     log.stopWaiting();
     await directories.attend(
       log,
-      replica.idle().then(() => directories.of(log).deleteLog(log)),
+      replica
+        .idle()
+        .then(() => this.lanes.pace())
+        .then(() => directories.of(log).deleteLog(log)),
     );
   }
 
@@ -279,10 +286,14 @@ export class LocalReplicas {
   }
 
   #rules(topic: string): TopicRules {
-    return topicRules(
-      effectiveTopicSettings(this.parts.coordination.image, topic, this.parts.defaults),
+    const { image } = this.parts.coordination;
+    if (this.#lastRules?.image === image && this.#lastRules.topic === topic) return this.#lastRules.rules;
+    const rules = topicRules(
+      effectiveTopicSettings(image, topic, this.parts.defaults),
       this.parts.settings.number("producer.id.expiration.ms"),
     );
+    this.#lastRules = { image, topic, rules };
+    return rules;
   }
 
   async #maintain(): Promise<void> {

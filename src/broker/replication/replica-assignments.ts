@@ -58,7 +58,8 @@ export class ReplicaAssignments {
   onImage(image: MetadataImage, previous: MetadataImage | null, changes: ImageChanges): void {
     if (this.#stopped) return;
     if (!this.#registered) return this.#begin(image);
-    for (const [topicId, name] of changes.topicsDeleted) this.#deleteTopic(topicId, name);
+    for (const [topicId, name] of changes.topicsDeleted)
+      this.#deleteTopic(topicId, name, previous?.topicById(topicId)?.partitionCount ?? 0);
     for (const [topicId, partitions] of changes.partitions) {
       const topic = image.topicById(topicId);
       for (const index of partitions) this.#consider(topic?.partition(index) ?? null);
@@ -238,8 +239,8 @@ export class ReplicaAssignments {
     for (const listener of this.#listeners.get(replica.topic) ?? []) listener(replica.partition, leadership);
   }
 
-  #deleteTopic(topicId: Uuid, name: string): void {
-    const keys = this.replicas.keysOf(topicId);
+  #deleteTopic(topicId: Uuid, name: string, partitionCount: number): void {
+    const keys = this.replicas.keysOf(topicId, partitionCount);
     for (const key of keys) this.replicas.lanes.leave(key, name, () => this.#remove(key));
     this.replicas.traffic.forget(name);
     this.disks.forgetTopic(topicId);

@@ -1,5 +1,7 @@
 /** What each API asks the authorizer, and what it tells a client that may not: operations, codes and places of refusals are those of Apache Kafka 4.3. */
 import { describe, expect, test } from "vitest";
+import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { Slices } from "../../../src/platform/world/slices.js";
 import { epoch, nodeId, NO_UUID, uuid } from "../../../src/platform/base/ids.js";
 import { ALLOW_ALL, type Authorizer } from "../../../src/broker/server/authorizer.js";
 import { FetchSessions } from "../../../src/broker/server/fetch/sessions.js";
@@ -88,6 +90,8 @@ function servicesOf(reached: string[]): BrokerServices {
   const world = {
     clock: { nowMs: () => 0, after: () => ({ cancel: () => undefined }) },
     random: { below: () => 0, bytes: (count: number) => new Uint8Array(count) },
+    slices: new Slices({ nowMs: () => 0, yield: () => Promise.resolve() }, () => undefined),
+    memoryBudget: new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 }),
   };
   const named = (command: { readonly [list: string]: readonly object[] | null | undefined }) =>
     [...(command["topics"] ?? []), ...(command["resources"] ?? []), ...(command["partitions"] ?? [])] as readonly {

@@ -34,21 +34,25 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
   const { keepsKafkaFiles } = services.reporting;
   for (const { path, failure } of directories)
     if (keepsKafkaFiles !== undefined && failure === null && (await keepsKafkaFiles(path))) takenOver.add(path);
-  const compaction = new Map(
-    Array.from(replicas.compaction.states(held()), (one) => [keyOf(one), [compactionFields(one)]]),
-  );
-  const moveFailures = new Map(Array.from(held(), (one) => [keyOf(one), replicas.moves.failureOf(one)]));
   const futures = groupBy([...replicas.moves.futures()].filter(isWanted), ({ path }) => path);
+  const compaction = new Map<string, ReturnType<typeof compactionFields>[]>();
+  const moveFailures = new Map<string, string>();
+  await world.slices.forEach("DescribeLogDirs", held(), (replica) => {
+    for (const one of replicas.compaction.states([replica])) compaction.set(keyOf(one), [compactionFields(one)]);
+    const failure = replicas.moves.failureOf(replica);
+    if (failure !== null) moveFailures.set(keyOf(replica), failure);
+  });
 
   const results = directories.map(({ path: logDir, failure, ...directory }) => {
     if (failure !== null) return { logDir, errorCode: errorCode("KAFKA_STORAGE_ERROR"), failure };
     const logs = [
-      ...directory.replicas.map((one) => ({
-        ...logFields(one),
-        damagedFrom: BigInt(one.corruptFrom ?? -1),
-        compaction: compaction.get(keyOf(one)) ?? [],
-        moveFailure: moveFailures.get(keyOf(one)) ?? null,
-      })),
+      ...directory.replicas.map((one) =>
+        Object.assign(logFields(one), {
+          damagedFrom: BigInt(one.corruptFrom ?? -1),
+          compaction: compaction.get(keyOf(one)) ?? [],
+          moveFailure: moveFailures.get(keyOf(one)) ?? null,
+        }),
+      ),
       ...(futures.get(logDir) ?? []).map((one) => ({ ...logFields(one), isFutureKey: true })),
     ];
     const topics = Array.from(

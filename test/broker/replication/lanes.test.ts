@@ -1,0 +1,18 @@
+import { expect, test } from "vitest";
+import { Lanes } from "../../../src/broker/replication/lanes.js";
+import { Slices } from "../../../src/platform/world/slices.js";
+import type { World } from "../../../src/platform/world/world.js";
+
+test("of 5,000 logs that are opened together, 50 begin in each turn of the event loop", async () => {
+  const perTurn = [0];
+  const turn = () => new Promise<void>((resolve) => setImmediate(() => (perTurn.push(0), resolve())));
+  const own = () => undefined;
+  const lanes = new Lanes({ own, slices: new Slices({ nowMs: () => 0, yield: turn }, own) } as unknown as World);
+  for (let i = 0; i < 5_000; i++)
+    void lanes.run(`topic/${i}`, async () => {
+      await lanes.pace();
+      perTurn.push((perTurn.pop() ?? 0) + 1);
+    });
+  await lanes.settled();
+  expect([Math.max(...perTurn), perTurn.reduce((sum, count) => sum + count)]).toEqual([50, 5_000]);
+});
