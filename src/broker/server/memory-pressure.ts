@@ -24,7 +24,7 @@ export function memoryPressure({ memoryBudget, clock }: Pick<World, "memoryBudge
     const isRejecting = clock.nowMs() - (share.lastRejection?.atMs ?? -Infinity) < REJECTING_MS;
     // Caches and buffers are meant to be full.
     const isState = isReplicated(share.name) || share.name === "partitions";
-    const isNearlyFull = isState && share.usedBytes > NEARLY_FULL * share.limitBytes;
+    const isNearlyFull = isState && share.fillRatio() > NEARLY_FULL;
     return isRejecting || isNearlyFull ? [describeShare(share, isRejecting)] : [];
   });
 }

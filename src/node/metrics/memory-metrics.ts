@@ -11,6 +11,11 @@ export function observeMemory({ meter, memoryBudget }: Pick<World, "meter" | "me
   observe("used_bytes", "Memory that this share holds. Sizes on the heap are estimates.", (share) => share.usedBytes);
   observe("peak_bytes", "The most that this share has held since the node started.", (share) => share.peakBytes);
   observe("limit_bytes", "The limit of this share.", (share) => share.limitBytes);
+  observe(
+    "fill_ratio",
+    "How full this share is. At 1, new producers, groups or transactional ids are rejected.",
+    (share) => share.fillRatio(),
+  );
   observe("waits_total", "Requests that had to wait for memory of this share.", (share) => share.waits);
   observe("rejections_total", "Requests that were rejected because this share was full.", (share) => share.rejections);
 }

@@ -24,6 +24,8 @@ export class MemoryShare {
   peakBytes = 0;
   rejections = 0;
   waits = 0;
+  /** 1 where new clients are rejected. An owner that rejects them below the limit replaces this. */
+  fillRatio = (): number => this.usedBytes / this.limitBytes;
   readonly clients = new ClientUsage();
   /** The node sets these two, since a share has no clock and no logger. */
   onRejection: ((client: MemoryClient) => void) | null = null;
