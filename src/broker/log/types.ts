@@ -110,6 +110,12 @@ export interface ReadPlan {
   readonly fromDisk: boolean;
   /** To verify what no checksum covers; null without batches. */
   readonly stamps: PlanStamps | null;
+  /**
+   * Set if locating the batches may wait for the disk. The plan is then an estimate without ranges: `bytes` is an upper
+   * bound, unless the first batch alone is larger. This function locates the batches, and calls `use` while their
+   * files exist. It resolves to null if the log was truncated or closed meanwhile, or no longer has the offset.
+   */
+  readonly deferred?: <T>(use: (plan: ReadPlan) => T | Promise<T>) => Promise<T | null>;
 }
 
 export interface PlanStamps {

@@ -17,6 +17,8 @@ export interface PlanOptions {
   readonly roughNext?: boolean;
   /** Begins with the first batch that has records. Where none has below `upTo`, the plan holds those without, and says so (`isEmpty`). */
   readonly skipsEmpty?: boolean;
+  /** The plan may be an estimate (`ReadPlan.deferred`). Otherwise planning may block on the disk. */
+  readonly defersCold?: boolean;
 }
 
 /** A response may be shorter by so much to save reading that header. */

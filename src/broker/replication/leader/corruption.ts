@@ -4,6 +4,8 @@
  * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error, until an operator gives the batches up.
  */
 import { offset as toOffset, type Offset } from "../../../platform/base/ids.js";
+import { isPromise } from "../../../platform/base/realm.js";
+import type { AbortedTransaction } from "../../log/producers/transactions.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { LostRange } from "../../log/recover/log-repair.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
@@ -11,39 +13,89 @@ import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 
 /** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
-export type Read = (LentBytes & { readonly next: Offset }) | CorruptionError;
+export type Read = ReadRecords | CorruptionError;
 export type CorruptionError = "KAFKA_STORAGE_ERROR" | "CORRUPT_MESSAGE";
 
-/** Reads hot ranges at once, and cold ones through the thread pool. @param from the offset that the plan was made for @param sendsFiles see FetchOptions */
-export function readIntact(
-  world: World,
-  replica: Replica,
-  plan: ReadPlan,
-  { from, sendsFiles }: { readonly from: Offset; readonly sendsFiles: boolean },
-): Read | Promise<Read> {
+export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
+  /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
+  readonly aborted: readonly AbortedTransaction[];
+}
+
+export interface ReadOptions {
+  /** The offset that the plan was made for. */
+  readonly from: Offset;
+  /** See FetchOptions. */
+  readonly sendsFiles: boolean;
+  readonly isolated?: boolean;
+  /** Called if the first batch turns out to be larger than a deferred plan's estimate. False makes the read empty. */
+  readonly admit?: (bytes: number) => boolean;
+}
+
+const NONE: readonly never[] = [];
+
+/** Reads hot ranges immediately, and cold ones through the thread pool. A cold read is empty if the log is truncated. */
+export function readIntact(world: World, replica: Replica, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
   const { log } = replica;
-  const done = ({ parts, release }: LentBytes): Read => ({ parts, release, next: plan.next });
-  const failed = (error: unknown): Read => {
+  const { from } = options;
+  return attempt(
+    () => readPlan(log, plan, options),
+    (error) => {
+      const damage = onCorruption(world, replica, error, from);
+      const { at } = error;
+      if (at === undefined || at <= from || log.isClosed || from < log.start) return damage;
+      const before = { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true, defersCold: true };
+      const orDamage = (read: Read) => (typeof read === "string" || read.parts.length > 0 ? read : damage);
+      const read = attempt(
+        () => readPlan(log, log.plan(from, before), { ...options, sendsFiles: false }),
+        () => damage, // the next read reports the offset
+      );
+      return isPromise(read) ? read.then(orDamage) : orDamage(read);
+    },
+  );
+}
+
+function attempt(read: () => Read | Promise<Read>, onCorrupt: (error: LogError) => Read | Promise<Read>) {
+  const failed = (error: unknown) => {
     if (!isCorruption(error)) throw error;
-    const damage = onCorruption(world, replica, error, from);
-    const { at } = error;
-    if (at === undefined || at <= from || log.isClosed) return damage;
-    try {
-      const whole = log.plan(from, { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true });
-      if (whole.bytes === 0) return damage;
-      const { parts, release } = log.readNow(whole);
-      return { parts, release, next: whole.next };
-    } catch (again) {
-      if (again instanceof LogError) return damage; // the next read says where
-      throw again;
-    }
+    return onCorrupt(error);
   };
-  if (plan.ranges.some((range) => !range.hot)) return log.read(plan).then(done, failed);
   try {
-    return done(log.readNow(plan, { sendsFiles }));
+    const result = read();
+    return isPromise(result) ? result.catch(failed) : result;
   } catch (error) {
     return failed(error);
   }
+}
+
+function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): ReadRecords | Promise<ReadRecords> {
+  if (plan.deferred !== undefined) {
+    const isAdmitted = ({ bytes }: ReadPlan) => bytes <= plan.bytes || options.admit?.(bytes) !== false;
+    return plan
+      .deferred((exact) => (isAdmitted(exact) ? readPlan(log, exact, options) : null))
+      .then((read) => read ?? emptyRead(options));
+  }
+  const { begin, next } = plan;
+  // The lookup precedes the read, during which segments may be deleted or compacted.
+  const aborted = options.isolated === true && plan.bytes > 0 ? log.abortedIn(begin, next) : NONE;
+  const done = ({ parts, release }: LentBytes): ReadRecords => ({ parts, release, begin, next, aborted });
+  if (plan.ranges.every((range) => range.hot)) return done(log.readNow(plan, options));
+  const { state } = log.parts;
+  const { cuts } = state;
+  return log.read(plan).then(
+    (lent) => {
+      if (state.cuts === cuts) return done(lent);
+      lent.release();
+      return emptyRead(options);
+    },
+    (error: unknown) => {
+      if (state.cuts === cuts || !isCorruption(error)) throw error;
+      return emptyRead(options);
+    },
+  );
+}
+
+function emptyRead({ from }: ReadOptions): ReadRecords {
+  return { parts: NONE, release: () => undefined, begin: from, next: from, aborted: NONE };
 }
 
 export function isCorruption(error: unknown): error is LogError {
