@@ -230,7 +230,12 @@ export class ShareFetch {
 /** How much a read from there would return, up to `maxBytes`. An error counts as enough: the read reports it. */
 function bytesFrom({ replica, readableEnd }: SharePartition, from: number, maxBytes: number): number {
   try {
-    const plan = replica.log.plan(offset(from), { maxBytes, upTo: readableEnd, wholeFirstBatch: true });
+    const plan = replica.log.plan(offset(from), {
+      maxBytes,
+      upTo: readableEnd,
+      wholeFirstBatch: true,
+      defersCold: true,
+    });
     return plan.full ? maxBytes : plan.bytes;
   } catch (error) {
     if (error instanceof LogError || error instanceof DiskFault) return maxBytes;

@@ -75,6 +75,7 @@ function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Re
       .then((read) => read ?? emptyRead(options));
   }
   const { begin, next } = plan;
+  // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
   // The lookup precedes the read, during which segments may be deleted or compacted.
   const aborted = options.isolated === true && plan.bytes > 0 ? log.abortedIn(begin, next) : NONE;
   const done = ({ parts, release }: LentBytes): ReadRecords => ({ parts, release, begin, next, aborted });

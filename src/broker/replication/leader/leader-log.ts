@@ -92,7 +92,7 @@ export class LedPartitionLog {
     const { log } = this.replica;
     const at = toOffset(Math.max(from, log.start));
     try {
-      const plan = log.plan(at, { maxBytes, upTo: log.writtenEnd, wholeFirstBatch: true });
+      const plan = log.plan(at, { maxBytes, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
       if (plan.bytes === 0) return { parts: [], release: () => undefined, next: plan.next };
       const read = await readIntact(this.world, this.replica, plan, { from: at, sendsFiles: false });
       if (typeof read !== "string") return read;

@@ -251,7 +251,14 @@ export class Reader {
     const roughNext = options.isolation !== "read-committed"; // only the search for aborted transactions needs the exact end
     const skipsEmpty = options.replica === null; // some clients never get past a batch without records
     try {
-      const plan = replica.log.plan(toOffset(from), { maxBytes, upTo, wholeFirstBatch, roughNext, skipsEmpty });
+      const plan = replica.log.plan(toOffset(from), {
+        maxBytes,
+        upTo,
+        wholeFirstBatch,
+        roughNext,
+        skipsEmpty,
+        defersCold: true,
+      });
       // A follower would reject a corrupt batch forever. If the leader finds it, an intact replica takes over.
       const isVerified = options.replica !== null && from < ends.highWatermark;
       return served(replica, ends, isVerified ? { ...plan, fromDisk: true } : plan, null, throttled ? "counted" : "no");
@@ -284,26 +291,26 @@ export class Reader {
     items: readonly FetchItem[],
     options: FetchOptions,
   ): FetchOutcome | Promise<FetchOutcome> {
+    const isolated = options.isolation === "read-committed" && options.replica === null;
     const reads = initial.map((lookup, i) =>
       lookup.plan === null || lookup.plan.bytes === 0 || lookup.replica === null
         ? null
         : this.#readRecords(lookup.replica, lookup.plan, {
             from: toOffset(Number(items[i]?.fetchOffset)),
             sendsFiles: options.sendsFiles === true,
+            isolated,
           }),
     );
-    const isolated = options.isolation === "read-committed" && options.replica === null;
-    const aborted = isolated ? initial.map(abortedIn) : null; // before any await: segments may be deleted during the reads
-    if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], aborted, options);
+    if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], isolated, options);
     return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) =>
-      this.#outcome(initial, all, aborted, options),
+      this.#outcome(initial, all, isolated, options),
     );
   }
 
   #outcome(
     lookups: readonly Lookup[],
     reads: readonly (Read | null)[],
-    aborted: readonly FetchedPartition["aborted"][] | null,
+    isolated: boolean,
     options: FetchOptions,
   ): FetchOutcome {
     const records: LentBytes[] = [];
@@ -314,18 +321,24 @@ export class Reader {
       const read = reads[i] ?? null;
       if (typeof read === "string") return fetched(failed(read, null), null, null, throttle);
       if (read !== null) records.push(read);
-      const found = fetched(lookup, read, aborted?.[i] ?? null, throttle);
+      const aborted = isolated ? (read?.aborted ?? []) : null;
+      const found = fetched(lookup, read, aborted, throttle);
       if (lookup.throttled === "counted") slow += found.bytes;
       return found;
     });
     if (slow > 0) this.throttle.record(slow);
-    if (options.replica === null) count(lookups, partitions, this.world.clock);
+    if (options.replica === null) count(lookups, reads, partitions, this.world.clock);
     return { partitions, release: () => records.forEach((lent) => lent.release()) };
   }
 }
 
 /** Counts what clients read. Followers' fetches are not counted. */
-function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition[], clock: World["clock"]): void {
+function count(
+  lookups: readonly Lookup[],
+  reads: readonly (Read | null)[],
+  partitions: readonly FetchedPartition[],
+  clock: World["clock"],
+): void {
   let wallMs: number | undefined; // read once, and only for a response with records
   for (let i = 0; i < lookups.length; i++) {
     const traffic = lookups[i]?.replica?.traffic;
@@ -334,15 +347,10 @@ function count(lookups: readonly Lookup[], partitions: readonly FetchedPartition
     traffic.fetchRequests++;
     traffic.bytesOut += found.bytes;
     if (found.error !== "NONE" && isFailure(found.error)) traffic.failedFetchRequests++;
-    const plan = found.bytes === 0 ? null : lookups[i]?.plan;
-    if (plan != null) traffic.history.countOut((wallMs ??= clock.wallMs()), plan.next - plan.begin, found.bytes);
+    const read = found.bytes === 0 ? null : reads[i];
+    if (read != null && typeof read !== "string")
+      traffic.history.countOut((wallMs ??= clock.wallMs()), read.next - read.begin, found.bytes);
   }
-}
-
-/** Aborted transactions in the served records only. Of one that ended earlier, the reader would also drop what the same producer has written since. */
-function abortedIn({ replica, plan }: Lookup): FetchedPartition["aborted"] {
-  if (replica === null || plan === null || plan.bytes === 0) return [];
-  return replica.log.abortedIn(plan.begin, plan.next);
 }
 
 const isUnconfirmed = (lookup: Lookup) => lookup.unconfirmed;

@@ -201,6 +201,7 @@ export class TailFeed {
         maxBytes: slot.maxBytes,
         upTo: log.writtenEnd,
         wholeFirstBatch: true,
+        defersCold: true,
       });
       if (plan.bytes === 0 || plan.ranges[0]?.hot !== true) return null;
       const read = log.readNow(plan);
