@@ -39,7 +39,7 @@ export function planCommit(
     const { wallMs: commitMs, expireMs, inTransaction } = options;
     const topicId = inTransaction ? null : topic.id;
     items.push({
-      topic: name,
+      topic: topic.name, // one string for all groups
       partition,
       value: { offset, leaderEpoch, metadata, commitMs, expireMs, topicId },
     });

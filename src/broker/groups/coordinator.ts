@@ -21,7 +21,6 @@ import type { TransactionalProducer } from "../replication/transaction-verifier.
 import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from "../shards/find-coordinator.js";
 import { InternalTopicCreation } from "../shards/internal-topic.js";
 import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/runtime.js";
-import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoiningMember } from "./classic/join.js";
@@ -41,24 +40,27 @@ import {
   type GroupSummary,
   type ListedGroup,
 } from "./describe.js";
-import { expireGroups } from "./expiry.js";
+import { expirePeriodically } from "./expiry.js";
+import { QUOTA_MIN_BYTES } from "./group-memory.js";
 import { GroupCoordinatorShard } from "./group-shard.js";
+import { BATCH_MAX_BYTES } from "./group-store.js";
 import { describeHistory, type HistoryDescription } from "./history/describe.js";
-import { BrokerHistory } from "./history/history.js";
+import { BROKER_CAUSES_MAX, BrokerHistory } from "./history/history.js";
 import type { Sender } from "./history/watch.js";
 import { checkFetch } from "./kinds.js";
 import type { Caller, Client, MemberName } from "./member.js";
 import type { GroupSettings } from "./modern/driver.js";
+import { OffsetRecords } from "./offset-records.js";
 import { OFFSETS_TOPIC } from "./offsets-topic.js";
 import type { TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
+import { Movements } from "./progress.js";
 import { readOffsets, type TopicOffsets, type TopicPartitions } from "./read-offsets.js";
 import { ShareGroupService, type ShareParts } from "./share/service.js";
+import { ownCopy } from "./sized-map.js";
 import { StreamsGroupService } from "./streams/service.js";
 
 const LOAD_BYTES = 1024 * 1024;
-/** Below the default max.message.bytes of a topic, with room for a header. */
-const BATCH_MAX_BYTES = 1_000_000;
 /** A classic group is one record with all its members and their assignments: ten thousand take some 2 MiB. */
 const GROUP_MAX_BYTES = 16 * 1024 * 1024;
 const EXPIRY_INTERVAL_LEAST_MS = 10;
@@ -83,7 +85,6 @@ export interface GroupParts extends ShareParts {
 export class GroupCoordinator {
   readonly share: ShareGroupService;
   readonly streams: StreamsGroupService;
-  readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
   readonly #offsetsTopic: InternalTopicCreation;
@@ -92,9 +93,11 @@ export class GroupCoordinator {
   readonly #metadataMaxLength: number;
   #closed = false;
 
-  constructor(world: World, parts: GroupParts) {
+  constructor(
+    readonly world: World,
+    parts: GroupParts,
+  ) {
     const { replicas, coordination, settings } = parts;
-    this.#world = world;
     this.#coordination = coordination;
     this.#sessionMinMs = settings.number("group.min.session.timeout.ms");
     this.#sessionMaxMs = settings.number("group.max.session.timeout.ms");
@@ -103,12 +106,16 @@ export class GroupCoordinator {
       membersMax: settings.number("group.max.size"),
       initialDelayMs: Math.max(0, settings.number("group.initial.rebalance.delay.ms")),
     };
-    const options = { image: () => coordination.image, settings };
-    const history = new BrokerHistory();
+    const options = { image: () => coordination.image, settings, offsetRecords: new OffsetRecords() };
+    const { "group-history": causes, "group-progress": progress } = world.memoryBudget.shares;
+    const history = new BrokerHistory(BROKER_CAUSES_MAX, causes);
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: OFFSETS_TOPIC,
       spansEpochs: true,
-      shard: () => new GroupCoordinatorShard(world, limits, options, history),
+      share: "groups",
+      quotaMinBytes: QUOTA_MIN_BYTES,
+      shard: (memory) =>
+        new GroupCoordinatorShard(world, limits, { ...options, memory, movements: new Movements(progress) }, history),
       loadBytes: LOAD_BYTES,
       batchMaxBytes: BATCH_MAX_BYTES,
       recordMaxBytes: GROUP_MAX_BYTES,
@@ -132,7 +139,7 @@ export class GroupCoordinator {
       if (names.size > 0 && previous !== null) history.noteTopics(names, world.clock.wallMs());
       if (names.size > 0)
         for (const { shard } of this.#runtime.contexts())
-          shard.consumer.noteTopics(names, { areNew: changes.topicsCreated.size > 0 });
+          shard.consumer.noteTopics({ areNew: changes.topicsCreated.size > 0 });
       if (changes.topicsDeleted.size === 0) return;
       for (const { shard } of this.#runtime.contexts()) shard.forgetTopics(changes.topicsDeleted);
     });
@@ -140,7 +147,10 @@ export class GroupCoordinator {
       retentionMs: settings.number("offsets.retention.minutes") * 60_000,
       intervalMs: boundedDelayMs(settings.number("offsets.retention.check.interval.ms"), EXPIRY_INTERVAL_LEAST_MS),
     };
-    world.own(this.#expire(expiry), "expiry of committed offsets");
+    world.own(
+      expirePeriodically(this.#runtime, expiry, () => this.#closed),
+      "expiry of committed offsets",
+    );
   }
 
   /** The broker that coordinates a group, on the listener that the client connected to. The first call creates the topic of groups. */
@@ -167,8 +177,8 @@ export class GroupCoordinator {
     const request = {
       ...member,
       ...client,
-      protocols: member.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
-      newMemberId: `${instanceId ?? client.clientId}-${this.#world.random.uuidLong()}`,
+      protocols: member.protocols.map(({ name, metadata }) => ({ name, metadata: ownCopy(metadata) })),
+      newMemberId: `${instanceId ?? client.clientId}-${this.world.random.uuidLong()}`,
     };
     return await new Promise((resolve) => found.context.shard.join(groupId, request, resolve));
   }
@@ -180,8 +190,7 @@ export class GroupCoordinator {
     // As in Kafka, a member that syncs while the group is loading has to rejoin.
     if (!found.ok)
       return syncError(found.error === "COORDINATOR_LOAD_IN_PROGRESS" ? "REBALANCE_IN_PROGRESS" : found.error);
-    const assignments = new Map([...member.assignments].map(([memberId, bytes]) => [memberId, Buffer.from(bytes)]));
-    return await new Promise((resolve) => found.context.shard.sync(groupId, { ...member, assignments }, resolve));
+    return await new Promise((resolve) => found.context.shard.sync(groupId, member, resolve));
   }
 
   /** Keeps a member's session; REBALANCE_IN_PROGRESS asks it to rejoin. */
@@ -221,7 +230,7 @@ export class GroupCoordinator {
     offsets: readonly OffsetToCommit[],
     { retentionMs, notFound }: { readonly retentionMs: number | null; readonly notFound: ErrorName },
   ): Promise<readonly ErrorName[]> {
-    const expireMs = retentionMs === null ? -1 : this.#world.clock.wallMs() + retentionMs;
+    const expireMs = retentionMs === null ? -1 : this.world.clock.wallMs() + retentionMs;
     const { items, refusals } = this.#plan(offsets, { expireMs, inTransaction: false });
     const found = this.#runtime.find(groupId);
     const error = found.ok
@@ -263,7 +272,7 @@ export class GroupCoordinator {
     return planCommit(offsets, this.#coordination.image, {
       expireMs: Math.min(options.expireMs, Number.MAX_SAFE_INTEGER), // clients send the longest retention for "never"
       inTransaction: options.inTransaction,
-      wallMs: this.#world.clock.wallMs(),
+      wallMs: this.world.clock.wallMs(),
       metadataMaxLength: this.#metadataMaxLength,
     });
   }
@@ -274,7 +283,8 @@ export class GroupCoordinator {
     topics: readonly TopicPartitions[] | null,
     { requireStable, member }: ReadOptions,
   ): Promise<Outcome<readonly TopicOffsets[]>> {
-    const read = await this.#runtime.read(groupId, ({ store }) => {
+    const read = await this.#runtime.read(groupId, ({ store, deletedTopics }) => {
+      deletedTopics.catchUp(groupId);
       const group = store.find(groupId)?.group;
       const error = group === undefined ? "NONE" : checkFetch(group, member.memberId, member.epoch);
       return error === "NONE"
@@ -325,7 +335,7 @@ export class GroupCoordinator {
   /** The groups that are coordinated here. */
   async list(filter: GroupFilter): Promise<Outcome<readonly ListedGroup[]>> {
     const read = await this.#runtime.readAll(({ store }) => listGroups(store, filter));
-    return read.ok ? { ok: true, value: read.value.flat() } : read;
+    return read.ok ? { ok: true, value: new Array<ListedGroup>().concat(...read.value) } : read;
   }
 
   /** Deletes a group without members, with its offsets. */
@@ -360,6 +370,12 @@ export class GroupCoordinator {
       if (context.loaded && context.leading) yield* summariesOf(context.shard.store);
   }
 
+  /** The memory that a group takes; 0 if it is not here. */
+  heldBytes(groupId: string): number {
+    const found = this.#runtime.find(groupId);
+    return found.ok ? (found.context.shard.store.find(groupId)?.heldBytes ?? 0) : 0;
+  }
+
   /** One of them; null if it is not here. */
   summary(groupId: string): GroupSummary | null {
     const found = this.#runtime.find(groupId);
@@ -370,15 +386,6 @@ export class GroupCoordinator {
   close(): void {
     this.#closed = true;
     this.#runtime.close();
-  }
-
-  // ---- inside
-
-  async #expire({ retentionMs, intervalMs }: { readonly retentionMs: number; readonly intervalMs: number }) {
-    while (!this.#closed) {
-      await expiryOf(this.#world).checks.sleep(intervalMs);
-      await expireGroups(this.#world.clock, this.#runtime, retentionMs);
-    }
   }
 }
 

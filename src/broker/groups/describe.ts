@@ -74,11 +74,16 @@ export interface ListedGroup {
 }
 
 /** Filters ignore case; an empty one matches everything. */
-export function listGroups(store: GroupStore, filter: GroupFilter): readonly ListedGroup[] {
+export async function listGroups(store: GroupStore, filter: GroupFilter): Promise<readonly ListedGroup[]> {
   const states = new Set(filter.states.map((state) => state.toLowerCase()));
   const types = new Set(filter.types.map((type) => type.toLowerCase()));
-  return [...store.groups.values()]
-    .map(({ group }) => ({ groupId: group.id, type: group.kind, ...summaryOf(group) }))
-    .filter(({ state }) => states.size === 0 || states.has(state.toLowerCase()))
-    .filter(({ type }) => types.size === 0 || types.has(type));
+  const listed: ListedGroup[] = [];
+  const seen = new Set<string>(); // a group that is deleted and recreated between two slices is visited twice
+  await store.world.slices.forEach("ListGroups", store.groups.values(), ({ group }) => {
+    const { state, protocolType } = summaryOf(group);
+    if ((states.size > 0 && !states.has(state.toLowerCase())) || (types.size > 0 && !types.has(group.kind))) return;
+    if (!seen.has(group.id)) listed.push({ groupId: group.id, type: group.kind, state, protocolType });
+    seen.add(group.id);
+  });
+  return listed;
 }

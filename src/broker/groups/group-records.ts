@@ -15,11 +15,12 @@ import {
   prefixOf,
 } from "../../protocol/wire/internal/prefix.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
-import type { StoredGroup } from "./classic/group.js";
+import { NO_RECORD, type StoredGroup } from "./classic/group.js";
 import type { KeyedChange } from "./modern/kind.js";
 import { MODERN_KIND_NAMES, MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { OFFSET_VERSION_WITH_EXPIRY } from "./offset-records.js";
 import type { Committed } from "./offsets.js";
+import { ownCopy } from "./sized-map.js";
 
 export type OffsetValue = Omit<Committed, "at">;
 
@@ -85,12 +86,12 @@ function decodeGroup(bytes: Uint8Array): StoredGroup {
   const value = decodeVersioned(GroupMetadataValue, bytes, "read-last");
   const members = value.members.map((one) => ({
     ...one,
-    subscription: Buffer.from(one.subscription), // copies, since the buffer is reused
-    assignment: Buffer.from(one.assignment),
+    subscription: ownCopy(one.subscription), // copies, since the buffer is reused
+    assignment: ownCopy(one.assignment),
   }));
   return {
     ...value,
     currentStateTimestamp: Number(value.currentStateTimestamp),
-    members: new Map(members.map((one) => [one.memberId, one])),
+    members: members.length === 0 ? NO_RECORD.members : new Map(members.map((one) => [one.memberId, one])),
   };
 }

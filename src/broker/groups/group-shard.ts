@@ -21,8 +21,16 @@ import type { JoinRequest } from "./classic/join.js";
 import { groupError, type SyncRequest } from "./classic/sync.js";
 import { ConsumerGroups, isConsumer } from "./consumer/consumer-groups.js";
 import { emptyClassic } from "./consumer/migration.js";
+import { DeletedTopics } from "./deleted-topics.js";
 import { expiredOffsets, type ExpiryOptions } from "./expiry.js";
-import { GroupStore, TOMBSTONES_MAX, type CommitItem, type GroupEntry } from "./group-store.js";
+import {
+  GroupStore,
+  TOMBSTONE_STEPS,
+  tombstonesMax,
+  type CommitItem,
+  type GroupEntry,
+  type StoreParts,
+} from "./group-store.js";
 import { BrokerHistory } from "./history/history.js";
 import { GroupWatch, type Sender } from "./history/watch.js";
 import {
@@ -35,16 +43,16 @@ import {
   isVacant,
   tombstonesOf,
 } from "./kinds.js";
-import { findLeaving, type Caller, type MemberName } from "./member.js";
+import { findLeaving, NO_MEMORY, type Caller, type MemberName } from "./member.js";
 import type { DriverParts, ModernDriver } from "./modern/driver.js";
 import { MODERN_KINDS, type ModernKindName } from "./modern/kinds.js";
 import { GroupWriter } from "./modern/writer.js";
-import { committed, eachKnown, eachOffset, isBlank, isKnown, partitionsOf, type TopicPartition } from "./offsets.js";
+import { committedCount, eachKnown, eachOffset, growthOf, isKnown, type TopicPartition } from "./offsets.js";
 import type { Postponement } from "./postpone.js";
 import { ShareGroups } from "./share/share-groups.js";
 import { StreamsGroups } from "./streams/streams-groups.js";
 
-export type ShardOptions = Pick<DriverParts, "image" | "settings">;
+export type ShardOptions = Pick<DriverParts, "image" | "settings"> & StoreParts;
 
 export class GroupCoordinatorShard implements CoordinatorShard {
   readonly store: GroupStore;
@@ -53,10 +61,10 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   readonly share: ShareGroups;
   readonly streams: StreamsGroups;
   readonly watch: GroupWatch;
+  readonly deletedTopics: DeletedTopics;
   readonly #drivers: { readonly [name in ModernKindName]: ModernDriver };
   readonly #writer: GroupWriter;
   readonly #deadlines: Deadlines;
-  readonly #deletedWhileLoading = new Map<Uuid, string>();
 
   constructor(
     readonly world: World,
@@ -64,8 +72,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     readonly options: ShardOptions,
     history = new BrokerHistory(),
   ) {
-    this.store = new GroupStore(world);
-    this.#deadlines = new Deadlines(expiryOf(world).sessions);
+    this.store = new GroupStore(world, options);
+    this.#deadlines = new Deadlines(expiryOf(world).sessions, world);
     const watch = (this.watch = new GroupWatch(world.clock, this.#deadlines.clock, this.store, history));
     this.classic = new ClassicGroups(world, this.store, this.#deadlines, limits, watch);
     this.#writer = new GroupWriter(this.store);
@@ -73,6 +81,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     this.consumer = new ConsumerGroups(parts, this.classic);
     this.share = new ShareGroups(parts);
     this.streams = new StreamsGroups(parts);
+    this.deletedTopics = new DeletedTopics(this.store, this.share);
     this.#drivers = { consumer: this.consumer, share: this.share, streams: this.streams };
   }
 
@@ -140,7 +149,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, null, {
-      memberId: caller.memberId,
+      caller,
       notFound: caller.generation >= 0 ? notFound : null, // without one it comes from a simple consumer, whatever its member id
       check: ({ group }) =>
         group.kind === "classic"
@@ -158,7 +167,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     reply: (error: ErrorName) => void,
   ): void {
     this.#commit(groupId, items, transaction, {
-      memberId: caller.memberId,
+      caller,
       notFound: caller.generation >= 0 ? "ILLEGAL_GENERATION" : null,
       check: (entry) => checkTransactionalCommit(entry.group, caller, items, this.options.image()),
       reply,
@@ -170,12 +179,13 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     items: readonly CommitItem[],
     transaction: WritingTransaction | null,
     on: {
-      readonly memberId: string;
+      readonly caller: Caller;
       readonly notFound: ErrorName | null;
       readonly check: (entry: GroupEntry) => ErrorName;
       readonly reply: (error: ErrorName) => void;
     },
   ): void {
+    this.deletedTopics.catchUp(groupId);
     const waiting = this.store.find(groupId);
     if (waiting !== null && waiting.queuedGroup > 0) this.store.log.flush(); // queued offsets may stay queued: no decision depends on them
     let entry = this.store.find(groupId);
@@ -189,7 +199,12 @@ export class GroupCoordinatorShard implements CoordinatorShard {
       this.store.dropIfVacant(entry);
       return on.reply(error);
     }
-    this.watch.commit(entry, on.memberId, items);
+    const { bytes, adds } = growthOf(entry.book, items, transaction !== null);
+    if (!this.store.memory.admit(entry, bytes, on.caller.sender, !adds || !isEmpty(entry.group))) {
+      this.store.dropIfVacant(entry);
+      return on.reply(NO_MEMORY.error);
+    }
+    this.watch.commit(entry, on.caller.memberId, items);
     this.store.putOffsets(entry, items, transaction, (refusal) =>
       on.reply(refusal === null ? "NONE" : commitError(refusal)),
     );
@@ -224,41 +239,24 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     );
   }
 
-  /** Deletes the expired offsets of a group, then the group itself if nothing is left. Between two steps other requests may be served. */
-  *expire(groupId: string, options: ExpiryOptions): Generator<void, void, void> {
-    const book = this.store.find(groupId)?.book;
-    if (book === undefined) return;
+  /** Deletes the expired offsets of a group, then the group if nothing is left. Yields the number of steps taken. */
+  *expire(groupId: string, options: ExpiryOptions): Generator<number, void, void> {
+    const entry = this.store.find(groupId);
+    if (entry === null) return;
+    const { book } = entry;
+    this.store.movements.release(entry, options.wallMs);
     const offsets = eachOffset(book);
-    for (;;) {
-      const entry = this.store.flushed(groupId);
-      if (entry?.book !== book) return; // deleted meanwhile
-      const expired = expiredOffsets(entry, offsets, { ...options, max: TOMBSTONES_MAX });
-      if (expired === null) {
-        if (isBlank(book) && isAbandoned(entry.group)) this.store.writeTombstones(entry, [], true, () => undefined);
-        return;
-      }
-      this.store.writeTombstones(entry, expired, false, () => undefined);
-      yield;
+    while (this.store.flushed(groupId) === entry) {
+      const { expired, checked, isDone } = expiredOffsets(entry, offsets, { ...options, max: tombstonesMax(groupId) });
+      const isAll = isDone && book.pending === null && expired.length === committedCount(book);
+      this.store.writeTombstones(entry, expired, isAll && isAbandoned(entry.group), () => undefined);
+      yield 1 + checked + expired.length * TOMBSTONE_STEPS;
+      if (isDone) return;
     }
   }
 
-  /** Deletes the offsets of deleted topics: a new topic with the same name must not inherit them. */
   forgetTopics(deleted: ReadonlyMap<Uuid, string>): void {
-    if (!this.store.isOpen) {
-      for (const [id, topic] of deleted) this.#deletedWhileLoading.set(id, topic);
-      return;
-    }
-    for (const entry of [...this.store.groups.values()]) {
-      this.share.forgetDeletedTopics(entry);
-      const gone: TopicPartition[] = [];
-      for (const [id, topic] of deleted) {
-        for (const partition of partitionsOf(entry.book, topic)) {
-          const topicId = committed(entry.book, topic, partition)?.topicId ?? null;
-          if (topicId === id || topicId === null) gone.push({ topic, partition });
-        }
-      }
-      if (gone.length > 0) this.store.writeTombstones(entry, gone, false, () => undefined);
-    }
+    this.deletedTopics.add(deleted);
   }
 
   postpone(postponement: Postponement): void {
@@ -287,14 +285,18 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     this.store.replayMarker(producerId, result);
   }
 
-  onLoaded(log: CoordinatorLog): void {
+  *prepare(log: CoordinatorLog): Iterable<number> {
     this.store.open(log);
-    this.forgetTopics(this.#deletedWhileLoading);
-    this.#deletedWhileLoading.clear();
-    for (const entry of [...this.store.groups.values()]) {
+    for (const entry of this.store.groups.values()) {
       if (isClassic(entry)) this.classic.onLoaded(entry);
       else if (entry.group.kind !== "classic") this.#drivers[entry.group.kind].onLoaded(entry);
+      entry.grantedBytes = entry.heldBytes;
+      yield 1 + 5 * entry.group.members.size;
     }
+  }
+
+  onLoaded(): void {
+    this.deletedTopics.sweep();
   }
 
   onClosed(): void {

@@ -4,6 +4,7 @@
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/schema.js";
+import { ShardMemory } from "../shards/memory.js";
 import { PendingReplies, type Reply } from "../shards/pending-replies.js";
 import type {
   CoordinatorLog,
@@ -15,6 +16,7 @@ import type {
 import type { World } from "../../platform/world/world.js";
 import { newGroup } from "./classic/group.js";
 import * as classic from "./classic/stored-group.js";
+import { GroupMemory, type Accounted } from "./group-memory.js";
 import { decodeGroupRecord, offsetRecord, type OffsetValue } from "./group-records.js";
 import type { GroupHistory } from "./history/history.js";
 import { isVacant, tombstonesOf, type AnyGroup } from "./kinds.js";
@@ -29,43 +31,71 @@ import {
   isBlank,
   isOpen,
   newOffsetBook,
-  put,
+  putCommitted,
   putOpen,
   writtenAt,
   type Committed,
   type OffsetBook,
   type TopicPartition,
 } from "./offsets.js";
-import { noteCommit, noteTransaction, type Progress } from "./progress.js";
+import { Movements, noteCommit, noteTransaction, type Progress } from "./progress.js";
 
-export interface GroupEntry {
+export interface GroupEntry extends Accounted {
   group: AnyGroup;
   readonly book: OffsetBook;
   queuedGroup: number; // queued writes, not yet appended, that change the group or delete offsets
   queuedOffsets: number;
   end: number; // offset behind the newest record that this coordinator has appended for the group itself
   history: GroupHistory | null; // from the first request of a member on
-  progress?: Progress; // from its first commit at this coordinator on
+  topicDeletions: number; // how many it has applied: deleted-topics.ts
+  progress: Progress | undefined; // from its first commit at this coordinator on
 }
 
 export interface CommitItem extends TopicPartition {
   readonly value: OffsetValue;
 }
 
-/** Tombstones in one write, so that it fits into a batch. */
-export const TOMBSTONES_MAX = 2_000;
+/** Below the default max.message.bytes of a topic, with room for a header. */
+export const BATCH_MAX_BYTES = 1_000_000;
+/** A tombstone with the longest topic name, without its group id. */
+const TOMBSTONE_MAX_BYTES = 400;
+/** Steps of a slice to encode, append and apply a tombstone. */
+export const TOMBSTONE_STEPS = 8;
+
+/** Tombstones in one write, so that it fits into a batch along with those of the group itself. */
+export function tombstonesMax(groupId: string): number {
+  return Math.floor((0.8 * BATCH_MAX_BYTES) / (TOMBSTONE_MAX_BYTES + Buffer.byteLength(groupId)));
+}
+
+export interface StoreParts {
+  readonly memory?: ShardMemory;
+  readonly movements?: Movements;
+  /** Shards share the parser, since it has a cache. */
+  readonly offsetRecords?: OffsetRecords;
+}
 
 export class GroupStore {
   readonly groups = new Map<string, GroupEntry>();
   /** Wall time; 0 while loading. */
   loadedMs = 0;
-  #offsetRecords: OffsetRecords | null = null; // while loading
+  /** The number of metadata changes that have deleted topics. */
+  topicDeletions = 0;
+  readonly memory: GroupMemory;
+  readonly movements: Movements;
+  readonly #offsetRecords: OffsetRecords;
   readonly #openIn = new Map<bigint, Set<string>>(); // groups with offsets in an open transaction, by producer id
   readonly #replies = new PendingReplies();
   #log: CoordinatorLog | null = null;
   #skipped = 0;
 
-  constructor(readonly world: World) {}
+  constructor(
+    readonly world: World,
+    parts: StoreParts = {},
+  ) {
+    this.memory = new GroupMemory(parts.memory ?? new ShardMemory());
+    this.movements = parts.movements ?? new Movements();
+    this.#offsetRecords = parts.offsetRecords ?? new OffsetRecords();
+  }
 
   // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
 
@@ -81,7 +111,7 @@ export class GroupStore {
   ): { readonly value: Committed | null; readonly open: boolean } {
     const book = this.groups.get(groupId)?.book;
     if (book === undefined) return { value: null, open: false };
-    return { value: committed(book, topic, partition), open: book.open.size > 0 && isOpen(book, topic, partition) };
+    return { value: committed(book, topic, partition), open: isOpen(book, topic, partition) };
   }
 
   /** Unreadable records of the log. */
@@ -94,7 +124,6 @@ export class GroupStore {
   replay(record: StoredRecord, producerId: bigint | null): void {
     let read;
     try {
-      this.#offsetRecords ??= new OffsetRecords();
       read = this.#offsetRecords.read(record) ?? decodeGroupRecord(record.key, record.value);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -115,6 +144,7 @@ export class GroupStore {
       this.#putOffset(entry, producerId, read, read.value);
     }
     if (read.value === null) this.dropIfVacant(entry);
+    else this.memory.update(entry);
   }
 
   /** A group changes its kind in one append that begins with tombstones of the old kind. So tombstones for another kind than the group has now are outdated. */
@@ -129,7 +159,7 @@ export class GroupStore {
   }
 
   #putOffset(entry: GroupEntry, producerId: bigint | null, of: TopicPartition, value: Committed): void {
-    if (producerId === null) return put(entry.book.topics, of.topic, of.partition, value);
+    if (producerId === null) return putCommitted(entry.book, of.topic, of.partition, value);
     putOpen(entry.book, producerId, of.topic, of.partition, value);
     const open = this.#openIn.get(producerId);
     if (open === undefined) this.#openIn.set(producerId, new Set([entry.group.id]));
@@ -140,8 +170,7 @@ export class GroupStore {
     for (const groupId of this.#openIn.get(producerId) ?? []) {
       const entry = this.groups.get(groupId);
       if (entry === undefined) continue;
-      if (result === "commit" && this.isOpen)
-        noteTransaction(entry, producerId, this.loadedMs, this.world.clock.wallMs());
+      if (result === "commit" && this.isOpen) noteTransaction(entry, producerId, this, this.world.clock.wallMs());
       endTransaction(entry.book, producerId, result);
       this.dropIfVacant(entry);
     }
@@ -151,13 +180,13 @@ export class GroupStore {
   open(log: CoordinatorLog): void {
     this.#log = log;
     this.loadedMs = this.world.clock.wallMs();
-    this.#offsetRecords = null;
     if (this.#skipped === 0) return;
     this.world.logger.warn({ records: this.#skipped }, "skipped unreadable records of the offsets topic");
   }
 
   close(): void {
     this.#replies.close();
+    this.movements.close();
   }
 
   // ---- changes
@@ -180,6 +209,10 @@ export class GroupStore {
       queuedOffsets: 0,
       end: 0,
       history: null,
+      progress: undefined,
+      topicDeletions: this.isOpen ? this.topicDeletions : 0,
+      heldBytes: 0,
+      grantedBytes: 0,
     };
     this.groups.set(groupId, entry);
     return entry;
@@ -194,15 +227,25 @@ export class GroupStore {
     return this.groups.get(groupId) ?? null;
   }
 
+  /** Ends each event of a group: drops the group if it has no state, and otherwise updates its size. */
   dropIfVacant(entry: GroupEntry): void {
-    if (!isVacant(entry.group) || !isBlank(entry.book) || entry.queuedGroup + entry.queuedOffsets > 0) return;
-    if (this.groups.get(entry.group.id) === entry) this.groups.delete(entry.group.id);
+    if (isVacant(entry.group) && isBlank(entry.book) && entry.queuedGroup + entry.queuedOffsets === 0)
+      this.#drop(entry);
+    else if (this.groups.get(entry.group.id) === entry) this.memory.update(entry);
+  }
+
+  #drop(entry: GroupEntry): void {
+    if (this.groups.get(entry.group.id) !== entry) return;
+    this.groups.delete(entry.group.id);
+    this.memory.release(entry);
+    this.movements.release(entry);
   }
 
   /** Appends records of the group itself. The caller applies what they change, once they are appended. */
   writeGroup(entry: GroupEntry, records: readonly CoordinatorRecord[], on: (written: Written) => void): void {
+    const { length } = records;
     this.#write(entry, "queuedGroup", { records }, (written) => {
-      if (written.outcome === "appended") entry.end = written.base + records.length;
+      if (written.outcome === "appended") entry.end = written.base + length;
       on(written);
     });
   }
@@ -217,12 +260,17 @@ export class GroupStore {
     transaction: WritingTransaction | null,
     reply: Reply,
   ): void {
+    // Every key repeats the group id, so the records can be thousands of times as large as the request.
+    if (items.length * entry.group.id.length > BATCH_MAX_BYTES) {
+      this.dropIfVacant(entry);
+      return reply("MESSAGE_TOO_LARGE");
+    }
     const records = items.map((item) => offsetRecord(entry.group.id, item.topic, item.partition, item.value));
     const producerId = transaction?.producerId ?? null;
     const apply = (base: number) =>
       items.forEach((item, i) => {
         const value = writtenAt(base + i, item.value);
-        if (producerId === null) noteCommit(entry, item, value, this.loadedMs);
+        if (producerId === null) noteCommit(entry, item, value, this);
         this.#putOffset(entry, producerId, item, value);
       });
     this.#write(entry, "queuedOffsets", { records, transaction }, this.#once(entry, apply, reply));
@@ -233,14 +281,15 @@ export class GroupStore {
     const { id } = entry.group;
     if (gone.length === 0 && !whole) return reply(null);
     let first: ErrorName | null = null;
-    for (let from = 0; ; from += TOMBSTONES_MAX) {
-      const some = gone.slice(from, from + TOMBSTONES_MAX);
-      const last = from + TOMBSTONES_MAX >= gone.length;
+    const max = tombstonesMax(id);
+    for (let from = 0; ; from += max) {
+      const some = gone.slice(from, from + max);
+      const last = from + max >= gone.length;
       const records = some.map((item) => offsetRecord(id, item.topic, item.partition, null));
       if (last && whole) records.push(...tombstonesOf(entry.group));
       const apply = () => {
         for (const item of some) forget(entry.book, item.topic, item.partition);
-        if (last && whole && this.groups.get(id) === entry) this.groups.delete(id);
+        if (last && whole) this.#drop(entry);
       };
       const replyLast = (refusal: ErrorName | null) => {
         first ??= refusal;
@@ -273,11 +322,15 @@ export class GroupStore {
 
   /** Applies records when they are appended, and replies once: with null when they are committed, else with the error. */
   #once(entry: GroupEntry, apply: (base: number) => void, reply: Reply): (written: Written) => void {
-    const once = this.#replies.add(reply);
+    let waiting: { readonly apply: typeof apply; readonly reply: Reply } | null = {
+      apply,
+      reply: this.#replies.add(reply),
+    };
     return (written) => {
-      if (written.outcome === "appended") apply(written.base);
-      else if (written.outcome === "refused") once(written.error);
-      else once(written.outcome === "late" ? "REQUEST_TIMED_OUT" : null);
+      if (written.outcome === "appended") waiting?.apply(written.base);
+      else if (written.outcome === "refused") waiting?.reply(written.error);
+      else waiting?.reply(written.outcome === "late" ? "REQUEST_TIMED_OUT" : null);
+      if (written.outcome === "late") waiting = null; // a stalled log must not retain the request
       this.dropIfVacant(entry);
     };
   }

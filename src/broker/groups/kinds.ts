@@ -3,7 +3,7 @@ import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 import * as classic from "./classic/commit.js";
-import { isVacant as isClassicVacant, type Group as ClassicGroup } from "./classic/group.js";
+import { classicBytes, isVacant as isClassicVacant, type Group as ClassicGroup } from "./classic/group.js";
 import { groupRecord } from "./group-records.js";
 import type { Caller } from "./member.js";
 import { MODERN_KINDS, type ModernGroup } from "./modern/kinds.js";
@@ -17,6 +17,11 @@ const NO_OFFSETS = "GROUP_ID_NOT_FOUND";
 /** Has it no state? Then it can be dropped from memory. */
 export function isVacant(group: AnyGroup): boolean {
   return group.kind === "classic" ? isClassicVacant(group) : MODERN_KINDS[group.kind].isBlank(group);
+}
+
+/** Heap bytes of a group, without its offsets. */
+export function groupBytes(group: AnyGroup): number {
+  return group.kind === "classic" ? classicBytes(group) : MODERN_KINDS[group.kind].bytesOf(group);
 }
 
 /** Without members it may be deleted. */

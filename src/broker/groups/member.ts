@@ -1,5 +1,6 @@
 /** Members of groups of any kind, and their pending requests. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
+import type { MemoryClient } from "../../platform/world/memory.js";
 
 /** The number of a pending request, by which the driver finds its reply function. */
 export type Waiter = number;
@@ -10,13 +11,19 @@ export interface Client {
   readonly clientHost: string;
 }
 
+/** A request that may make its group grow. */
+export interface Charged {
+  /** The client to name when memory runs out. */
+  readonly sender?: MemoryClient;
+}
+
 export interface MemberName {
   readonly memberId: string; // "" before it has one
   readonly instanceId: string | null; // static membership, KIP-345
 }
 
 /** The member that sends a request, with its generation or member epoch: -1 without one. */
-export interface Caller extends MemberName {
+export interface Caller extends MemberName, Charged {
   readonly generation: number;
 }
 
@@ -31,6 +38,12 @@ export function refuse(error: ErrorName, message: string): Refusal {
 }
 
 export const NO_GROUP_ID = refuse("INVALID_GROUP_ID", "A group id cannot be empty.");
+
+/** Clients retry this error after a backoff, without looking for another coordinator. */
+export const NO_MEMORY = refuse(
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "The coordinator has reached its memory limit for groups. Delete unused groups, or give the brokers more memory.",
+);
 
 /** Messages for a client that has to look for the coordinator, or wait for it. */
 export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";

@@ -9,6 +9,7 @@ import { LEGACY_OFFSET_COMMIT_KEY, OFFSET_COMMIT_KEY } from "../../protocol/wire
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
 import type { StoredRecord } from "../shards/shard.js";
 import type { Committed } from "./offsets.js";
+import { ownCopy } from "./sized-map.js";
 
 const SLOTS = 1 << 12;
 const KEPT_MAX_BYTES = 256;
@@ -33,7 +34,7 @@ export class Names {
     const slot = (hash ^ (hash >>> 15)) & (SLOTS - 1);
     const kept = this.#slots[slot];
     if (kept !== undefined && isSame(kept.bytes, from, start, count)) return kept.text;
-    const bytes = Buffer.from(from.subarray(start, end)); // a copy, since the buffer is reused
+    const bytes = ownCopy(from.subarray(start, end)); // a copy, since the buffer is reused
     const text = this.make(bytes);
     if (count <= KEPT_MAX_BYTES) this.#slots[slot] = { bytes, text };
     return text;

@@ -1,35 +1,84 @@
 /** How far a group's committed offsets have moved over the last hour. With its topics' traffic and its lag now, that gives its lag at an earlier time. */
-import { History } from "../../platform/base/history.js";
+import { History, SPANS } from "../../platform/base/history.js";
+import type { MemoryShare } from "../../platform/world/memory.js";
 import { committed, type Committed, type OffsetBook, type TopicPartition } from "./offsets.js";
 
 export interface Progress {
   /** Wall time from which every commit is counted. */
-  readonly sinceMs: number;
+  sinceMs: number;
   /** Offsets over all partitions; negative after a reset. Null until one has moved. */
   moved: History | null;
+  /** Wall time at which an offset last moved. */
+  movedMs?: number;
+}
+
+/** A history with all its rows. */
+const MOVEMENT_BYTES = 2_400;
+
+/** The histories of one shard. They use the share "group-progress"; a group that finds it full has no history. */
+export class Movements {
+  #count = 0;
+
+  constructor(private readonly share: MemoryShare | null = null) {}
+
+  create(): History | null {
+    if (this.share !== null && this.share.freeBytes < MOVEMENT_BYTES) return null;
+    this.#add(1);
+    return new History(1);
+  }
+
+  /** Releases a history that shows nothing at `wallMs`. */
+  release({ progress }: Committing, wallMs = Infinity): void {
+    if (progress?.moved == null || wallMs - (progress.movedMs ?? 0) <= SPANS["1h"].stepMs * SPANS["1h"].steps) return;
+    progress.moved = null;
+    this.#add(-1);
+  }
+
+  close(): void {
+    this.#add(-this.#count);
+  }
+
+  #add(count: number): void {
+    this.#count += count;
+    this.share?.add(count * MOVEMENT_BYTES);
+  }
+}
+
+interface Tracking {
+  /** Wall time from which this broker coordinates the group. */
+  readonly loadedMs: number;
+  readonly movements: Movements;
 }
 
 interface Committing {
   readonly book: OffsetBook;
-  progress?: Progress;
+  progress?: Progress | undefined;
 }
 
-/**
- * Called before the offset takes effect.
- * @param loadedMs wall time from which this broker coordinates the group
- */
-export function noteCommit(group: Committing, of: TopicPartition, value: Committed, loadedMs: number): void {
+/** Called before the offset takes effect. */
+export function noteCommit(
+  group: Committing,
+  of: TopicPartition,
+  value: Committed,
+  { loadedMs, movements }: Tracking,
+): void {
   const { book } = group;
   const progress = (group.progress ??= { sinceMs: book.topics.size === 0 ? value.commitMs : loadedMs, moved: null });
   const before = committed(book, of.topic, of.partition);
   if (before === null || before.at > value.at || before.offset === value.offset) return;
   if (before.offset < 0n || value.offset < 0n) return; // stands for no offset
-  (progress.moved ??= new History(1)).add(value.commitMs, 0, Number(value.offset - before.offset));
+  progress.moved ??= movements.create();
+  if (progress.moved === null) {
+    progress.sinceMs = value.commitMs;
+    return;
+  }
+  progress.movedMs = value.commitMs;
+  progress.moved.add(value.commitMs, 0, Number(value.offset - before.offset));
 }
 
 /** The same for the offsets of a transaction that commits. They count now, however long ago they were sent. */
-export function noteTransaction(group: Committing, producerId: bigint, loadedMs: number, commitMs: number): void {
-  for (const [topic, partitions] of group.book.open.get(producerId) ?? [])
+export function noteTransaction(group: Committing, producerId: bigint, tracking: Tracking, commitMs: number): void {
+  for (const [topic, partitions] of group.book.pending?.byProducer.get(producerId) ?? [])
     for (const [partition, value] of partitions)
-      noteCommit(group, { topic, partition }, { ...value, commitMs }, loadedMs);
+      noteCommit(group, { topic, partition }, { ...value, commitMs }, tracking);
 }

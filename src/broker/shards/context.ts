@@ -1,9 +1,10 @@
 /** One shard while this broker leads its partition: loaded from the log, then written through it. */
 import { assert } from "../../platform/base/assert.js";
 import { offset, type Epoch, type Offset } from "../../platform/base/ids.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
 import type { TransactionEnd, VerificationGuard } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { asBuffer, baseOffsetAt, splitBatches } from "../../protocol/records/batch.js";
+import { asBuffer, baseOffsetAt, recordCountAt, splitBatches } from "../../protocol/records/batch.js";
 import { buildBatch } from "../../protocol/records/builder.js";
 import type { Outcome } from "../replication/replicas.js";
 import type { LeaderLog, LeaderLogAppend } from "../replication/leader/leader-log.js";
@@ -13,6 +14,11 @@ import type { World } from "../../platform/world/world.js";
 import { ShardMemory } from "./memory.js";
 import { replayBatch } from "./replay.js";
 import type { CoordinatorShard, CoordinatorWrite, PrunedLog } from "./shard.js";
+
+interface Replayed {
+  readonly records: number;
+  readonly next: Offset;
+}
 
 interface PendingBatch {
   readonly base: number;
@@ -26,9 +32,8 @@ interface PendingBatch {
 /** Batches appended and not yet committed; beyond that writes are refused, since the log makes no progress. */
 const UNCOMMITTED_MAX = 1_000;
 const RECORD_OVERHEAD_BYTES = 32;
-const YIELD_AFTER_MS = 5;
-/** Replaying one takes about a microsecond, which is too short to read the clock each time. */
-const CHECK_CLOCK_AFTER_RECORDS = 100;
+/** Larger reads would not make loading faster. */
+const LOAD_MAX_BYTES = 1024 * 1024;
 
 export interface ContextOptions {
   /** Bytes per read while loading. */
@@ -49,6 +54,8 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   readonly #log: LeaderLog;
   readonly #topic: string;
   readonly #memory: ShardMemory;
+  /** Returns the read permit early, so that a read from a failed disk does not block the other shards. */
+  #abandonRead: (() => void) | null = null;
   #replayed = false;
   #loaded = false;
   #unreadable = false;
@@ -101,24 +108,26 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     return this.leading && this.epoch === epoch && !this.#unreadable;
   }
 
-  /** Replays the whole log in pieces, and waits until all of it is committed: only committed state is served. */
-  async load(): Promise<void> {
+  /**
+   * Replays the whole log in pieces, and waits until all of it is committed: only committed state is served.
+   * @param reads limits how many shards hold a read buffer at a time
+   */
+  async load(reads = new Semaphore(1)): Promise<void> {
     const fromMs = this.world.clock.nowMs();
     const end = this.#log.end;
     let records = 0;
     let at: Offset = this.#log.start;
     let committed = false;
     while (at < end) {
-      const read = await this.#log.read(at, this.options.loadBytes);
-      try {
-        if (!this.leading) return;
-        const [only, ...more] = read.parts;
-        const bytes = only !== undefined && more.length === 0 ? asBuffer(only) : Buffer.concat(read.parts);
-        records += await this.#replayAll(bytes, end);
-      } finally {
-        read.release();
-      }
-      if (!this.leading) return;
+      const read = await reads.run(
+        () =>
+          new Promise<Replayed | null>((resolve, reject) => {
+            this.#abandonRead = () => resolve(null);
+            this.#replayFrom(at, end).then(resolve, reject);
+          }),
+      );
+      if (read === null || !this.leading) return;
+      records += read.records;
       if (read.next === at) {
         // A follower that becomes leader may still have records in memory that are not in its file. Once they are committed they are.
         assert(!committed, "a read of the log moves on");
@@ -161,22 +170,25 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     return this.leading;
   }
 
-  /** Yields between batches, so that other requests are served meanwhile. */
-  async #replayAll(bytes: Buffer, end: Offset): Promise<number> {
-    let records = 0;
-    let lookAt = CHECK_CLOCK_AFTER_RECORDS;
-    let sinceMs = this.world.clock.nowMs();
-    for (const span of splitBatches(bytes).spans) {
-      if (baseOffsetAt(bytes, span.position) >= end) break;
-      records += replayBatch(this.shard, bytes, span);
-      if (records < lookAt) continue;
-      lookAt = records + CHECK_CLOCK_AFTER_RECORDS;
-      if (this.world.clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
-      await this.world.clock.yield();
-      if (!this.leading) return records;
-      sinceMs = this.world.clock.nowMs();
+  /** Reads once, and replays the batches in slices. @returns null when this broker no longer leads the partition */
+  async #replayFrom(from: Offset, end: Offset): Promise<Replayed | null> {
+    if (!this.leading) return null;
+    const read = await this.#log.read(from, Math.min(this.options.loadBytes, LOAD_MAX_BYTES));
+    try {
+      const [only, ...more] = read.parts;
+      const bytes = only !== undefined && more.length === 0 ? asBuffer(only) : Buffer.concat(read.parts);
+      const slice = this.world.slices.task("coordinator loading");
+      let records = 0;
+      for (const span of splitBatches(bytes).spans) {
+        if (baseOffsetAt(bytes, span.position) >= end) break;
+        if (slice.isOver(recordCountAt(bytes, span.position))) await slice.next();
+        if (!this.leading) return null;
+        records += replayBatch(this.shard, bytes, span);
+      }
+      return { records, next: read.next };
+    } finally {
+      read.release();
     }
-    return records;
   }
 
   /** Verifies with the transaction coordinator that this producer may write here. The guard goes with the write. `add` adds the partition to the transaction first. */
@@ -279,7 +291,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     const batch: PendingBatch = {
       ...appended,
       untilMs: this.world.clock.nowMs() + this.options.commitTimeoutMs,
-      waiting: [...writes],
+      waiting: writes.map((write) => ({ ...write, records: [] })), // the log has the records now
       isLate: false,
     };
     this.#pending.push(batch);
@@ -328,6 +340,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     this.#closed = true;
     this.#queue = [];
     this.#timer?.cancel();
+    this.#abandonRead?.();
     this.shard.onClosed();
     this.#memory.close();
   }

@@ -41,6 +41,8 @@ export class ShardMemory {
   usedBytes = 0;
   /** Admitted in this tick. The records are still queued, so `usedBytes` does not include them yet. */
   reservedBytes = 0;
+  /** The part of `usedBytes` that was loaded, or admitted otherwise than as upkeep. */
+  settledBytes = 0;
   /** False while the size of the state is unknown. */
   isLoaded = false;
   #pool: CoordinatorMemory | null;
@@ -56,6 +58,8 @@ export class ShardMemory {
   /** Counts memory that is now held, even beyond the limit; a negative number releases it. */
   add(bytes: number): void {
     this.usedBytes += bytes;
+    if (!this.isLoaded) this.settledBytes = this.usedBytes;
+    else if (bytes < 0) this.settledBytes = Math.min(this.settledBytes, this.usedBytes);
     this.#pool?.share.add(bytes);
   }
 
@@ -74,6 +78,7 @@ export class ShardMemory {
     if (client !== null) pool.share.attribute(client, bytes);
     if (this.reservedBytes === 0) pool.clock.soon(() => (this.reservedBytes = 0));
     this.reservedBytes += bytes;
+    if (demand !== "upkeep") this.settledBytes = this.usedBytes + this.reservedBytes;
     return true;
   }
 
@@ -96,22 +101,46 @@ export class CoordinatorMemory {
     readonly share: MemoryShare,
     readonly clock: Pick<Clock, "soon">,
     private readonly topic: () => Topic,
-  ) {}
+    private readonly quotaMinBytes = 0,
+  ) {
+    share.fillRatio = () => this.#fillRatio();
+  }
 
   fits(asking: ShardMemory, demand: Demand, bytes: number): boolean {
     if (asking.usedBytes + asking.reservedBytes === 0 && bytes <= FIRST_ENTRY_MAX_BYTES) return true;
-    const topic = this.topic();
-    if (topic !== this.#placement.topic) this.#placement = { topic, divisors: quotaDivisors(topic) };
+    const quotaOf = this.#quotas();
     let freeBytes = 0;
+    // The reserve for upkeep also exists above the limit: state from before an upgrade has to keep working.
+    let reserveBytes = 0;
     for (const shard of this.shards) {
-      const quotaBytes = this.share.limitBytes / (this.#placement.divisors[shard.partition] ?? this.shards.size);
+      const quotaBytes = quotaOf(shard);
       const allowedBytes = quotaBytes * LEVELS[demand];
       const heldBytes = shard.usedBytes + shard.reservedBytes + (shard === asking ? bytes : 0);
       if (shard === asking && heldBytes <= allowedBytes * GUARANTEED) return true;
+      reserveBytes += quotaBytes * (LEVELS.upkeep - LEVELS.growth) - Math.max(0, heldBytes - shard.settledBytes);
       const lends = shard.isLoaded || shard === asking;
       freeBytes += allowedBytes - Math.max(heldBytes, lends ? quotaBytes * GUARANTEED : allowedBytes);
     }
-    return freeBytes >= 0;
+    return freeBytes >= 0 || (demand === "upkeep" && reserveBytes >= 0);
+  }
+
+  /** What is held, as a fraction of that plus what the fullest shard could still give to new clients. */
+  #fillRatio(): number {
+    const quotaOf = this.#quotas();
+    let [usedBytes, capacityBytes] = [0, 0];
+    for (const shard of this.shards) {
+      usedBytes += shard.usedBytes;
+      capacityBytes += quotaOf(shard) * LEVELS.new - Math.max(0, quotaOf(shard) * GUARANTEED - shard.usedBytes);
+    }
+    return usedBytes === 0 ? 0 : usedBytes / capacityBytes;
+  }
+
+  #quotas(): (shard: ShardMemory) => number {
+    const topic = this.topic();
+    if (topic !== this.#placement.topic) this.#placement = { topic, divisors: quotaDivisors(topic) };
+    const { divisors } = this.#placement;
+    return ({ partition }) =>
+      Math.max(this.quotaMinBytes, this.share.limitBytes / (divisors[partition] ?? this.shards.size));
   }
 }
 

@@ -16,6 +16,7 @@
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Epoch } from "../../platform/base/ids.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import { LogError } from "../log/partition-log.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
@@ -38,6 +39,8 @@ export interface RuntimeOptions<Shard extends CoordinatorShard> extends ContextO
   readonly shard: (memory: ShardMemory) => Shard;
   /** The share of the memory budget that limits the state. */
   readonly share?: ShareName;
+  /** The quota of a partition is at least this, however small the share is. */
+  readonly quotaMinBytes?: number;
   /**
    * The shard is kept while this broker leads consecutive leader epochs, as it does when followers are reassigned.
    * Transaction coordinators reload, as in Kafka, because their pending markers carry the epoch.
@@ -57,6 +60,8 @@ export type Outcome<Value, Error extends ErrorName = ErrorName> =
 
 /** For a broker without a lease: how long it asks whether it still leads. */
 const CONFIRM_MS = 5_000;
+/** Read buffers of loading shards. The shards take turns, so a long log does not hold up a short one. */
+const LOAD_READS_MAX = 4;
 /** How long a request waits for its shard to load, and for a topic that is not in this broker's metadata yet. */
 const HOLD_MS = { loading: 3_000, unknownTopic: 500 };
 
@@ -67,6 +72,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   /** For those who read in one turn. */
   #asking: Promise<boolean> | null = null;
   readonly #loads: Signal;
+  readonly #reads = new Semaphore(LOAD_READS_MAX);
   readonly #memory: CoordinatorMemory | null;
   #closed = false;
 
@@ -79,7 +85,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     this.#loads = new Signal(world);
     const share = options.share && world.memoryBudget.shares[options.share];
     const topic = () => coordination.image.topic(options.topic);
-    this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic);
+    this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic, options.quotaMinBytes);
     this.#lease = new Coalesced(() => coordination.confirmLease(CONFIRM_MS));
     replicas.onLeadership(options.topic, (partition, leadership) => this.#onLeadership(partition, leadership));
     replicas.onTransactionEnd(
@@ -211,7 +217,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     });
     this.#contexts.set(partition, context);
     this.world.own(
-      context.load().then(
+      context.load(this.#reads).then(
         () => this.#loads.notify(),
         (error: unknown) => this.#onLoadFailed(context, error),
       ),

@@ -11,6 +11,7 @@ import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, rightTo } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
 import { byTopic } from "./results.js";
+import { errorName } from "../../protocol/wire/errors.js";
 
 const REQUIRE_STABLE_SINCE = 7;
 const SEVERAL_GROUPS_SINCE = 8;
@@ -50,14 +51,19 @@ export async function fetchOffsetsOfGroups(
   const found = new Map<string, readonly CommittedOffset[] | UserError>();
   const takesSeveral = (coordinator.broker.versions.newest(OffsetFetchRequest) ?? 0) >= SEVERAL_GROUPS_SINCE;
   const perRequest = takesSeveral ? GROUPS_PER_REQUEST : 1;
-  for (let i = 0; i < names.length; i += perRequest) {
-    const groups = names.slice(i, i + perRequest).map((groupId) => ({ groupId, topics: null }));
-    const only = { groupId: names[i] ?? "", topics: null };
+  const queue = [...names];
+  for (let i = 0; i < queue.length;) {
+    const groups = queue.slice(i, i + perRequest).map((groupId) => ({ groupId, topics: null }));
+    const only = { groupId: queue[i] ?? "", topics: null };
+    i += groups.length;
     const request = (version: number) => ({
       ...(takesSeveral ? { groups } : only),
       requireStable: requireStable && version >= REQUIRE_STABLE_SINCE,
     });
     const response = await coordinator.ask(OffsetFetchRequest, OffsetFetchResponse, request, LAST_WITH_NAMES);
+    // A broker defers the groups that do not fit into one response.
+    const deferred = response.groups.filter(({ errorCode }) => errorName(errorCode) === "COORDINATOR_LOAD_IN_PROGRESS");
+    if (deferred.length < groups.length) queue.push(...deferred.map(({ groupId }) => groupId));
     for (const { groupId, errorCode, topics } of takesSeveral ? response.groups : [{ ...only, ...response }]) {
       const refused = [{ errorCode }, ...topics.flatMap(({ partitions }) => partitions)].find(isRefused);
       const offsets = topics.flatMap(({ name: topic, partitions }) =>

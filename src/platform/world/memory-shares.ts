@@ -30,7 +30,9 @@ const SHARE_RULES = {
   producers: { of: "heap", fraction: 0.12 },
   schemas: { of: "heap", fraction: 0.08 },
 
-  groups: { of: "heap", fraction: 0.2 },
+  groups: { of: "heap", fraction: 0.25 },
+  "group-history": { of: "heap", fraction: 0.01 },
+  "group-progress": { of: "heap", fraction: 0.01 },
   transactions: { of: "heap", fraction: 0.08 },
   "share-state": { of: "heap", fraction: 0.04 },
 

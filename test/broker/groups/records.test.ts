@@ -6,6 +6,7 @@ import { assignmentOf } from "../../../src/broker/groups/consumer/reconcile.js";
 import { MODERN_KINDS } from "../../../src/broker/groups/modern/kinds.js";
 import { groupRecord, offsetRecord } from "../../../src/broker/groups/group-records.js";
 import { GroupCoordinatorShard } from "../../../src/broker/groups/group-shard.js";
+import { BEFORE_TRANSACTIONS } from "../../../src/broker/groups/offset-table.js";
 import { coordinatorPartition, javaHash } from "../../../src/protocol/wire/hashes.js";
 import { onLoaded } from "../../../src/broker/groups/classic/membership.js";
 import { subscribedTopics } from "../../../src/broker/groups/classic/protocols.js";
@@ -191,7 +192,7 @@ test("a partition that a real broker wrote is read: its classic group, and what 
   }
   expect(shard.inspect().skipped).toBe(0);
   expect(shard.store.readOffset("classic-group", "orders", 0)).toMatchObject({
-    value: { offset: 7n, at: 15 },
+    value: { offset: 7n, at: BEFORE_TRANSACTIONS },
     open: false,
   });
   expect(shard.store.readOffset("classic-group", "orders", 1)).toMatchObject({ value: { offset: 3n } });

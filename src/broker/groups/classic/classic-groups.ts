@@ -9,8 +9,9 @@ import type { World } from "../../../platform/world/world.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
 import type { GroupWatch } from "../history/watch.js";
-import type { Caller, MemberName, Waiter } from "../member.js";
+import { NO_MEMORY, type Caller, type MemberName, type Waiter } from "../member.js";
 import { postponeClassic, type Postponement } from "../postpone.js";
+import { heapBytes } from "../sized-map.js";
 import { checkCommit } from "./commit.js";
 import {
   checkGroup,
@@ -27,8 +28,9 @@ import {
   type SyncResponse,
   type Turn,
 } from "./group.js";
+import { joinGrowth, syncGrowth } from "./growth.js";
 import { join, type JoinRequest } from "./join.js";
-import { beginSessions, heartbeat, leave, onLoaded, onWake } from "./membership.js";
+import { beginSessions, heartbeat, leave, needsWake, onLoaded, onWake } from "./membership.js";
 import { checkCommon } from "./protocols.js";
 import { prepareRebalance } from "./rebalance.js";
 import { replay } from "./stored-group.js";
@@ -63,23 +65,34 @@ export class ClassicGroups {
     return this.#waiters.size;
   }
 
-  join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
+  join(
+    groupId: string,
+    { sender, ...request }: Omit<JoinRequest, "waiter">,
+    reply: (response: JoinResponse) => void,
+  ): void {
     let entry = this.store.flushed(groupId);
     if (entry === null) {
       if (request.memberId !== "") return reply(joinError("UNKNOWN_MEMBER_ID", request.memberId));
       entry = this.store.create(groupId);
     }
     if (!isClassic(entry)) return reply(joinError("INCONSISTENT_GROUP_PROTOCOL", request.memberId));
-    const waiter = this.#addWaiter((response) => response.api === "join" && reply(response));
-    if (waiter === null) return reply(joinError("COORDINATOR_LOAD_IN_PROGRESS", request.memberId));
+    const isAdmitted = this.store.memory.admit(entry, joinGrowth(entry.group, request), sender);
+    const waiter = isAdmitted ? this.#addWaiter((response) => response.api === "join" && reply(response)) : null;
+    if (waiter === null) {
+      this.store.dropIfVacant(entry);
+      return reply(joinError(NO_MEMORY.error, request.memberId));
+    }
     this.#turn(entry, (group, turn) => join(group, { ...request, waiter }, turn));
   }
 
   sync(groupId: string, request: Omit<SyncRequest, "waiter">, reply: (response: SyncResponse) => void): void {
     const entry = this.#find(groupId);
     if (entry === null) return reply(syncError("UNKNOWN_MEMBER_ID"));
+    // The Java consumer treats COORDINATOR_LOAD_IN_PROGRESS as fatal here.
+    if (!this.store.memory.admit(entry, syncGrowth(entry.group, request), request.sender))
+      return reply(syncError("COORDINATOR_NOT_AVAILABLE"));
     const waiter = this.#addWaiter((response) => response.api === "sync" && reply(response));
-    if (waiter === null) return reply(syncError("COORDINATOR_LOAD_IN_PROGRESS"));
+    if (waiter === null) return reply(syncError("COORDINATOR_NOT_AVAILABLE"));
     this.#turn(entry, (group, turn) => sync(group, { ...request, waiter }, turn));
   }
 
@@ -171,10 +184,32 @@ export class ClassicGroups {
       limits: this.limits,
       effects: [],
     };
+    const { subscribed } = entry.group;
     const result = decide(entry.group, turn);
+    if (entry.group.subscribed !== subscribed) this.#weighTopics(entry.group);
     for (const effect of turn.effects) this.#perform(entry, effect);
     this.#check(entry.group);
     return result;
+  }
+
+  /** Without memory for the names the subscription counts as unknown, which protects all offsets from deletion. */
+  #weighTopics(group: Group): void {
+    const bytes = heapBytes(group.subscribed);
+    const { shard } = this.store.memory;
+    if (shard.isLoaded && !shard.fits("upkeep", bytes - group.subscribedBytes)) group.subscribed = null;
+    group.subscribedBytes = group.subscribed === null ? 0 : bytes;
+  }
+
+  #arm(groupId: string, memberId: string | null, atMs: number): void {
+    const wake = () => {
+      const woken = this.store.log.leading ? this.#find(groupId) : null;
+      if (woken === null) return;
+      this.watch.timer(woken, memberId, () => this.#turn(woken, (group, turn) => onWake(group, memberId, turn)));
+    };
+    this.deadlines.at(atMs, wake, () => {
+      const group = this.store.find(groupId)?.group;
+      return group?.kind === "classic" && needsWake(group, memberId, atMs);
+    });
   }
 
   /** A check visits every member, so larger groups are checked less often: a heartbeat must cost the same in a group of ten thousand members as in one of ten. */
@@ -197,16 +232,8 @@ export class ClassicGroups {
     switch (effect.do) {
       case "respond":
         return this.#reply(effect.to, effect.response);
-      case "wake": {
-        const { id } = entry.group;
-        this.deadlines.at(effect.atMs, () => {
-          const woken = this.store.log.leading ? this.#find(id) : null;
-          if (woken === null) return;
-          const { memberId } = effect;
-          this.watch.timer(woken, memberId, () => this.#turn(woken, (group, turn) => onWake(group, memberId, turn)));
-        });
-        return;
-      }
+      case "wake":
+        return this.#arm(entry.group.id, effect.memberId, effect.atMs);
       case "write": {
         const { group } = entry;
         return this.store.writeGroup(entry, [groupRecord(group.id, effect.value)], (written) => {

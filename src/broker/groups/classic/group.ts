@@ -14,6 +14,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Client, Waiter } from "../member.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 
@@ -66,13 +67,14 @@ export interface Group {
   readonly kind: "classic";
   readonly id: string;
   readonly stored: StoredGroup; // its newest record, or NO_RECORD: only `replay` sets it
+  readonly storedBytes: number;
 
   // Volatile: the next coordinator begins with `stored` alone.
   current: Generation; // `stored`, unless a rebalance has changed it since
   state: GroupState;
-  members: Map<string, Member>; // in order of joining
-  readonly instances: Map<string, string>; // instance id to member id
-  readonly pending: Map<string, number>; // member ids that were assigned and not used yet (KIP-394), with their deadlines
+  members: SizedMap<string, Member>; // in order of joining
+  readonly instances: SizedMap<string, string>; // instance id to member id
+  readonly pending: SizedMap<string, number>; // member ids that were assigned and not used yet (KIP-394), with their deadlines
   readonly unsynced: Set<string>; // members that have joined this generation and not sent SyncGroup
   joinDeadlineMs: number; // while PreparingRebalance
   common: ReadonlySet<string> | null; // protocols that all members support; null: to be computed
@@ -81,6 +83,7 @@ export interface Group {
   delay: { remainingMs: number; joined: boolean } | null;
   syncDeadlineMs: number; // while `unsynced` is not empty
   subscribed: ReadonlySet<string> | null; // topics; null when not known
+  subscribedBytes: number;
 }
 
 export interface GroupLimits {
@@ -158,11 +161,12 @@ export function newGroup(id: string): Group {
     kind: "classic",
     id,
     stored: NO_RECORD,
+    storedBytes: 0,
     current: NO_RECORD,
     state: "Empty",
-    members: new Map(),
-    instances: new Map(),
-    pending: new Map(),
+    members: new SizedMap(memberBytes),
+    instances: new SizedMap(weightless),
+    pending: new SizedMap(pendingBytes),
     unsynced: new Set(),
     joinDeadlineMs: Infinity,
     common: null,
@@ -170,7 +174,22 @@ export function newGroup(id: string): Group {
     delay: null,
     syncDeadlineMs: Infinity,
     subscribed: null,
+    subscribedBytes: 0,
   };
+}
+
+const EMPTY_GROUP_BYTES = 420;
+
+export function classicBytes({ members, instances, pending, storedBytes, subscribedBytes }: Group): number {
+  return EMPTY_GROUP_BYTES + members.bytes + instances.bytes + pending.bytes + storedBytes + subscribedBytes;
+}
+
+export function memberBytes({ profile }: Pick<Member, "profile">, id: string): number {
+  return SESSION_BYTES + heapBytes(id) + heapBytes(profile);
+}
+
+function pendingBytes(_deadlineMs: number, id: string): number {
+  return SESSION_BYTES / 2 + heapBytes(id);
 }
 
 export function newMember(id: string, from: Profile & Pick<Member, "instanceId">): Member {

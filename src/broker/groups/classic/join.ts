@@ -1,6 +1,6 @@
 /** A member joins. KIP-394 (member ids), KIP-345 (static members), KIP-389 (group size), KIP-814 (skipped assignments). */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { findMember, type Client, type MemberName, type Waiter } from "../member.js";
+import { findMember, type Charged, type Client, type MemberName, type Waiter } from "../member.js";
 import {
   addMember,
   extendSession,
@@ -18,7 +18,7 @@ import { respondToJoin, respondToSync, generationFor, memberList, rebalance } fr
 import { toStored } from "./stored-group.js";
 
 /** JoinGroup. */
-export interface JoiningMember extends MemberName, Omit<Profile, keyof Client> {
+export interface JoiningMember extends MemberName, Charged, Omit<Profile, keyof Client> {
   readonly protocolType: string;
   /** A member without an id gets one, and has to rejoin with it: so a lost response leaves no member without a client (KIP-394). Old clients do not support that. */
   readonly needsId: boolean;
@@ -108,7 +108,7 @@ function admit(group: Group, request: JoinRequest, id: string, turn: Turn): void
 function update(group: Group, member: Member, request: JoinRequest, turn: Turn): void {
   respondToJoin(member, joinError("REBALANCE_IN_PROGRESS", member.id), turn);
   if (!sameNames(member.profile.protocols, request.protocols)) group.common = null;
-  member.profile = request;
+  group.members.mutate(member.id, () => (member.profile = request));
   member.joining = request.waiter;
   extendSession(member, turn, member.isNew ? NEW_MEMBER_TIMEOUT_MS : request.sessionTimeoutMs);
 }
@@ -157,8 +157,8 @@ export function replaceMember(group: Group, before: Member, after: Member, turn:
 }
 
 /** At the same place in the order of joining. */
-function withReplaced(members: Group["members"], before: Member, after: Member): Map<string, Member> {
-  return new Map([...members.values()].map((one) => (one === before ? after : one)).map((one) => [one.id, one]));
+function withReplaced(members: Group["members"], before: Member, after: Member): Group["members"] {
+  return members.replacing(before.id, after.id, after);
 }
 
 function refuse(request: JoinRequest, error: ErrorName, turn: Turn): void {

@@ -25,6 +25,13 @@ export function leave(group: Group, request: MemberName, turn: Turn): ErrorName 
   return "NONE";
 }
 
+/** Whether the timer that was armed for `atMs` still has a purpose. */
+export function needsWake(group: Group, memberId: string | null, atMs: number): boolean {
+  if (memberId !== null) return group.pending.has(memberId) || group.members.get(memberId)?.armedMs === atMs;
+  if (group.state === "Empty") return group.current !== group.stored;
+  return atMs === group.joinDeadlineMs || atMs === group.syncDeadlineMs;
+}
+
 /** A timer has fired, of a member or (null) of the group. */
 export function onWake(group: Group, memberId: string | null, turn: Turn): void {
   if (memberId === null) return onGroupDeadline(group, turn);

@@ -4,9 +4,12 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import { ProtocolError, Reader } from "../../../protocol/wire/schema.js";
-import { NO_BYTES, type Group, type Profile, type Protocol } from "./group.js";
+import { NO_BYTES, type Group, type Member, type Profile, type Protocol } from "./group.js";
 
-type Members = Pick<Group, "members" | "common">;
+/** A larger subscription counts as unknown: as strings its topics would take many times the size of the request. */
+const TOPICS_MAX = 100_000;
+
+type Members = Pick<Group, "common"> & { readonly members: ReadonlyMap<string, Member> };
 
 /** Protocols that every member supports. They are cached, since each joining member is compared with them. */
 function commonProtocols(group: Members): ReadonlySet<string> {
@@ -83,6 +86,7 @@ export function topicsOf({ current: { protocolType, protocol }, members }: Group
     const wanted = subscribedTopics(metadataOf(profile, protocol));
     if (wanted === null) return null; // a custom format: the topics are unknown
     for (const topic of wanted) topics.add(topic);
+    if (topics.size > TOPICS_MAX) return null;
   }
   return topics;
 }
@@ -96,7 +100,7 @@ export function subscribedTopics(metadata: Uint8Array): readonly string[] | null
     const reader = new Reader(metadata);
     if (reader.int16() < 0) return null;
     const count = reader.int32();
-    if (count < 0 || count * 2 > reader.remaining) return null;
+    if (count < 0 || count > TOPICS_MAX || count * 2 > reader.remaining) return null;
     const topics: string[] = [];
     for (let i = 0; i < count; i++) topics.push(reader.text(reader.int16()));
     return topics;

@@ -5,6 +5,7 @@ import {
   dropMember,
   extendSession,
   joinError,
+  NO_RECORD,
   rebalanceTimeoutMs,
   respond,
   syncError,
@@ -109,7 +110,7 @@ function completeJoin(group: Group, turn: Turn): void {
 }
 
 function writeEmpty({ current }: Group, turn: Turn): void {
-  turn.effects.push({ do: "write", value: { ...current, members: new Map() }, then: { kind: "emptied" } });
+  turn.effects.push({ do: "write", value: { ...current, members: NO_RECORD.members }, then: { kind: "emptied" } });
 }
 
 /** The leader of the last generation, or else the first member that has joined. */

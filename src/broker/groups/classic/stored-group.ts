@@ -1,4 +1,5 @@
 /** A classic group in the log. */
+import { heapBytes, MAP_BYTES } from "../sized-map.js";
 import {
   NO_BYTES,
   NO_RECORD,
@@ -15,9 +16,18 @@ import { metadataOf } from "./protocols.js";
  * Everywhere else `stored` is readonly.
  * @param value null for a tombstone
  */
-export function replay(group: { stored: StoredGroup; current: Generation }, value: StoredGroup | null): void {
+export function replay(
+  group: { stored: StoredGroup; storedBytes: number; current: Generation },
+  value: StoredGroup | null,
+): void {
   group.stored = value ?? NO_RECORD;
+  group.storedBytes = value === null ? 0 : storedBytes(value);
   group.current = group.stored;
+}
+
+/** Groups without members share one empty map. */
+export function storedBytes(value: StoredGroup): number {
+  return heapBytes(value) - (value.members.size === 0 ? MAP_BYTES : 0);
 }
 
 /** What the record of this generation says. Members without an assignment get an empty one. */

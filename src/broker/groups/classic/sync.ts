@@ -3,6 +3,7 @@ import { unreachable } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { findMember, type Caller, type Waiter, type Written } from "../member.js";
+import { ownCopy } from "../sized-map.js";
 import {
   extendSession,
   joinError,
@@ -62,7 +63,7 @@ export function sync(group: Group, request: SyncRequest, turn: Turn): void {
       if (member.id !== current.leader || current === group.stored) return; // if the leader retries, its first assignment counts: that is in the log
       turn.effects.push({
         do: "write",
-        value: toStored(current, group.members, (id) => request.assignments.get(id)),
+        value: toStored(current, group.members, (id) => ownCopy(request.assignments.get(id) ?? NO_BYTES)),
         then: { kind: "assigned", generation: current.generation },
       });
       return;

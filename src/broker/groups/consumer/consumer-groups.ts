@@ -19,16 +19,17 @@ import type { JoinRequest } from "../classic/join.js";
 import type { SyncRequest } from "../classic/sync.js";
 import { groupRecord } from "../group-records.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
-import { findLeaving, NOT_WRITTEN, refuse, type Caller, type MemberName } from "../member.js";
+import { findLeaving, NO_MEMORY, NOT_WRITTEN, refuse, type Caller, type Charged, type MemberName } from "../member.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import { fitsOneAppend, type GroupWriter } from "../modern/writer.js";
 import { postponeConsumer, type Postponement } from "../postpone.js";
 import { heartbeatClassic, joinClassic, syncClassic } from "./classic-member.js";
 import { describeConsumerGroup, type ConsumerGroupDescription } from "./describe.js";
-import { newConsumerGroup, readsTopic, type ConsumerGroup } from "./group.js";
+import { newConsumerGroup, type ConsumerGroup } from "./group.js";
 import { onHeartbeat, type HeartbeatResponse, type Heartbeat } from "./heartbeat.js";
 import { beginSessions, onWake, removeMembers } from "./membership.js";
 import { downgrade, isClassicAgain, upgrade } from "./migration.js";
+import { limitRevocation } from "./progress.js";
 import { recordOf, removalOf } from "./records.js";
 import { rulesFrom, rulesOfGroup } from "./settings.js";
 import { decide, replayTurn, type ConsumerGroupRules, type Turn } from "./turn.js";
@@ -47,6 +48,8 @@ export class ConsumerGroups implements ModernDriver {
   readonly writer: GroupWriter;
   readonly deadlines: Deadlines;
   readonly #rules: ConsumerGroupRules;
+  /** The number of metadata changes that affected topics, and which of them last created one. */
+  readonly #topicChanges = { count: 0, lastCreation: 0 };
 
   constructor(
     readonly parts: DriverParts,
@@ -68,6 +71,7 @@ export class ConsumerGroups implements ModernDriver {
     const known = group?.kind === "consumer" ? group.patterns : null;
     if (pattern !== null && pattern !== "" && known?.has(pattern) !== true) patterns.add(pattern);
     if (group?.kind !== "consumer" || group.patterns.size === 0) return patterns;
+    this.#catchUp(group);
     const sinceMs = this.world.clock.nowMs() - group.patternsMs;
     const { patternRefreshMs } = this.#rules;
     if (sinceMs < PATTERNS_INTERVAL_MS || (!group.topicsCame && sinceMs < patternRefreshMs)) return patterns;
@@ -101,7 +105,8 @@ export class ConsumerGroups implements ModernDriver {
     if (before.kind !== "consumer")
       return reply(refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is not a consumer group.`));
     const turn = this.#turn(groupId);
-    const response = decide(before, turn, (group) => onHeartbeat(group, request, turn));
+    const decided = this.#decide(before, turn, (group) => onHeartbeat(group, request, turn));
+    const response = !decided.ok || request.epoch < 0 || this.#admit(entry, turn, request) ? decided : NO_MEMORY;
     if (response.ok) {
       this.#finish(entry, before, turn, (error) => reply(error === null ? response : notTaken(error)));
       return;
@@ -129,9 +134,12 @@ export class ConsumerGroups implements ModernDriver {
       if (before.members.size > 0) beginSessions(group, turn);
       return response;
     });
-    if (!response.ok) {
+    if (
+      !response.ok ||
+      !this.store.memory.admit(entry, (turn.growthBytes ?? 0) - before.members.bytes, request.sender)
+    ) {
       this.store.dropIfVacant(entry);
-      return reply(response);
+      return reply(response.ok ? NO_MEMORY : response);
     }
     const took = before.stored !== NO_RECORD ? [groupRecord(before.id, null)] : [];
     const { refusal } = this.writer.append(entry, [...took, ...recordsOf(group.id, turn)]);
@@ -141,6 +149,7 @@ export class ConsumerGroups implements ModernDriver {
     }
     replayTurn(group, turn);
     entry.group = group;
+    this.store.dropIfVacant(entry);
     this.#arm(group, turn);
     this.writer.whenCommitted(entry, (error) => reply(error === null ? response : notTaken(error)));
     this.classic.rejectWaiting(before);
@@ -152,22 +161,42 @@ export class ConsumerGroups implements ModernDriver {
   }
 
   /** Topics were created, deleted, or have more partitions. The groups that subscribe to them react at the next heartbeat of any member. */
-  noteTopics(names: ReadonlySet<string>, some: { readonly areNew: boolean }): void {
-    for (const { group } of this.store.groups.values()) {
-      if (group.kind !== "consumer") continue;
-      if (some.areNew) group.topicsCame = true;
-      if (!group.topicsChanged) for (const name of names) if (readsTopic(group, name)) group.topicsChanged = true;
-    }
+  noteTopics(some: { readonly areNew: boolean }): void {
+    this.#topicChanges.count++;
+    if (some.areNew) this.#topicChanges.lastCreation = this.#topicChanges.count;
+  }
+
+  /** Groups learn of changed topics at their own next event, so that a metadata change does not visit them all. */
+  #catchUp(group: ConsumerGroup): void {
+    const { count, lastCreation } = this.#topicChanges;
+    group.topicsChanged ||= group.topicChanges < count;
+    group.topicsCame ||= group.topicChanges < lastCreation;
+    group.topicChanges = count;
+  }
+
+  #decide<Result>(group: ConsumerGroup, turn: Turn, rule: (group: ConsumerGroup, turn: Turn) => Result): Result {
+    this.#catchUp(group);
+    return decide(group, turn, rule);
+  }
+
+  /** A rejected member keeps its assignment, so its deadline for revocation has to match that one again. */
+  #admit(entry: GroupEntry, turn: Turn, { memberId, sender }: MemberName & Charged): boolean {
+    if (this.store.memory.admit(entry, turn.growthBytes ?? 0, sender)) return true;
+    if (isConsumer(entry) && entry.group.members.has(memberId)) limitRevocation(entry.group, memberId, turn);
+    return false;
   }
 
   // ---- members of the classic protocol
 
   join(entry: ConsumerEntry, request: Omit<JoinRequest, "waiter">, reply: (response: JoinResponse) => void): void {
-    this.#handle(
-      entry,
-      (group, turn) => joinClassic(group, request, turn),
-      (response, error) => reply(error === null ? response : joinError(error, request.memberId)),
-    );
+    const { group } = entry;
+    const turn = this.#turn(group.id);
+    const response = this.#decide(group, turn, () => joinClassic(group, request, turn));
+    const respond = (error: ErrorName | null) => reply(error === null ? response : joinError(error, request.memberId));
+    if (this.#admit(entry, turn, request)) return void this.#finish(entry, group, turn, respond);
+    replayTurn(group, turn, 0);
+    this.#arm(group, turn);
+    respond(NO_MEMORY.error);
   }
 
   sync(entry: ConsumerEntry, request: Omit<SyncRequest, "waiter">, reply: (response: SyncResponse) => void): void {
@@ -227,7 +256,7 @@ export class ConsumerGroups implements ModernDriver {
   ): { readonly reply: Result; readonly refusal: ErrorName | null } {
     const { group } = entry;
     const turn = this.#turn(group.id);
-    const reply = decide(group, turn, rule);
+    const reply = this.#decide(group, turn, rule);
     return { reply, refusal: this.#finish(entry, group, turn, (error) => respond(reply, error)) };
   }
 
@@ -241,19 +270,22 @@ export class ConsumerGroups implements ModernDriver {
     this.#arm(group, turn);
     const { refusal, appended } = this.writer.append(entry, recordsOf(group.id, turn));
     replayTurn(group, turn, appended);
+    this.store.dropIfVacant(entry);
     if (refusal === null) {
       this.writer.whenCommitted(entry, respond);
       if (group.classicCount > 0) this.#downgradeIfClassic(entry, group);
       return null;
     }
     this.#rearm(group);
-    this.store.dropIfVacant(entry);
     respond(refusal);
     return refusal;
   }
 
   #arm(group: ConsumerGroup, turn: Turn): void {
-    for (const { atMs, memberId } of turn.wakes) this.deadlines.at(atMs, () => this.#wake(group, memberId));
+    for (const { atMs, memberId } of turn.wakes) {
+      const isNeeded = () => group.sessions.get(memberId)?.armedMs === atMs;
+      if (isNeeded()) this.deadlines.at(atMs, () => this.#wake(group, memberId), isNeeded);
+    }
   }
 
   #rearm(group: ConsumerGroup): void {
@@ -267,7 +299,7 @@ export class ConsumerGroups implements ModernDriver {
     const entry = this.store.flushed(group.id);
     if (entry?.group !== group) return; // it was deleted, or is of another kind
     const turn = this.#turn(group.id);
-    const why = decide(group, turn, () => onWake(group, memberId, turn));
+    const why = this.#decide(group, turn, () => onWake(group, memberId, turn));
     if (why !== null)
       this.world.logger.info({ group: group.id, member: memberId, why }, "removed member from consumer group");
     this.parts.watch.timer(entry, memberId, () => this.#finish(entry, group, turn, () => undefined));

@@ -9,6 +9,7 @@
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Client } from "../member.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import type { Held, Partitions } from "./partitions.js";
 
 export interface ConsumerGroup {
@@ -18,16 +19,17 @@ export interface ConsumerGroup {
   topicsHash: bigint; // of the subscribed topics, when the epoch was last bumped
   targetEpoch: number; // the group epoch that the targets were computed for
   targetMs: number; // wall time of that
-  readonly members: Map<string, Member>;
-  readonly instances: Map<string, string>; // static members, KIP-345: instance id to member id
-  readonly targets: Map<string, Partitions>; // by member id
-  readonly owners: Map<Uuid, Map<number, string>>; // the member that owns a partition, or has not revoked it yet
-  readonly subscriptions: Map<string, { readonly subscription: Subscription; members: number }>; // by key, shared by members
-  readonly topicNames: Map<string, number>; // how many subscriptions have a topic
-  readonly patterns: Map<string, ResolvedPattern>;
+  readonly members: SizedMap<string, Member>;
+  readonly instances: SizedMap<string, string>; // static members, KIP-345: instance id to member id
+  readonly targets: SizedMap<string, Partitions>; // by member id
+  readonly owners: SizedMap<Uuid, Map<number, string>>; // the member that owns a partition, or has not revoked it yet
+  readonly subscriptions: SizedMap<string, { readonly subscription: Subscription; members: number }>; // by key, shared by members
+  readonly topicNames: SizedMap<string, number>; // how many subscriptions have a topic
+  readonly patterns: SizedMap<string, ResolvedPattern>;
   classicCount: number; // members with the classic protocol
 
-  readonly sessions: Map<string, Session>; // by member id
+  readonly sessions: SizedMap<string, Session>; // by member id
+  topicChanges: number; // how many changes of topics the next two fields reflect
   topicsChanged: boolean; // the subscribed topics may have changed since their hash was computed
   topicsCame: boolean; // there are new topics, against which its regular expressions are to be resolved
   patternsMs: number; // monotonic time when its regular expressions were last resolved
@@ -110,19 +112,51 @@ export function newConsumerGroup(id: string): ConsumerGroup {
     topicsHash: 0n,
     targetEpoch: 0,
     targetMs: 0,
-    members: new Map(),
-    instances: new Map(),
-    targets: new Map(),
-    owners: new Map(),
-    subscriptions: new Map(),
-    topicNames: new Map(),
-    patterns: new Map(),
+    members: new SizedMap(memberBytes),
+    instances: new SizedMap(weightless),
+    targets: new SizedMap(),
+    owners: new SizedMap(ownersBytes),
+    subscriptions: new SizedMap(subscriptionBytes),
+    topicNames: new SizedMap(weightless),
+    patterns: new SizedMap(),
     classicCount: 0,
-    sessions: new Map(),
+    sessions: new SizedMap(weightless),
+    topicChanges: 0,
     topicsChanged: true,
     topicsCame: true,
     patternsMs: -Infinity,
   };
+}
+
+const EMPTY_GROUP_BYTES = 560;
+
+export function bytesOf({
+  members,
+  instances,
+  targets,
+  owners,
+  subscriptions,
+  topicNames,
+  patterns,
+}: ConsumerGroup): number {
+  const subscribedBytes = subscriptions.bytes + topicNames.bytes + patterns.bytes;
+  return EMPTY_GROUP_BYTES + members.bytes + instances.bytes + targets.bytes + owners.bytes + subscribedBytes;
+}
+
+/** Includes the member's entries in `owners`, but not the subscription, which members share. */
+function memberBytes({ id, profile, current }: Member): number {
+  let bytes = SESSION_BYTES + heapBytes(id) + heapBytes({ ...profile, subscription: null }) + heapBytes(current);
+  for (const held of [current.assigned, current.revoking])
+    for (const { partitions } of held.values()) bytes += partitions.length * MAP_ENTRY_BYTES;
+  return bytes;
+}
+
+function ownersBytes(): number {
+  return MAP_BYTES;
+}
+
+function subscriptionBytes(shared: { readonly subscription: Subscription }): number {
+  return heapBytes(shared);
 }
 
 /** There are no records of it. While the log is loaded, the parts of a group come in any order. */

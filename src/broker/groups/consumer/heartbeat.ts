@@ -1,7 +1,7 @@
 /**
  * ConsumerGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, it costs the same in a group of ten thousand members as in one of two.
  */
-import { findMember, refuse, type Client, type Found, type MemberName, type Refusal } from "../member.js";
+import { findMember, refuse, type Charged, type Client, type Found, type MemberName, type Refusal } from "../member.js";
 import {
   AWAY,
   NO_ASSIGNMENT,
@@ -26,7 +26,7 @@ const WAITING_INTERVAL_MS = 500;
 const WAITING_MS_PER_MEMBER = 2;
 
 /** The request. Null: unchanged. */
-export interface Heartbeat extends MemberName, Client {
+export interface Heartbeat extends MemberName, Client, Charged {
   /** The member's own, or 0 to join. */
   readonly epoch: number;
   readonly rackId: string | null;

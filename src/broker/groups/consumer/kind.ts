@@ -7,7 +7,7 @@ import type { Caller } from "../member.js";
 import type { ModernKind } from "../modern/kind.js";
 import type { Committed, TopicPartition } from "../offsets.js";
 import { replay, type Change } from "./change.js";
-import { isBlank, newConsumerGroup, stateOf, type ConsumerGroup, readsTopic, type Member } from "./group.js";
+import { bytesOf, isBlank, newConsumerGroup, stateOf, type ConsumerGroup, readsTopic, type Member } from "./group.js";
 import { givenIn } from "./partitions.js";
 import { changeOf, recordOf, removalOf } from "./records.js";
 
@@ -17,6 +17,7 @@ export const CONSUMER_KIND: ModernKind<ConsumerGroup, Change> = {
   offsets: { checkCommit, checkTransactionalCommit, checkFetch, checkOffsetDelete, expiryBase },
   create: newConsumerGroup,
   isBlank,
+  bytesOf,
   stateOf,
   replay,
   recordOf,

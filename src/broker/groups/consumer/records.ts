@@ -20,6 +20,7 @@ import {
   type CurrentAssignment,
 } from "./group.js";
 import { heldTopic, listed, partitionsOf, type Held, type HeldTopic, type Partitions } from "./partitions.js";
+import { ownCopy } from "../sized-map.js";
 
 const VERSION = 0;
 const STATES: readonly MemberState[] = ["stable", "unrevoked", "unreleased"];
@@ -179,7 +180,7 @@ function decodeProfile(bytes: Uint8Array): Profile {
       ? null
       : {
           sessionTimeoutMs: side.sessionTimeoutMs,
-          protocols: side.supportedProtocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })), // a copy, since the buffer is reused
+          protocols: side.supportedProtocols.map(({ name, metadata }) => ({ name, metadata: ownCopy(metadata) })),
         };
   return {
     instanceId: read.instanceId,

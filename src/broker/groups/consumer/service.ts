@@ -19,14 +19,14 @@ export async function serveHeartbeat(
   const { context } = found;
   const { consumer } = context.shard;
   const patterns = consumer.patternsToResolve(groupId, request.pattern);
-  const { clock, random } = runtime.world;
+  const { world } = runtime;
   const resolvedPatterns =
-    patterns.size === 0 ? new Map() : await resolvePatterns(patterns, runtime.coordination.image, mayDescribe, clock);
+    patterns.size === 0 ? new Map() : await resolvePatterns(patterns, runtime.coordination.image, mayDescribe, world);
   const isInvalid = request.pattern !== null && patterns.has(request.pattern) && !resolvedPatterns.has(request.pattern);
   if (!context.leading) return refuse("NOT_COORDINATOR", NO_LONGER_HERE);
   const heartbeat = {
     ...request,
-    memberId: request.memberId === "" ? random.uuidLong() : request.memberId,
+    memberId: request.memberId === "" ? world.random.uuidLong() : request.memberId,
     resolvedPatterns,
     patternFault: isInvalid ? whyInvalid(request.pattern) : null,
   };

@@ -1,7 +1,7 @@
 /** One event of a consumer group: what the rules need to handle it, and what they decide on. */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { replay, type Change } from "./change.js";
-import { sessionOf, type ConsumerGroup } from "./group.js";
+import { bytesOf, sessionOf, type ConsumerGroup } from "./group.js";
 
 export interface Turn {
   readonly nowMs: number; // monotonic
@@ -12,6 +12,8 @@ export interface Turn {
   readonly changes: Map<string, { readonly change: Change; readonly undo: Change }>;
   /** The value of `group.topicsChanged` once the records are appended. */
   topicsChanged: boolean;
+  /** By how much the changes make the group grow. `decide` sets it. */
+  growthBytes?: number;
   /** Timers for onWake. */
   readonly wakes: { readonly atMs: number; readonly memberId: string }[];
 }
@@ -39,7 +41,9 @@ export function decide<Reply>(
   turn: Turn,
   rule: (group: ConsumerGroup, turn: Turn) => Reply,
 ): Reply {
+  const bytesBefore = bytesOf(group);
   const reply = rule(group, turn);
+  turn.growthBytes = bytesOf(group) - bytesBefore;
   turn.topicsChanged = group.topicsChanged;
   for (const { undo } of [...turn.changes.values()].reverse()) replay(group, undo);
   if (turn.changes.size > 0) group.topicsChanged = true; // until the new hash of the topics is in the log

@@ -6,13 +6,17 @@
  *   describe.ts   all of it as plain data
  */
 import type { RebalanceReason } from "../../../protocol/reports/rebalances.js";
+import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { Client } from "../member.js";
+import { heapBytes } from "../sized-map.js";
 
 export const REBALANCES_MAX = 20;
 /** Of one rebalance: the first, and the newest. */
 export const CAUSES_MAX = 6;
 /** Of all groups of a broker. */
 export const BROKER_CAUSES_MAX = 40_000;
+/** A rebalance with the members that it waited for, without its causes. */
+const REBALANCE_BYTES = 500;
 /** Topics that have changed last. */
 const TOPICS_MAX = 100;
 /** Of what clients choose: ids and reasons. */
@@ -88,13 +92,16 @@ export function noteProgress(activity: Activity, records: number, atMs: number):
 
 /** What the groups of one broker share. Over the limit, the groups that have been quiet longest lose their rebalances. */
 export class BrokerHistory {
-  /** The number of causes in each list, in the order of their newest. */
-  readonly #kept = new Map<Rebalance[], number>();
+  /** The size of each list, in the order of their newest. */
+  readonly #kept = new Map<Rebalance[], { readonly causes: number; readonly bytes: number }>();
   #causes = 0;
   /** When each has changed. */
   readonly #topics = new Map<string, number>();
 
-  constructor(readonly causesMax = BROKER_CAUSES_MAX) {}
+  constructor(
+    readonly causesMax = BROKER_CAUSES_MAX,
+    private readonly share: MemoryShare | null = null,
+  ) {}
 
   get causes(): number {
     return this.#causes;
@@ -112,10 +119,24 @@ export class BrokerHistory {
       open.causesLeftOut++;
     }
     const causes = rebalances.reduce((sum, one) => sum + one.causes.length, 0);
-    this.#causes += causes - (this.#kept.get(rebalances) ?? 0);
+    const bytes = rebalances.reduce((sum, one) => sum + REBALANCE_BYTES + heapBytes(one.causes), 0);
+    this.#release(rebalances);
+    this.#kept.set(rebalances, { causes, bytes });
+    this.#causes += causes;
+    this.share?.add(bytes);
+    if (this.#exceeds(1)) this.#forgetOldest();
+  }
+
+  #release(rebalances: Rebalance[]): void {
+    const { causes = 0, bytes = 0 } = this.#kept.get(rebalances) ?? {};
     this.#kept.delete(rebalances);
-    this.#kept.set(rebalances, causes);
-    if (this.#causes > this.causesMax) this.#forgetOldest();
+    this.#causes -= causes;
+    this.share?.add(-bytes);
+  }
+
+  #exceeds(fraction: number): boolean {
+    const { usedBytes = 0, limitBytes = 0 } = this.share ?? {};
+    return this.#causes > this.causesMax * fraction || usedBytes > limitBytes * fraction;
   }
 
   /** Topics were created, deleted, or have more partitions. */
@@ -134,11 +155,10 @@ export class BrokerHistory {
 
   /** A tenth at once: each walk of a map steps over all that were deleted at its front. */
   #forgetOldest(): void {
-    for (const [rebalances, causes] of this.#kept) {
-      if (this.#causes <= this.causesMax * 0.9) return;
+    for (const rebalances of this.#kept.keys()) {
+      if (!this.#exceeds(0.9)) return;
       rebalances.length = 0;
-      this.#kept.delete(rebalances);
-      this.#causes -= causes;
+      this.#release(rebalances);
     }
   }
 }

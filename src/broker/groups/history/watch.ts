@@ -4,6 +4,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import type { CommitItem, GroupEntry, GroupStore } from "../group-store.js";
 import type { AnyGroup } from "../kinds.js";
 import { committed } from "../offsets.js";
+import { SizedMap, weightless } from "../sized-map.js";
 import {
   clipped,
   namedMember,
@@ -145,7 +146,7 @@ export class GroupWatch {
   }
 
   #history(entry: GroupEntry): GroupHistory {
-    return (entry.history ??= { rebalances: [], members: new Map() });
+    return (entry.history ??= { rebalances: [], members: new SizedMap<string, Activity>(weightless) });
   }
 
   #activity(entry: GroupEntry, memberId: string, { isNew }: { readonly isNew: boolean }): Activity {

@@ -7,11 +7,18 @@ import type { KeyedChange, ModernKind } from "./kind.js";
 export class Changes<Group, Change extends KeyedChange> {
   /** By what they change: each becomes one record, even if the value has changed several times. */
   readonly #made = new Map<string, { readonly change: Change; readonly undo: Change }>();
+  readonly #bytesBefore: number;
 
   constructor(
     readonly kind: ModernKind<Group, Change>,
     readonly group: Group,
-  ) {}
+  ) {
+    this.#bytesBefore = kind.bytesOf(group);
+  }
+
+  get growthBytes(): number {
+    return this.kind.bytesOf(this.group) - this.#bytesBefore;
+  }
 
   get size(): number {
     return this.#made.size;

@@ -31,6 +31,8 @@ export interface ModernKind<Group, Change extends KeyedChange> {
   create(groupId: string): Group;
   /** There are no records of it. */
   isBlank(group: Group): boolean;
+  /** Heap bytes of the group, in constant time. */
+  bytesOf(group: Group): number;
   /** By Kafka's names. */
   stateOf(group: Group): string;
 

@@ -5,6 +5,7 @@ import type { CoordinatorRecord } from "../../shards/shard.js";
 import { groupError } from "../classic/sync.js";
 import type { GroupEntry, GroupStore } from "../group-store.js";
 import { isVacant, tombstonesOf } from "../kinds.js";
+import type { Charged } from "../member.js";
 import type { Changes } from "./changes.js";
 import type { KeyedChange } from "./kind.js";
 import type { ModernGroup } from "./kinds.js";
@@ -27,6 +28,18 @@ export class GroupWriter {
 
   get waiters(): number {
     return this.#replies.size;
+  }
+
+  /** Decides whether there is memory for the changes that a request has made. If not, it undoes them. */
+  admit<Group extends ModernGroup, Change extends KeyedChange>(
+    entry: GroupEntry,
+    changes: Changes<Group, Change>,
+    { sender }: Charged,
+  ): boolean {
+    if (this.store.memory.admit(entry, changes.growthBytes, sender)) return true;
+    changes.undo();
+    this.store.dropIfVacant(entry);
+    return false;
   }
 
   /**

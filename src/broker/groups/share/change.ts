@@ -7,6 +7,7 @@ import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Partitions } from "../consumer/partitions.js";
 import { put, type Changes } from "../modern/changes.js";
+import { heapBytes } from "../sized-map.js";
 import type { CurrentAssignment, Profile, ShareGroup } from "./group.js";
 import type { StatePartitions } from "./state-partitions.js";
 
@@ -46,6 +47,7 @@ export function replay(group: ShareGroup, change: Change): Change {
     case "state-partitions": {
       const before = group.statePartitions;
       group.statePartitions = change.value;
+      group.statePartitionsBytes = heapBytes(change.value);
       return { of: "state-partitions", value: before };
     }
     default:

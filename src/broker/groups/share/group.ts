@@ -9,6 +9,7 @@
  */
 import type { Partitions } from "../consumer/partitions.js";
 import type { Client } from "../member.js";
+import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import type { StatePartitions } from "./state-partitions.js";
 
 export interface ShareGroup {
@@ -18,12 +19,13 @@ export interface ShareGroup {
   topicsHash: bigint; // of the subscribed topics, when the epoch was last bumped
   targetEpoch: number; // the group epoch that the targets were computed for
   targetMs: number; // wall time of that
-  readonly members: Map<string, Profile>;
-  readonly targets: Map<string, Partitions>; // by member id
-  readonly assignments: Map<string, CurrentAssignment>; // by member id
+  readonly members: SizedMap<string, Profile>;
+  readonly targets: SizedMap<string, Partitions>; // by member id
+  readonly assignments: SizedMap<string, CurrentAssignment>; // by member id
   statePartitions: StatePartitions | null;
+  statePartitionsBytes: number;
 
-  readonly sessions: Map<string, Session>; // by member id
+  readonly sessions: SizedMap<string, Session>; // by member id
   /** The outcome of comparing the group with the topics, valid while neither changes. So an ordinary heartbeat visits no other member. */
   checked: { readonly imagePosition: bigint; readonly lacksState: boolean } | null;
 }
@@ -54,13 +56,24 @@ export function newShareGroup(id: string): ShareGroup {
     topicsHash: 0n,
     targetEpoch: 0,
     targetMs: 0,
-    members: new Map(),
-    targets: new Map(),
-    assignments: new Map(),
+    members: new SizedMap(memberBytes),
+    targets: new SizedMap(),
+    assignments: new SizedMap(),
     statePartitions: null,
-    sessions: new Map(),
+    statePartitionsBytes: 0,
+    sessions: new SizedMap(weightless),
     checked: null,
   };
+}
+
+const EMPTY_GROUP_BYTES = 420;
+
+export function bytesOf({ members, targets, assignments, statePartitionsBytes }: ShareGroup): number {
+  return EMPTY_GROUP_BYTES + members.bytes + targets.bytes + assignments.bytes + statePartitionsBytes;
+}
+
+function memberBytes(profile: Profile, id: string): number {
+  return SESSION_BYTES + heapBytes(id) + heapBytes(profile);
 }
 
 /** There are no records of it. While the log is loaded, the parts of a group come in any order. */

@@ -1,6 +1,6 @@
 /** ShareGroupHeartbeat: members join, stay and leave by the same request. */
 import { samePartitions, type Partitions } from "../consumer/partitions.js";
-import { refuse, type Client, type Refusal } from "../member.js";
+import { refuse, type Charged, type Client, type Refusal } from "../member.js";
 import { removalOfMember, type Turn } from "./change.js";
 import {
   NO_ASSIGNMENT,
@@ -21,7 +21,7 @@ export const JOINS = 0;
 export const LEAVES = -1;
 
 /** The request. Null: unchanged. */
-export interface ShareHeartbeat extends Client {
+export interface ShareHeartbeat extends Client, Charged {
   readonly memberId: string;
   /** The member's own, or JOINS or LEAVES. */
   readonly epoch: number;

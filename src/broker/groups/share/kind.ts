@@ -1,7 +1,7 @@
 /** Share groups, as the shared parts of the coordinator see them. They commit no offsets: their progress is with the share coordinators. */
 import type { ModernKind } from "../modern/kind.js";
 import { removalOf, replay, type Change } from "./change.js";
-import { isBlank, newShareGroup, stateOf, type ShareGroup } from "./group.js";
+import { bytesOf, isBlank, newShareGroup, stateOf, type ShareGroup } from "./group.js";
 import { changeOf, recordOf } from "./records.js";
 
 export const SHARE_KIND: ModernKind<ShareGroup, Change> = {
@@ -10,6 +10,7 @@ export const SHARE_KIND: ModernKind<ShareGroup, Change> = {
   offsets: null,
   create: newShareGroup,
   isBlank,
+  bytesOf,
   stateOf,
   replay,
   recordOf,

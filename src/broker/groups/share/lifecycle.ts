@@ -15,7 +15,7 @@ import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { Persisted, Persister } from "../../share/persister.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NOT_HERE, refuse, type Refusal } from "../member.js";
+import { NO_LONGER_HERE, NOT_HERE, refuse, type Charged, type Refusal } from "../member.js";
 import type { StateWritten } from "./share-groups.js";
 import {
   listedTopics,
@@ -64,15 +64,15 @@ export class StateLifecycle {
   }
 
   /** Initializes what the members subscribe to, unless that is under way. */
-  beginInitialization(groupId: string): void {
+  beginInitialization(groupId: string, charged: Charged = {}): void {
     if (this.#initializing.has(groupId)) return;
     this.#initializing.add(groupId);
-    this.runtime.world.own(this.#initializeOrPause(groupId), `initializing share group ${groupId}`);
+    this.runtime.world.own(this.#initializeOrPause(groupId, charged), `initializing share group ${groupId}`);
   }
 
-  async #initializeOrPause(groupId: string): Promise<void> {
+  async #initializeOrPause(groupId: string, charged: Charged): Promise<void> {
     const { clock, logger } = this.runtime.world;
-    const failure = await this.#inLane(groupId, (context) => this.#initialize(context, groupId));
+    const failure = await this.#inLane(groupId, (context) => this.#initialize(context, groupId, charged));
     if (failure !== null && this.runtime.find(groupId).ok) {
       logger.warn(
         { group: groupId, error: failure.error, detail: failure.message },
@@ -83,11 +83,11 @@ export class StateLifecycle {
     this.#initializing.delete(groupId);
   }
 
-  async #initialize(context: Context, groupId: string): Promise<Refusal | null> {
+  async #initialize(context: Context, groupId: string, charged: Charged): Promise<Refusal | null> {
     const topics = context.shard.share.uninitialized(groupId);
     if (topics.length === 0) return null;
     const { initialized } = context.shard.share.statePartitions(groupId);
-    const intent = await this.#write(context, groupId, (state) => withInitializing(state, topics));
+    const intent = await this.#write(context, groupId, (state) => withInitializing(state, topics), charged);
     if (!intent.ok) return intent;
     const initializeTopic = async ({ topicId, partitions }: NamedPartitions) => {
       // A partition that is added to a topic of the group is read from its beginning, or what is produced before the first fetch would be skipped.
@@ -107,10 +107,10 @@ export class StateLifecycle {
   }
 
   /** Sets start offsets, and forgets what was delivered. Creates the group if there is none. @param offsets  of different partitions */
-  async alter(groupId: string, offsets: readonly StartOffset[]): Promise<Outcomes> {
+  async alter(groupId: string, offsets: readonly StartOffset[], charged: Charged = {}): Promise<Outcomes> {
     return await this.#administer(groupId, { creates: true }, async (context): Promise<Outcomes> => {
       if (offsets.length === 0) return { ok: true, each: [] };
-      const intent = await this.#write(context, groupId, (state) => withInitializing(state, byTopic(offsets)));
+      const intent = await this.#write(context, groupId, (state) => withInitializing(state, byTopic(offsets)), charged);
       if (!intent.ok) return intent;
       const called = await this.#callAll(
         context,
@@ -235,9 +235,10 @@ export class StateLifecycle {
     context: Context,
     groupId: string,
     update: (state: StatePartitions) => StatePartitions,
+    charged: Charged | null = null,
   ): Promise<StateWritten> {
     if (!context.leading) return refuse("NOT_COORDINATOR", NO_LONGER_HERE);
-    return await new Promise((resolve) => context.shard.share.writeState(groupId, update, resolve));
+    return await new Promise((resolve) => context.shard.share.writeState(groupId, update, resolve, charged));
   }
 }
 

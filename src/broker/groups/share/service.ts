@@ -6,7 +6,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { Persister } from "../../share/persister.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NOT_HERE, refuse, type Refusal } from "../member.js";
+import { NO_LONGER_HERE, NOT_HERE, refuse, type Charged, type Refusal } from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
 import type { ShareGroupDescription } from "./describe.js";
 import { JOINS, type ShareHeartbeat, type ShareHeartbeatResponse } from "./heartbeat.js";
@@ -47,7 +47,7 @@ export class ShareGroupService {
     const response = await new Promise<ShareHeartbeatResponse>((resolve) =>
       context.shard.share.heartbeat(groupId, request, resolve),
     );
-    if (response.ok && response.lacksState) this.#lifecycle.beginInitialization(groupId);
+    if (response.ok && response.lacksState) this.#lifecycle.beginInitialization(groupId, request);
     // A refusal is a read: it may rest on a record that is not committed yet.
     const error = await (response.ok ? this.#runtime.confirmLeadership(context) : this.#runtime.confirm(context));
     return error === null ? response : refuse(error, NO_LONGER_HERE);
@@ -71,10 +71,10 @@ export class ShareGroupService {
   }
 
   /** Sets the start offsets of a group without members, or of a new one. @param offsets  of different partitions */
-  async alterOffsets(groupId: string, offsets: readonly StartOffset[]): Promise<Outcomes> {
+  async alterOffsets(groupId: string, offsets: readonly StartOffset[], charged: Charged = {}): Promise<Outcomes> {
     const missing = offsets.length === 0 ? null : this.#features.missing();
     if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
-    return await this.#lifecycle.alter(groupId, offsets);
+    return await this.#lifecycle.alter(groupId, offsets, charged);
   }
 
   /** A group without members forgets its progress in these topics. */

@@ -2,7 +2,7 @@
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupEntry } from "../group-store.js";
-import { NOT_WRITTEN, refuse, type Refusal } from "../member.js";
+import { NO_MEMORY, NOT_WRITTEN, refuse, type Charged, type Refusal } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import type { Postponement } from "../postpone.js";
@@ -49,9 +49,11 @@ export class ShareGroups implements ModernDriver {
     const response = onHeartbeat(group, request, turn);
     if (!response.ok) return reply(response);
     const entry = found.entry ?? this.parts.store.create(groupId);
+    const isAdmitted = request.epoch === LEAVES || this.parts.writer.admit(entry, turn.changes, request);
     const refusal = this.parts.writer.write(entry, turn.changes);
     if (group.members.has(request.memberId)) this.#extend(group, request.memberId, turn.settings.sessionTimeoutMs);
     else if (request.epoch === LEAVES) group.sessions.delete(request.memberId);
+    if (!isAdmitted) return reply(NO_MEMORY);
     if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
     this.parts.writer.whenCommitted(entry, (error) => reply(error === null ? response : refuse(error, NOT_WRITTEN)));
   }
@@ -89,6 +91,7 @@ export class ShareGroups implements ModernDriver {
     groupId: string,
     update: (state: StatePartitions) => StatePartitions,
     reply: (written: StateWritten) => void,
+    charged: Charged | null = null, // null for a step that completes or deletes, which is never rejected
   ): void {
     const found = this.#find(groupId, { creates: true });
     if (!found.ok) return reply(found);
@@ -96,6 +99,7 @@ export class ShareGroups implements ModernDriver {
     const changes = new Changes(SHARE_KIND, found.group);
     const state = update(found.group.statePartitions ?? NO_STATE);
     changes.make({ of: "state-partitions", value: without(state, this.#deletedTopics(state)) });
+    if (charged !== null && !this.parts.writer.admit(entry, changes, charged)) return reply(NO_MEMORY);
     const refusal = this.parts.writer.write(entry, changes);
     if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
     const stateEpoch = ((entry.end - 1) % STATE_EPOCH_MAX) + 1;
@@ -146,7 +150,11 @@ export class ShareGroups implements ModernDriver {
   }
 
   #arm(group: ShareGroup, memberId: string, session: Session): void {
-    this.parts.deadlines.at(session.deadlineMs, () => this.#wake(group, memberId, session));
+    this.parts.deadlines.at(
+      session.deadlineMs,
+      () => this.#wake(group, memberId, session),
+      () => group.sessions.get(memberId) === session,
+    );
   }
 
   #wake(group: ShareGroup, memberId: string, session: Session): void {

@@ -5,6 +5,7 @@
 import type { StreamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import { unreachable } from "../../../platform/base/assert.js";
 import { put, type Changes } from "../modern/changes.js";
+import { heapBytes } from "../sized-map.js";
 import type { Topics } from "./configure.js";
 import {
   NO_ASSIGNMENT,
@@ -103,6 +104,7 @@ export function removalOf({ members, targets }: StreamsGroup): readonly Change[]
 function setTopology(group: StreamsGroup, topology: Topology | null): void {
   const subtopologies = topology?.subtopologies ?? [];
   group.topology = topology;
+  group.topologyBytes = 3 * heapBytes(topology);
   group.readers = new Map(
     subtopologies.flatMap((subtopology) => inputsOf(subtopology).map((topic) => [topic, subtopology.subtopologyId])),
   );

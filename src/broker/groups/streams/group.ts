@@ -8,6 +8,7 @@
  * The part of a group that is in the log changes by `Change` alone (change.ts).
  */
 import type { Client } from "../member.js";
+import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
 import { FIRST_EPOCH } from "../modern/epochs.js";
 import type { ConfiguredTopology } from "./configure.js";
 import { NO_TASKS, type Tasks } from "./tasks.js";
@@ -18,16 +19,17 @@ export interface StreamsGroup {
   readonly id: string;
   metadata: GroupMetadata | null;
   topology: Topology | null;
+  topologyBytes: number; // with `readers` and `configured`
   targetMetadata: TargetMetadata | null;
-  readonly members: Map<string, Member>;
-  readonly targets: Map<string, Tasks>; // by member id
+  readonly members: SizedMap<string, Member>;
+  readonly targets: SizedMap<string, Tasks>; // by member id
   /** By task: the members that have it in some role, or have not revoked it yet. */
-  readonly holders: Map<string, Set<string>>;
+  readonly holders: SizedMap<string, Set<string>>;
   /** The subtopology that reads a topic. */
   readers: ReadonlyMap<string, string>;
 
   // Not in the log. Times are monotonic.
-  readonly sessions: Map<string, Session>; // by member id
+  readonly sessions: SizedMap<string, Session>; // by member id
   delayedUntilMs: number; // the first assignment waits for further members
   shutdownBy: string | null; // the member that has asked all to shut down
   configured: ConfiguredTopology | null; // a cache
@@ -130,17 +132,32 @@ export function newStreamsGroup(id: string): StreamsGroup {
     id,
     metadata: null,
     topology: null,
+    topologyBytes: 0,
     targetMetadata: null,
-    members: new Map(),
-    targets: new Map(),
-    holders: new Map(),
+    members: new SizedMap(memberBytes),
+    targets: new SizedMap(),
+    holders: new SizedMap(holdersBytes),
     readers: new Map(),
-    sessions: new Map(),
+    sessions: new SizedMap(weightless),
     delayedUntilMs: -Infinity,
     shutdownBy: null,
     configured: null,
     endpoints: null,
   };
+}
+
+const EMPTY_GROUP_BYTES = 800;
+
+export function bytesOf({ members, targets, holders, topologyBytes }: StreamsGroup): number {
+  return EMPTY_GROUP_BYTES + members.bytes + targets.bytes + holders.bytes + topologyBytes;
+}
+
+function memberBytes(member: Member): number {
+  return SESSION_BYTES + heapBytes(member);
+}
+
+function holdersBytes(_holders: unknown, task: string): number {
+  return MAP_BYTES + MAP_ENTRY_BYTES + heapBytes(task);
 }
 
 /** There are no records of it. While the log is loaded, the parts of a group come in any order. */

@@ -1,5 +1,5 @@
 /** StreamsGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, its cost does not depend on the size of the group. */
-import { refuse, type Client, type Found, type Refusal } from "../member.js";
+import { refuse, type Charged, type Client, type Found, type Refusal } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
 import { removalOfMember, type Turn } from "./change.js";
 import { configure, isCurrent } from "./configure.js";
@@ -25,7 +25,7 @@ export const WAITING_INTERVAL_MS = 500;
 const WAITING_MS_PER_MEMBER = 2;
 
 /** The request. Null: unchanged. */
-export interface Heartbeat extends Client {
+export interface Heartbeat extends Client, Charged {
   readonly memberId: string;
   /** The member's own; 0 to join, -1 to leave. */
   readonly epoch: number;

@@ -3,7 +3,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Caller } from "../member.js";
 import type { OffsetRules, ModernKind } from "../modern/kind.js";
 import type { TopicPartition } from "../offsets.js";
-import { type StreamsGroup, isBlank, newStreamsGroup, stateOf } from "./group.js";
+import { type StreamsGroup, bytesOf, isBlank, newStreamsGroup, stateOf } from "./group.js";
 import { removalOf, replay, type Change } from "./change.js";
 import { changeOf, recordOf } from "./records.js";
 import { keyOf } from "./tasks.js";
@@ -59,6 +59,7 @@ export const STREAMS_KIND: ModernKind<StreamsGroup, Change> = {
   offsets: STREAMS_OFFSETS,
   create: newStreamsGroup,
   isBlank,
+  bytesOf,
   stateOf,
   replay,
   recordOf,

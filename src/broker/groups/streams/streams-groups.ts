@@ -2,7 +2,7 @@
 import { streamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { GroupEntry } from "../group-store.js";
 import { isEmpty } from "../kinds.js";
-import { NOT_WRITTEN, refuse, type Refusal } from "../member.js";
+import { NO_MEMORY, NOT_WRITTEN, refuse, type Refusal } from "../member.js";
 import { Changes } from "../modern/changes.js";
 import type { DriverParts, ModernDriver } from "../modern/driver.js";
 import type { Postponement } from "../postpone.js";
@@ -39,8 +39,10 @@ export class StreamsGroups implements ModernDriver {
       return reply(outcome);
     }
     const entry = known ?? store.create(groupId);
+    const isAdmitted = request.epoch < 0 || writer.admit(entry, turn.changes, request);
     const refusal = writer.write(entry, turn.changes);
     if (!isLate(group, request)) this.#renew(group, request.memberId, turn, { before, connection: request.connection });
+    if (!isAdmitted) return reply(NO_MEMORY);
     if (refusal !== null) return reply(refuse(refusal, NOT_WRITTEN));
     const endpoints = (group.endpoints ??= endpointsOf(group, turn.topics));
     writer.whenCommitted(entry, (error) =>
@@ -106,9 +108,8 @@ export class StreamsGroups implements ModernDriver {
   #arm(group: StreamsGroup, id: string, session: Session, atMs: number): void {
     if (session.armedMs <= atMs) return; // the armed timer arms the next one
     session.armedMs = atMs;
-    this.parts.deadlines.at(atMs, () => {
-      if (group.sessions.get(id) === session && session.armedMs === atMs) this.#wake(group, id, session);
-    });
+    const isNeeded = () => group.sessions.get(id) === session && session.armedMs === atMs;
+    this.parts.deadlines.at(atMs, () => isNeeded() && this.#wake(group, id, session), isNeeded);
   }
 
   #wake(group: StreamsGroup, id: string, session: Session): void {

@@ -20,7 +20,7 @@ export const offsetCommit = handler("OffsetCommit", async (services, request, co
   const named = topics.map((topic) => namedTopic(services, context, "read", topic));
   const retentionMs = context.version <= 4 && request.retentionTimeMs >= 0n ? Number(request.retentionTimeMs) : null;
   return await commitOffsets(topics, named, async (offsets) => {
-    const member = { memberId, instanceId, generation };
+    const member = { memberId, instanceId, generation, sender: context.memoryClient };
     const notFound = context.version >= 9 ? "GROUP_ID_NOT_FOUND" : "ILLEGAL_GENERATION";
     const errors = await services.groups.commitOffsets(groupId, member, offsets, { retentionMs, notFound });
     return errors.map((error) => inVersion(error, context.version));

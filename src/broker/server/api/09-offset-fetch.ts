@@ -18,6 +18,7 @@ import type { Input } from "../../../protocol/wire/schema.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
+import { ASK_AGAIN, eachGroup } from "./each-group.js";
 import { namedTopic } from "./named-topic.js";
 
 type RequestedGroup = OffsetFetchRequest["groups"][number];
@@ -26,7 +27,15 @@ type ResponseGroup = NonNullable<Input<typeof OffsetFetchResponse>["groups"]>[nu
 export const offsetFetch = handler("OffsetFetch", async (services, request, context) => {
   const { requireStable } = request;
   const fetch = (group: RequestedGroup) => fetchGroup(services, context, group, requireStable);
-  if (context.version >= 8) return { body: { groups: await Promise.all(request.groups.map(fetch)) } };
+  if (context.version >= 8) {
+    const groups = await eachGroup(services, request.groups, {
+      idOf: ({ groupId }) => groupId,
+      listsOffsets: ({ topics }) => topics === null,
+      serve: async (group, fits) =>
+        fits ? await fetch(group) : { groupId: group.groupId, topics: [], errorCode: errorCode(ASK_AGAIN) },
+    });
+    return { body: { groups } };
+  }
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: NO_UUID })) ?? null;
   const group = await fetch({ groupId: request.groupId, topics, memberId: null, memberEpoch: -1 });
   return { body: { topics: group.topics, errorCode: group.errorCode } };

@@ -50,6 +50,7 @@ async function join(
     needsId: context.version >= 4,
     maySkipAssignment: context.version >= 9,
     reason: request.reason,
+    sender: context.memoryClient,
   };
   const client = { clientId: context.clientId ?? "", clientHost: `/${context.connection.remoteHost}` };
   return await services.groups.join(groupId, member, client);

@@ -16,6 +16,7 @@ export const syncGroup = handler("SyncGroup", async (services, request, context)
     memberId: request.memberId,
     instanceId: request.groupInstanceId,
     generation: request.generationId,
+    sender: context.memoryClient,
     protocolType,
     protocolName,
     assignments: new Map(request.assignments.map(({ memberId, assignment }) => [memberId, assignment])),

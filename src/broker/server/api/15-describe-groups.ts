@@ -12,16 +12,16 @@ import { authorizedOperations } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
+import { ASK_AGAIN, eachGroupId } from "./each-group.js";
 
 export const describeGroups = handler("DescribeGroups", async (services, request, context) => ({
   body: {
-    groups: await Promise.all(
-      request.groups.map(async (groupId) => {
-        const group = await describe(services, context, groupId);
-        if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
-        return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
-      }),
-    ),
+    groups: await eachGroupId(services, request.groups, async (groupId, fits) => {
+      if (!fits) return { groupId, errorCode: errorCode(ASK_AGAIN) };
+      const group = await describe(services, context, groupId);
+      if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
+      return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
+    }),
   },
 }));
 

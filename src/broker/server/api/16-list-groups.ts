@@ -14,8 +14,10 @@ export const listGroups = handler("ListGroups", async (services, request, contex
   const listed = await services.groups.list({ states: request.statesFilter, types: request.typesFilter });
   if (!listed.ok) return { body: { errorCode: errorCode(listed.error), groups: [] } };
   const mayDescribeAll = context.connection.principal === NODE || context.could("describe", "cluster");
-  const groups = listed.value
-    .filter(({ groupId }) => mayDescribeAll || context.could("describe", "group", groupId))
-    .map(({ groupId, protocolType, state, type }) => ({ groupId, protocolType, groupState: state, groupType: type }));
+  const groups: { groupId: string; protocolType: string; groupState: string; groupType: string }[] = [];
+  await services.groups.world.slices.forEach("ListGroups", listed.value, ({ groupId, protocolType, state, type }) => {
+    if (mayDescribeAll || context.could("describe", "group", groupId))
+      groups.push({ groupId, protocolType, groupState: state, groupType: type });
+  });
   return { body: { errorCode: errorCode("NONE"), groups } };
 });

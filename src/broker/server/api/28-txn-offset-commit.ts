@@ -22,7 +22,7 @@ export const txnOffsetCommit = handler("TxnOffsetCommit", async (services, reque
   return await commitOffsets(topics, named, async (offsets) => {
     const errors = await services.groups.commitInTransaction(
       groupId,
-      { memberId, instanceId: request.groupInstanceId, generation },
+      { memberId, instanceId: request.groupInstanceId, generation, sender: context.memoryClient },
       offsets,
       { producer: { transactionalId, producerId, producerEpoch }, addsGroup: context.version >= 5 },
     );

@@ -5,13 +5,14 @@
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
+import { eachGroupId } from "./each-group.js";
 
 export const deleteGroups = handler("DeleteGroups", async (services, request, context) => {
   const remove = async (groupId: string) =>
     context.may("delete", "group", groupId) ? await services.groups.delete(groupId) : "GROUP_AUTHORIZATION_FAILED";
-  const results = [...new Set(request.groupsNames)].map(async (groupId) => ({
+  const results = await eachGroupId(services, new Set(request.groupsNames), async (groupId) => ({
     groupId,
     errorCode: errorCode(await remove(groupId)),
   }));
-  return { body: { results: await Promise.all(results) } };
+  return { body: { results } };
 });

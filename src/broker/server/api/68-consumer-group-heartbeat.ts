@@ -39,6 +39,7 @@ async function heartbeat(services: BrokerServices, request: ConsumerGroupHeartbe
     instanceId: request.instanceId,
     clientId: context.clientId ?? "",
     clientHost: `/${context.connection.remoteHost}`,
+    sender: context.memoryClient,
     epoch: request.memberEpoch,
     rackId: request.rackId,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? null : request.rebalanceTimeoutMs,

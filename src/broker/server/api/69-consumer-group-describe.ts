@@ -12,18 +12,18 @@ import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 import { CONSUMER_GROUPS_LEVEL } from "./68-consumer-group-heartbeat.js";
+import { ASK_AGAIN, eachGroupId } from "./each-group.js";
 
 const MEMBER_TYPES = { classic: 0, consumer: 1 };
 
 export const consumerGroupDescribe = handler("ConsumerGroupDescribe", async (services, request, context) => ({
   body: {
-    groups: await Promise.all(
-      request.groupIds.map(async (groupId) => {
-        const group = await describe(services, context, groupId);
-        if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
-        return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
-      }),
-    ),
+    groups: await eachGroupId(services, request.groupIds, async (groupId, fits) => {
+      if (!fits) return { groupId, errorCode: errorCode(ASK_AGAIN) };
+      const group = await describe(services, context, groupId);
+      if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
+      return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
+    }),
   },
 }));
 

@@ -25,6 +25,7 @@ export const shareGroupHeartbeat = handler("ShareGroupHeartbeat", async (service
       epoch: request.memberEpoch,
       clientId: context.clientId ?? "",
       clientHost: `/${context.connection.remoteHost}`,
+      sender: context.memoryClient,
       rackId: request.rackId,
       topicNames: request.subscribedTopicNames,
     }));

@@ -10,18 +10,17 @@ import { authorizedOperations, DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
+import { eachGroupId } from "./each-group.js";
 
 const HIDDEN = { error: DENIED.topic.error, message: "The group reads topics that the client may not describe." };
 
 export const shareGroupDescribe = handler("ShareGroupDescribe", async (services, request, context) => ({
   body: {
-    groups: await Promise.all(
-      [...new Set(request.groupIds)].map(async (groupId) => {
-        const group = await describe(services, context, groupId);
-        if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
-        return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
-      }),
-    ),
+    groups: await eachGroupId(services, new Set(request.groupIds), async (groupId) => {
+      const group = await describe(services, context, groupId);
+      if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
+      return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
+    }),
   },
 }));
 

@@ -87,6 +87,7 @@ function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestCont
     epoch: request.memberEpoch,
     clientId: context.clientId ?? "",
     clientHost: `/${context.connection.remoteHost}`,
+    sender: context.memoryClient,
     rackId: request.rackId,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? null : request.rebalanceTimeoutMs,
     topology: request.topology && topologyOf(request.topology),

@@ -10,16 +10,19 @@ import { authorizedOperations, DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
+import { eachGroupId } from "./each-group.js";
 
 export const streamsGroupDescribe = handler("StreamsGroupDescribe", async (services, request, context) => ({
   body: {
-    groups: await Promise.all(
+    groups: await eachGroupId(
+      services,
       // A group that is named more than once is returned once. This bounds the size of the response.
-      [...new Set(request.groupIds)].map(async (groupId) => {
+      new Set(request.groupIds),
+      async (groupId) => {
         const group = await describe(services, context, groupId);
         if (!request.includeAuthorizedOperations || "errorCode" in group) return group;
         return { ...group, authorizedOperations: authorizedOperations(context, "group", groupId) };
-      }),
+      },
     ),
   },
 }));

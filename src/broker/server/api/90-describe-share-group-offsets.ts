@@ -16,6 +16,7 @@ import { DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
+import { eachGroup } from "./each-group.js";
 
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 
@@ -24,12 +25,12 @@ const REPEATED = { error: "INVALID_REQUEST", message: "The request names this gr
 
 export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => {
   const seen = new Set<string>();
-  const groups = request.groups.map(async (group) => {
+  const serve = async (group: AskedGroup) => {
     if (seen.has(group.groupId)) return { groupId: group.groupId, ...errorFields(REPEATED) };
     seen.add(group.groupId);
     return await describe(services, context, group, request);
-  });
-  return { body: { groups: await Promise.all(groups) } };
+  };
+  return { body: { groups: await eachGroup(services, request.groups, { idOf: ({ groupId }) => groupId, serve }) } };
 });
 
 async function describe(

@@ -32,7 +32,9 @@ export const alterShareGroupOffsets = handler("AlterShareGroupOffsets", async (s
     });
     return { topicName, topicId: topic?.id ?? NO_UUID, items };
   });
-  const altered = await services.groups.share.alterOffsets(groupId, [...offsets.values()]);
+  const altered = await services.groups.share.alterOffsets(groupId, [...offsets.values()], {
+    sender: context.memoryClient,
+  });
   if (!altered.ok) return { body: errorFields(altered) };
   const failures = new Map([...offsets.keys()].map((key, i) => [key, altered.each[i]]));
   const responses = topics.map(({ topicName, topicId, items }) => ({

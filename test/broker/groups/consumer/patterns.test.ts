@@ -118,7 +118,7 @@ test("any text is read or refused", () => {
 test("patterns are looked up among the topics that the member may know of", async () => {
   const time = new SimTime();
   const image = { topics: () => ["a-1", "a-2", "b-1", "a-secret"].map((name) => ({ name }) as TopicImage) };
-  const found = resolvePatterns(["a-.*", ".*1", "("], image, (name) => !name.includes("secret"), time.world().clock);
+  const found = resolvePatterns(["a-.*", ".*1", "("], image, (name) => !name.includes("secret"), time.world());
   await time.settle();
   const topics = [...(await found)].map(([pattern, one]) => [pattern, [...one.topics]]);
   expect(topics).toEqual([["a-.*", ["a-1", "a-2"]], [".*1", ["a-1", "b-1"]]]); // prettier-ignore

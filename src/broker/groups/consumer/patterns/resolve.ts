@@ -1,11 +1,9 @@
 /** Resolves the regular expressions of a group against all topics, a few milliseconds at a time, so that other requests are served meanwhile. */
 import type { MetadataImage } from "../../../../controller/metadata/image.js";
-import type { Clock } from "../../../../platform/world/clock.js";
+import type { World } from "../../../../platform/world/world.js";
 import type { ResolvedPattern } from "../group.js";
 import { Matcher } from "./matcher.js";
 import { PatternError } from "./parse.js";
-
-const YIELD_AFTER_MS = 5;
 
 /**
  * @param may  which topics the member that sends the heartbeat may describe
@@ -15,20 +13,18 @@ export async function resolvePatterns(
   patterns: Iterable<string>,
   image: Pick<MetadataImage, "topics">,
   may: (topic: string) => boolean,
-  clock: Clock,
+  { clock, slices }: Pick<World, "clock" | "slices">,
 ): Promise<ReadonlyMap<string, ResolvedPattern>> {
   const atMs = clock.wallMs();
   const found = new Map<string, { readonly topics: Set<string>; readonly atMs: number }>();
-  let sinceMs = clock.nowMs();
+  const slice = slices.task("subscription patterns");
   for (const pattern of patterns) {
     const matcher = tryOut(pattern);
     if (matcher instanceof PatternError) continue;
     const topics = new Set<string>();
     for (const { name } of image.topics()) {
       if (matcher.matches(name) && may(name)) topics.add(name);
-      if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
-      await clock.yield();
-      sinceMs = clock.nowMs();
+      if (slice.isOver()) await slice.next();
     }
     found.set(pattern, { topics, atMs });
   }

@@ -1,0 +1,59 @@
+/** Serves the groups of one request in slices, and limits how much state the response repeats. */
+import type { BrokerServices } from "../services.js";
+
+/** Groups that wait for a commit at the same time. Their responses are built in one turn. */
+const WINDOW = { groups: 500, bytes: 512 * 1024 };
+/** A response takes about six times the memory of the offsets in it. */
+const STATE_FRACTION = 1 / 16;
+const STATE_MIN_BYTES = 4 * 1024 * 1024;
+const STEPS_PER_GROUP = 20;
+
+/** For a group that does not fit into the response. Admin clients ask again for the groups with this error. */
+export const ASK_AGAIN = "COORDINATOR_LOAD_IN_PROGRESS";
+
+export interface GroupReads<Item, Result> {
+  readonly idOf: (item: Item) => string;
+  /** @param fits false once the response is full; the first group always fits */
+  readonly serve: (item: Item, fits: boolean) => Promise<Result>;
+  /** Whether the response lists all offsets of the group. Otherwise only a repeated group counts towards the limit. */
+  readonly listsOffsets?: (item: Item) => boolean;
+}
+
+export async function eachGroup<Item, Result>(
+  { groups }: Pick<BrokerServices, "groups">,
+  items: readonly Item[],
+  { idOf, serve, listsOffsets }: GroupReads<Item, Result>,
+): Promise<Result[]> {
+  if (items.length <= 1) return await Promise.all(items.map((item) => serve(item, true)));
+  const { slices, memoryBudget } = groups.world;
+  const slice = slices.task("requests for many groups");
+  const seen = new Set<string>();
+  const results: Result[] = [];
+  let leftBytes = Math.max(STATE_MIN_BYTES, memoryBudget.shares.groups.limitBytes * STATE_FRACTION);
+  let window: Promise<Result>[] = [];
+  let windowBytes = 0;
+  for (const item of items) {
+    if (slice.isOver(STEPS_PER_GROUP)) await slice.next();
+    const groupId = idOf(item);
+    const bytes = groups.heldBytes(groupId);
+    const counts = seen.has(groupId) || listsOffsets?.(item) === true;
+    const served = serve(item, !counts || leftBytes > 0);
+    served.catch(() => undefined); // it is awaited with its window, possibly some slices later
+    window.push(served);
+    seen.add(groupId);
+    if (counts) leftBytes -= bytes;
+    windowBytes += bytes;
+    if (window.length < WINDOW.groups && windowBytes < WINDOW.bytes) continue;
+    results.push(...(await Promise.all(window)));
+    [window, windowBytes] = [[], 0];
+  }
+  return results.concat(await Promise.all(window));
+}
+
+export async function eachGroupId<Result>(
+  services: Pick<BrokerServices, "groups">,
+  groupIds: Iterable<string>,
+  serve: (groupId: string, fits: boolean) => Promise<Result>,
+): Promise<Result[]> {
+  return await eachGroup(services, [...groupIds], { idOf: (groupId) => groupId, serve });
+}
