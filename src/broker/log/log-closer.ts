@@ -48,6 +48,7 @@ export class LogCloser {
     const { state } = this;
     state.closed = true;
     this.appender.stop();
+    state.producers.release();
     for (const segment of state.segments) {
       segment.file.retire();
       state.services.indexes.forget(segment);

@@ -282,9 +282,9 @@ export class PartitionLog implements CheckpointedLog {
     return this.#appender.appendEnd(end, options);
   }
 
-  /** For DescribeProducers. */
-  producers(): Iterable<ProducerState> {
-    return this.#state.producers.describe();
+  /** All producers with an open transaction, and up to `max` others. */
+  producers(max?: number): Iterable<ProducerState> {
+    return this.#state.producers.describe(max);
   }
 
   /** Aborted transactions that overlap [from, upTo). */
@@ -332,10 +332,11 @@ export class PartitionLog implements CheckpointedLog {
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */
   maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
     return this.#lane.unlessWaiting(async () => {
-      const { active, producers, settings } = this.#state;
+      await this.#saver.expireProducers(options.nowMs);
+      if (this.#state.closed) return;
+      const { active, settings } = this.#state;
       const { room } = this.#services;
       this.repair.age();
-      producers.expire(options.nowMs, settings.producerExpirationMs);
       const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
       if (active.bytes > 0 && ageMs > settings.segmentMs && !room.isFull) this.#appender.roll();
       if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
@@ -346,8 +347,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Producers that have written nothing from `since` on may go on with any sequence. For a log that was put back to that end under its producers. */
   forgetSequences(since: number): void {
-    for (const [, producer] of this.#state.producers.entries())
-      if ((producer.batches.at(-1)?.lastOffset ?? -1) < since) producer.batches = [];
+    this.#state.producers.forgetSequences(since);
   }
 
   // ---- checkpoints and the end

@@ -299,15 +299,15 @@ export class ReplicaManager {
   }
 
   /** DescribeProducers of one partition, led or followed here. */
-  describeProducers(which: PartitionRef): Outcome<readonly ProducerState[]> {
+  describeProducers(which: PartitionRef, max?: number): Outcome<readonly ProducerState[]> {
     const found = this.#replicas.findLeader(which);
-    if (found.ok) return { ok: true, value: [...found.replica.log.producers()] };
+    if (found.ok) return { ok: true, value: [...found.replica.log.producers(max)] };
     const { image } = this.parts.coordination;
     const topicId = "topicId" in which ? which.topicId : image.topic(which.topic)?.id;
     const followed = topicId === undefined ? undefined : this.#replicas.get(keyOf(topicId, which.partition));
     return followed === undefined
       ? { ok: false, error: found.error }
-      : { ok: true, value: [...followed.log.producers()] };
+      : { ok: true, value: [...followed.log.producers(max)] };
   }
 
   /** The open transactions in all partitions led here. */

@@ -1,5 +1,6 @@
 /** Requests to the replicas on this broker, and their results, as plain data. API handlers turn these into Kafka's messages; replica-manager.ts serves them. */
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
+import type { MemoryClient } from "../../platform/world/memory.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LentBytes, ReadPlan } from "../log/partition-log.js";
 import type { AppendTrace } from "./leader/append-trace.js";
@@ -27,6 +28,8 @@ export interface ProduceOptions {
   readonly knowsAbortable?: boolean;
   /** The client may write to internal topics. */
   readonly internalTopics: boolean;
+  /** Who is charged for new producer state. The broker's own writes have no sender, and are never rejected for it. */
+  readonly sender?: { readonly memoryClient: MemoryClient };
   /** Set if the request is traced. */
   readonly trace?: AppendTrace | null;
 }

@@ -2,6 +2,7 @@
  * Metrics of a broker: its own (`kontiki_`), and those that dashboards for Kafka know, by the names of Strimzi's JMX exporter rules and of kafka_exporter. Each node reports what
  * it knows itself, and no two nodes report the same, so that a sum over all nodes is right for the cluster.
  */
+import { producerMemory } from "../../broker/log/producers/producer-memory.js";
 import { Recent } from "../../platform/base/recent.js";
 import type { BrokerListener } from "../../broker/server/broker-listener.js";
 import { quantileMs, type Times } from "../../broker/server/request-times.js";
@@ -176,6 +177,11 @@ function observeReplicas({ services, replicas }: ObservedBroker): void {
     "underminisrpartitioncount",
     "Partitions led here with fewer than min.insync.replicas replicas in sync: writes with acks=all are rejected.",
     (count) => count.underMinIsr,
+  );
+  observe(
+    "produceridcount",
+    "Idempotent and transactional producers, summed over the replicas on this broker.",
+    () => producerMemory(services.world).entries,
   );
   observe("isrshrinks_total", "ISR shrinks of partitions led here.", () => replicas.traffic.total().isrShrinks);
   observe("isrexpands_total", "ISR expansions of partitions led here.", () => replicas.traffic.total().isrExpands);

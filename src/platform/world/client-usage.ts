@@ -38,7 +38,7 @@ export class ClientUsage {
       clientId: clientId.slice(0, NAME_MAX_LENGTH),
       host,
     };
-    const pattern = client.clientId.replace(/[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{8,}|\d+/gi, "*");
+    const pattern = clientIdPattern(clientId);
     count(this.#byApplication, `${client.principal} ${pattern}`, client, pattern, bytes);
     count(this.#byHost, `${client.principal} ${host}`, client, "*", bytes);
     this.#totalBytes += bytes;
@@ -59,6 +59,11 @@ export class ClientUsage {
     if (largest === undefined || largest.bytes < FRACTION_MIN * this.#totalBytes) return null;
     return { client: largest.client, fraction: largest.bytes / this.#totalBytes };
   }
+}
+
+/** The client id without the numbers and random ids that differ between the instances of an application. */
+export function clientIdPattern(clientId: string): string {
+  return clientId.slice(0, NAME_MAX_LENGTH).replace(/[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{8,}|\d+/gi, "*");
 }
 
 /** The Misra-Gries summary: a counter is never too high, and too low by at most a 33rd of the total. */

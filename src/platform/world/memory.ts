@@ -24,6 +24,8 @@ export class MemoryShare {
   peakBytes = 0;
   rejections = 0;
   waits = 0;
+  /** Bookkeeping that all users of this share have in common. */
+  ledger: object | null = null;
   /** 1 where new clients are rejected. An owner that rejects them below the limit replaces this. */
   fillRatio = (): number => this.usedBytes / this.limitBytes;
   readonly clients = new ClientUsage();

@@ -102,7 +102,8 @@ export class LogAppender {
     const bytes = atOnce ? batches : new Uint8Array(batches); // the fetcher reuses its buffer once this returns
     let at = 0;
     for (const header of headers) {
-      this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs);
+      const isHistory = header.lastOffset < (options.highWatermark ?? 0);
+      this.#accept(header, bytes.subarray(at, at + header.bytes), options.nowMs, null, isHistory);
       at += header.bytes;
     }
     const isCatchingUp = this.state.end < (options.highWatermark ?? 0);
@@ -122,7 +123,7 @@ export class LogAppender {
     this.services.checkpoints.changed(this.log);
   }
 
-  #accept(header: BatchHeader, bytes: Uint8Array, nowMs: number, knownMarker: Marker | null = null): void {
+  #accept(header: BatchHeader, bytes: Uint8Array, nowMs: number, knownMarker: Marker | null, isHistory = false): void {
     if (this.state.needsRoll(header)) this.roll();
     const segment = this.state.active;
     this.services.indexes.pin(segment, this.state.indexIntervalBytes);
@@ -134,7 +135,7 @@ export class LogAppender {
       this.state.epochsDirty = true;
     if (header.producerId >= 0n) {
       const marker = knownMarker ?? (header.control ? readMarker(bytes, 0, bytes.length) : null);
-      const aborted = this.state.producers.apply(header, marker, nowMs);
+      const aborted = this.state.producers.apply(header, marker, nowMs, isHistory ? this.state.settings : null);
       if (aborted !== null) {
         this.state.aborted.push(aborted);
         this.files.noteAborted(segment);

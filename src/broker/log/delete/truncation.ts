@@ -124,10 +124,13 @@ export class Truncation {
       snapshots: this.files.snapshots,
       segments: this.state.segments,
       indexIntervalBytes: this.state.indexIntervalBytes,
+      producerExpirationMs: this.state.settings.producerExpirationMs,
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
     };
-    this.state.producers = await rebuildProducers(this.services, at);
+    const producers = await rebuildProducers(this.services, at);
+    this.state.producers.release();
+    this.state.producers = producers;
     this.state.touched = true;
   }
 

@@ -9,6 +9,8 @@ import { markFolder } from "./small-files.js";
 
 /** A checkpoint saves producers and indexes once so much was appended since: it bounds what recovery reads beyond the unsynced part. */
 const SAVE_EVERY_BYTES = 1024 * 1024;
+/** Fewer expired producers are not worth a new snapshot. */
+const EXPIRED_MIN = 64;
 
 export class LogSaver {
   constructor(
@@ -59,6 +61,17 @@ export class LogSaver {
     active.pinned = null;
   }
 
+  /** Replaces the snapshot once most of its producers have expired: the next start would load them all again. */
+  async expireProducers(nowMs: number): Promise<void> {
+    const { state, services } = this;
+    const { producers } = state;
+    const slice = services.world.slices.task("producer expiry");
+    await producers.expireInSlices(slice, nowMs, state.settings.producerExpirationMs);
+    if (producers.expiredCount <= producers.size + EXPIRED_MIN || state.closed || services.room.isFull) return;
+    // The snapshot at the first segment cannot be rebuilt, so it is never overwritten.
+    if (state.end > (state.segments[0]?.base ?? 0)) await ifRoom(() => this.#writeSnapshot());
+  }
+
   /** Marks the folder, durably; on a full disk once there is room. */
   async markSuspect(lane: LogLane): Promise<void> {
     const mark = () => lane.run(() => markFolder(this.services.disk, this.files.folder, SUSPECT));
@@ -72,5 +85,6 @@ export class LogSaver {
   #writeSnapshot(): void {
     const { end, producers, segments } = this.state;
     this.files.writeSnapshot(end, snapshotFiles(end, producers), segments);
+    producers.expiredCount = 0;
   }
 }

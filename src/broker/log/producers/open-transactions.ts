@@ -28,6 +28,10 @@ export class OpenTransactions {
     return this.#since.size;
   }
 
+  get producerIds(): Iterable<bigint> {
+    return this.#since.keys();
+  }
+
   get first(): number | null {
     const order = (this.#order ??= new Fifo(
       [...this.#since].map(([producerId, first]) => ({ producerId, first })).sort((a, b) => a.first - b.first),

@@ -1,130 +1,183 @@
 /**
- * Producer state in files. `<offset>.snapshot` has Kafka's layout (ProducerSnapshot, version 1), which keeps one batch of each producer;
- * `<offset>.producers` beside it is ours and keeps all five, so that a retry is recognised after a restart too. It also has the transactions whose marker may not be
- * committed yet, which hold back readers. Both are derived from the log.
+ * Producer state in files. `<offset>.snapshot` has Kafka's layout (ProducerSnapshot, version 1), which keeps one batch
+ * of each producer. `<offset>.producers` is ours, and has:
+ *
+ *   1. a checksum, a count, and all five batches of each producer, so that a retry is recognised after a restart too;
+ *   2. a pair (usedMs, -3 - historyMs) for each producer in the snapshot's order, closed by (0, -1);
+ *   3. a pair (first offset, marker) for each transaction whose marker may not be committed yet.
+ *
+ * Earlier builds read part 2 as part 3. The closing pair supersedes the others there, and is itself discarded because
+ * its marker is below every high watermark.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { decodeVersioned, encodeVersioned, prefixOf } from "../../../protocol/wire/internal/prefix.js";
-import { ProducerSnapshot } from "../../../protocol/wire/internal/producer-snapshot.js";
-import { asBuffer } from "../../../protocol/records/batch.js";
-import type { EndedTransaction } from "./open-transactions.js";
-import { CACHED_BATCHES, Producers, type CachedBatch } from "./producer-state.js";
+import { Producers } from "./producer-state.js";
+import { BATCH, BATCH_BYTES, CACHED_BATCHES, copyWords, getLong, producerKey, ROW, setLong } from "./producer-table.js";
 
 const VERSION = 1;
 const CHECKSUM_AT = 2;
 const CHECKED_FROM = 6;
+const ENTRIES_AT = 10;
+/** Byte positions within an entry of Kafka's snapshot. */
+const ENTRY = { epoch: 8, sequence: 10, offset: 14, delta: 22, timestamp: 26, coordinatorEpoch: 34, openSince: 38 };
+const ENTRY_BYTES = 46;
+const BATCHES_AT = 8;
+/** A producer id and the number of its batches. */
+const BATCHES_HEAD_BYTES = 9;
+const PAIR_BYTES = 16;
 
-export function encodeSnapshot(producers: Producers): Buffer {
-  const producerEntries = [...producers.entries()].map(([producerId, producer]) => {
-    const last = producer.batches.at(-1);
-    return {
-      producerId,
-      epoch: producer.epoch,
-      lastSequence: last?.lastSequence ?? -1,
-      lastOffset: BigInt(last?.lastOffset ?? -1),
-      offsetDelta: last?.offsetDelta ?? 0,
-      timestamp: BigInt(producer.lastTimestampMs),
-      coordinatorEpoch: producer.coordinatorEpoch,
-      currentTxnFirstOffset: BigInt(producer.openSince ?? -1),
-    };
-  });
-  const bytes = asBuffer(encodeVersioned(ProducerSnapshot, VERSION, { crc: 0, producerEntries }));
-  bytes.writeUInt32BE(crc32c(bytes.subarray(CHECKED_FROM)), CHECKSUM_AT);
+/** Work that yields after each producer. */
+type Steps<Result> = Generator<void, Result>;
+
+const viewOf = (bytes: Uint8Array) => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+export function encodeSnapshot({ table }: Producers): Buffer {
+  const bytes = Buffer.alloc(ENTRIES_AT + table.size * ENTRY_BYTES);
+  const view = viewOf(bytes);
+  view.setInt16(0, VERSION);
+  view.setInt32(CHECKED_FROM, table.size);
+  for (let row = 0, at = ENTRIES_AT; at < bytes.length; row++, at += ENTRY_BYTES) {
+    const page = table.page(row);
+    const from = table.position(row);
+    const count = page.getUint8(from + ROW.batchCount);
+    const last = from + ROW.batches + (count - 1) * BATCH_BYTES;
+    copyWords(page, from + ROW.id, view, at, 8);
+    view.setInt16(at + ENTRY.epoch, page.getInt16(from + ROW.epoch));
+    view.setInt32(at + ENTRY.sequence, count === 0 ? -1 : page.getInt32(last + BATCH.sequence));
+    setLong(view, at + ENTRY.offset, count === 0 ? -1 : getLong(page, last + BATCH.offset));
+    view.setInt32(at + ENTRY.delta, count === 0 ? 0 : page.getInt32(last + BATCH.delta));
+    copyWords(page, from + ROW.timestamp, view, at + ENTRY.timestamp, ENTRY_BYTES - ENTRY.timestamp);
+  }
+  view.setUint32(CHECKSUM_AT, crc32c(bytes.subarray(CHECKED_FROM)));
+  return bytes;
+}
+
+/** What does not fit into Kafka's snapshot. */
+export function encodeBatches({ table, transactions: { ended } }: Producers): Buffer {
+  const { size } = table;
+  let pairAt = BATCHES_AT;
+  let withBatches = 0;
+  for (let row = 0; row < size; row++) {
+    const count = table.page(row).getUint8(table.position(row) + ROW.batchCount);
+    if (count === 0) continue;
+    withBatches++;
+    pairAt += BATCHES_HEAD_BYTES + count * BATCH_BYTES;
+  }
+  const bytes = Buffer.alloc(pairAt + (size + Math.sign(size) + ended.length) * PAIR_BYTES);
+  const view = viewOf(bytes);
+  const addPair = (first: number, second: number) => {
+    setLong(view, pairAt, first);
+    setLong(view, pairAt + 8, second);
+    pairAt += PAIR_BYTES;
+  };
+  for (let row = 0, at = BATCHES_AT; row < size; row++) {
+    const page = table.page(row);
+    const from = table.position(row);
+    addPair(Math.max(0, getLong(page, from + ROW.used)), -3 - getLong(page, from + ROW.history));
+    const count = page.getUint8(from + ROW.batchCount);
+    if (count === 0) continue;
+    copyWords(page, from + ROW.id, view, at, 8);
+    view.setUint8(at + 8, count);
+    copyWords(page, from + ROW.batches, view, at + BATCHES_HEAD_BYTES, count * BATCH_BYTES);
+    at += BATCHES_HEAD_BYTES + count * BATCH_BYTES;
+  }
+  if (size > 0) addPair(0, -1);
+  for (const { first, marker } of ended) addPair(first, marker);
+  view.setInt32(4, withBatches);
+  view.setUint32(0, crc32c(bytes.subarray(4)));
   return bytes;
 }
 
 /** Null for a corrupt file: an older snapshot and the log give the same state. */
 export function decodeSnapshot(bytes: Uint8Array, nowMs: number): Producers | null {
+  return finish(readEntries(bytes, nowMs));
+}
+
+/** Adds what `encodeBatches` saved. @returns false if the file is corrupt or belongs to another snapshot */
+export function restoreBatches(producers: Producers, bytes: Uint8Array): boolean {
+  return finish(readDetails(producers, bytes));
+}
+
+/** Decodes both files step by step. @returns null if either is unusable */
+export function* readProducers(snapshot: Uint8Array, batches: Uint8Array, nowMs: number): Steps<Producers | null> {
+  const producers = yield* readEntries(snapshot, nowMs);
+  return producers !== null && (yield* readDetails(producers, batches)) ? producers : null;
+}
+
+function finish<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+function* readEntries(bytes: Uint8Array, nowMs: number): Steps<Producers | null> {
+  const view = viewOf(bytes);
   if (
-    bytes.length < CHECKED_FROM ||
-    asBuffer(bytes).readUInt32BE(CHECKSUM_AT) !== crc32c(bytes.subarray(CHECKED_FROM)) ||
-    prefixOf(bytes) !== VERSION
+    bytes.length < ENTRIES_AT ||
+    view.getUint32(CHECKSUM_AT) !== crc32c(bytes.subarray(CHECKED_FROM)) ||
+    view.getInt16(0) !== VERSION ||
+    bytes.length !== ENTRIES_AT + view.getInt32(CHECKED_FROM) * ENTRY_BYTES
   )
     return null;
   const producers = new Producers();
-  for (const one of decodeVersioned(ProducerSnapshot, bytes, "refuse").producerEntries) {
-    const { producerId, epoch, coordinatorEpoch, lastSequence, offsetDelta } = one;
-    const timestampMs = Number(one.timestamp);
-    const openSince = Number(one.currentTxnFirstOffset);
-    const last: CachedBatch = { lastSequence, offsetDelta, lastOffset: Number(one.lastOffset), timestampMs };
-    producers.restore(producerId, {
-      epoch,
-      coordinatorEpoch,
-      lastTimestampMs: timestampMs,
+  for (let at = ENTRIES_AT; at < bytes.length; at += ENTRY_BYTES) {
+    const openSince = getLong(view, at + ENTRY.openSince);
+    const last = {
+      lastSequence: view.getInt32(at + ENTRY.sequence),
+      offsetDelta: view.getInt32(at + ENTRY.delta),
+      lastOffset: getLong(view, at + ENTRY.offset),
+      timestampMs: getLong(view, at + ENTRY.timestamp),
+    };
+    producers.restore(view.getBigInt64(at), {
+      epoch: view.getInt16(at + ENTRY.epoch),
+      coordinatorEpoch: view.getInt32(at + ENTRY.coordinatorEpoch),
+      lastTimestampMs: last.timestampMs,
       usedMs: nowMs,
       openSince: openSince < 0 ? null : openSince,
       batches: last.lastOffset < 0 ? [] : [last],
     });
+    yield;
   }
   return producers;
 }
 
-const BATCH_BYTES = 24;
-const ENDED_BYTES = 16;
-
-/** The cached batches, which do not fit into Kafka's snapshot. */
-export function encodeBatches(producers: Producers): Buffer {
-  const parts: Buffer[] = [];
-  let count = 0;
-  for (const [id, producer] of producers.entries()) {
-    if (producer.batches.length === 0) continue;
-    count++;
-    const entry = Buffer.alloc(9 + producer.batches.length * BATCH_BYTES);
-    entry.writeBigInt64BE(id, 0);
-    entry.writeUInt8(producer.batches.length, 8);
-    producer.batches.forEach((batch, i) => {
-      const at = 9 + i * BATCH_BYTES;
-      entry.writeInt32BE(batch.lastSequence, at);
-      entry.writeInt32BE(batch.offsetDelta, at + 4);
-      entry.writeBigInt64BE(BigInt(batch.lastOffset), at + 8);
-      entry.writeBigInt64BE(BigInt(batch.timestampMs), at + 16);
-    });
-    parts.push(entry);
+function* readDetails(producers: Producers, bytes: Uint8Array): Steps<boolean> {
+  const view = viewOf(bytes);
+  if (bytes.length < BATCHES_AT || view.getUint32(0) !== crc32c(bytes.subarray(4))) return false;
+  const { table } = producers;
+  let at = BATCHES_AT;
+  let previousRow = -1;
+  /** A crash while a snapshot is rewritten can leave two files that list the producers differently. */
+  let isSameOrder = true;
+  for (let left = view.getInt32(4); left > 0; left--) {
+    if (at + BATCHES_HEAD_BYTES > bytes.length) return false;
+    const row = table.rows.get(producerKey(view.getBigInt64(at)));
+    const count = view.getUint8(at + 8);
+    at += BATCHES_HEAD_BYTES;
+    if (row === undefined || count === 0 || count > CACHED_BATCHES || at + count * BATCH_BYTES > bytes.length)
+      return false;
+    const lastOffset = getLong(view, at + (count - 1) * BATCH_BYTES + BATCH.offset);
+    if (lastOffset !== table.lastOffset(row)) return false;
+    table.page(row).setUint8(table.position(row) + ROW.batchCount, count);
+    copyWords(view, at, table.page(row), table.position(row) + ROW.batches, count * BATCH_BYTES);
+    at += count * BATCH_BYTES;
+    isSameOrder &&= row > previousRow;
+    previousRow = row;
+    yield;
   }
-  const head = Buffer.alloc(8);
-  head.writeInt32BE(count, 4);
-  const whole = Buffer.concat([head, ...parts, encodeEnded(producers.transactions.ended)]);
-  whole.writeUInt32BE(crc32c(whole.subarray(4)), 0);
-  return whole;
-}
-
-/** Nothing without any: files of versions before transactions look the same. */
-function encodeEnded(ended: readonly EndedTransaction[]): Buffer {
-  const bytes = Buffer.alloc(ended.length * ENDED_BYTES);
-  ended.forEach(({ first, marker }, i) => {
-    bytes.writeBigInt64BE(BigInt(first), i * ENDED_BYTES);
-    bytes.writeBigInt64BE(BigInt(marker), i * ENDED_BYTES + 8);
-  });
-  return bytes;
-}
-
-/** Adds what `encodeBatches` saved. @returns false if the file is corrupt or of another snapshot: then neither can be used */
-export function restoreBatches(producers: Producers, bytes: Uint8Array): boolean {
-  const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.length < 8 || view.readUInt32BE(0) !== crc32c(view.subarray(4))) return false;
-  let at = 8;
-  for (let left = view.readInt32BE(4); left > 0; left--) {
-    if (at + 9 > view.length) return false;
-    const producer = producers.get(view.readBigInt64BE(at));
-    const length = view.readUInt8(at + 8);
-    at += 9;
-    if (length === 0 || length > CACHED_BATCHES || at + length * BATCH_BYTES > view.length) return false;
-    const batches: CachedBatch[] = [];
-    for (let i = 0; i < length; i++, at += BATCH_BYTES) {
-      batches.push({
-        lastSequence: view.readInt32BE(at),
-        offsetDelta: view.readInt32BE(at + 4),
-        lastOffset: Number(view.readBigInt64BE(at + 8)),
-        timestampMs: Number(view.readBigInt64BE(at + 16)),
-      });
+  const closingAt = at + table.size * PAIR_BYTES;
+  const hasTimes = isSameOrder && closingAt + PAIR_BYTES <= bytes.length && getLong(view, closingAt + 8) === -1;
+  for (let row = 0; at + PAIR_BYTES <= bytes.length; row++, at += PAIR_BYTES) {
+    const first = getLong(view, at);
+    const second = getLong(view, at + 8);
+    if (second >= 0) producers.transactions.restoreEnded({ first, marker: second });
+    else if (hasTimes && at < closingAt && first > 0) {
+      const page = table.page(row);
+      const usedAt = table.position(row) + ROW.used;
+      setLong(page, usedAt, Math.min(first, getLong(page, usedAt)));
+      setLong(page, table.position(row) + ROW.history, -3 - second);
     }
-    if (producer === undefined || batches.at(-1)?.lastOffset !== producer.batches.at(-1)?.lastOffset) return false;
-    producer.batches = batches;
+    yield;
   }
-  for (; at + ENDED_BYTES <= view.length; at += ENDED_BYTES)
-    producers.transactions.restoreEnded({
-      first: Number(view.readBigInt64BE(at)),
-      marker: Number(view.readBigInt64BE(at + 8)),
-    });
-  return at === view.length;
+  return at === bytes.length;
 }

@@ -3,39 +3,40 @@
  * (KIP-98). Leader, follower and recovery all `apply` batches; only the leader calls `judge` first.
  */
 import { assert } from "../../../platform/base/assert.js";
+import type { Slice } from "../../../platform/world/slices.js";
+import type { World } from "../../../platform/world/world.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import type { LeaderAppend, ProducerState, TransactionEnd, VerificationGuard } from "../types.js";
+import type { LeaderAppend, LogSettings, ProducerState, TransactionEnd, VerificationGuard } from "../types.js";
 import { OpenTransactions } from "./open-transactions.js";
+import {
+  PARTITION_ENTRIES_MAX,
+  PARTITION_ENTRIES_MIN,
+  producerMemory,
+  type ProducerMemory,
+} from "./producer-memory.js";
+import {
+  CACHED_BATCHES,
+  getLong,
+  producerKey,
+  ProducerTable,
+  ROW,
+  type CachedBatch,
+  type Producer,
+} from "./producer-table.js";
 import type { AbortedTransaction, Marker } from "./transactions.js";
 import { VerificationGuards } from "./verification-guards.js";
 
-/** Five requests of a producer may be in flight. */
-export const CACHED_BATCHES = 5;
-/** A bound on memory, not a rule of the protocol: the longest unused are dropped. */
+export { CACHED_BATCHES, type CachedBatch, type Producer };
+
 /** How late a marker of an earlier coordinator may arrive, as TCP retries for so long. Only the state of its producer refuses it: it would end the next transaction. */
 const MARKER_LATE_MS = 15 * 60_000;
-const PRODUCERS_MAX = 100_000;
+/** A record's timestamp precedes its append by up to the producer's delivery timeout. */
+const DELIVERY_MS = 120_000;
+/** Above this fraction of a limit, producers that are known only from history expire by their timestamps. */
+const HISTORY_FILL = 0.4;
+/** Rows that are checked for each producer that history adds. At most about a quarter of the table is then stale. */
+const HISTORY_CHECKS = 4;
 const SEQUENCE_MAX = 0x7fffffff;
-
-export interface CachedBatch {
-  /** -1 for batches without sequences, such as a group coordinator's in a transaction. */
-  readonly lastSequence: number;
-  readonly offsetDelta: number;
-  readonly lastOffset: number;
-  readonly timestampMs: number;
-}
-
-export interface Producer {
-  epoch: number;
-  coordinatorEpoch: number;
-  lastTimestampMs: number;
-  /** When its last batch or marker arrived; for expiry. */
-  usedMs: number;
-  /** First offset of its open transaction. */
-  openSince: number | null;
-  /** Oldest first. */
-  batches: CachedBatch[];
-}
 
 export type Verdict =
   | { readonly kind: "append" }
@@ -48,38 +49,84 @@ type Refusal =
 const APPEND: Verdict = { kind: "append" };
 
 export class Producers {
-  readonly #byId = new Map<bigint, Producer>();
-  #max = PRODUCERS_MAX;
+  table = new ProducerTable();
   readonly guards = new VerificationGuards();
   readonly transactions = new OpenTransactions();
+  /** Producers that have expired since this count was reset, and may still be in the newest snapshot. */
+  expiredCount = 0;
+  #memory: ProducerMemory | null = null;
+  /** The largest timestamp so far that was not in the future. */
+  #logTimeMs = 0;
+  #historyRow = 0;
 
   get size(): number {
-    return this.#byId.size;
+    return this.table.size;
   }
 
-  entries(): IterableIterator<[bigint, Producer]> {
-    return this.#byId.entries();
+  /** Counts this state in the broker's memory, until `release`. Nothing may change it before this resolves. */
+  async track(world: World): Promise<void> {
+    const memory = (this.#memory = this.guards.total = producerMemory(world));
+    await world.slices.forEach("loading producers", this.table.rows.keys(), (key) => memory.count(key, 1));
   }
 
-  *describe(): Iterable<ProducerState> {
-    for (const [producerId, { epoch, batches, lastTimestampMs, coordinatorEpoch, openSince }] of this.#byId)
-      yield {
-        producerId,
-        producerEpoch: epoch,
-        lastSequence: batches.at(-1)?.lastSequence ?? -1,
-        lastTimestampMs,
-        coordinatorEpoch,
-        openSince,
-      };
+  /** Frees the producers of a log that is closed. Open transactions still hold back its last readers. */
+  release(): void {
+    const { rows } = this.table;
+    const memory = this.#memory;
+    this.table = new ProducerTable();
+    this.guards.clear();
+    if (memory === null || rows.size === 0) return;
+    const { world } = memory;
+    const name = "releasing producers";
+    world.own(
+      world.slices.forEach(name, rows.keys(), (key) => memory.count(key, -1)),
+      name,
+    );
   }
 
+  *entries(): IterableIterator<[bigint, Producer]> {
+    const { table } = this;
+    for (const [key, row] of table.rows) yield [BigInt(key), table.read(row)];
+  }
+
+  /** @param max beyond this number, only the newest rows and all producers with an open transaction are described */
+  *describe(max = Infinity): Iterable<ProducerState> {
+    const { table } = this;
+    const firstRow = Math.max(0, table.size - max);
+    for (const id of firstRow === 0 ? [] : this.transactions.producerIds) {
+      const row = table.rows.get(producerKey(id)) ?? Infinity;
+      if (row < firstRow) yield describeRow(table, row);
+    }
+    for (let row = firstRow; row < table.size; row++) yield describeRow(table, row);
+  }
+
+  has(id: bigint): boolean {
+    return this.table.rows.has(producerKey(id));
+  }
+
+  /** A copy of the producer's state. */
   get(id: bigint): Producer | undefined {
-    return this.#byId.get(id);
+    return this.table.get(producerKey(id));
+  }
+
+  set(id: bigint, producer: Producer): void {
+    const { size } = this;
+    const key = producerKey(id);
+    this.table.set(key, producer);
+    if (this.size > size) this.#memory?.count(key, 1);
   }
 
   restore(id: bigint, producer: Producer): void {
-    this.#byId.set(id, producer);
+    this.set(id, producer);
+    this.#advanceLogTime(producer.lastTimestampMs, producer.usedMs);
     if (producer.openSince !== null) this.transactions.open(id, producer.openSince);
+  }
+
+  /** Producers that have written nothing from `since` on may continue with any sequence. */
+  forgetSequences(since: number): void {
+    const { table } = this;
+    for (let row = 0; row < table.size; row++)
+      if (table.lastOffset(row) < since) table.page(row).setUint8(table.position(row) + ROW.batchCount, 0);
   }
 
   /**
@@ -91,7 +138,7 @@ export class Producers {
    */
   judge(header: BatchHeader, { origin, guard = null, refused = null }: Omit<LeaderAppend, "epoch" | "nowMs">): Verdict {
     if (header.producerId < 0n) return APPEND;
-    const known = this.#byId.get(header.producerId);
+    const known = this.get(header.producerId);
     if (origin === "coordinator") return this.#judgeTransaction(header, known, guard);
     if (known === undefined || (known.epoch === header.producerEpoch && known.batches.length === 0)) {
       const verdict = this.#judgeTransaction(header, known, guard);
@@ -153,13 +200,13 @@ export class Producers {
   }
 
   isInTransaction(producerId: bigint, producerEpoch: number): boolean {
-    const known = this.#byId.get(producerId);
+    const known = this.get(producerId);
     return known !== undefined && known.openSince !== null && known.epoch === producerEpoch;
   }
 
   /** Whether this marker may be appended. */
   judgeEnd(end: TransactionEnd): Verdict {
-    const known = this.#byId.get(end.producerId);
+    const known = this.get(end.producerId);
     if (known === undefined) return APPEND;
     const { producerId, producerEpoch, coordinatorEpoch } = end;
     if (coordinatorEpoch < known.coordinatorEpoch)
@@ -179,11 +226,27 @@ export class Producers {
   /**
    * Updates the state by a batch that is in the log. Refuses nothing.
    * @param marker of a control batch that ends a transaction, else null
+   * @param history set if the leader may have accepted the batch long ago
    * @returns the aborted transaction that its marker closes, for the index of aborted transactions
    */
-  apply(header: BatchHeader, marker: Marker | null, nowMs: number): AbortedTransaction | null {
+  apply(
+    header: BatchHeader,
+    marker: Marker | null,
+    nowMs: number,
+    history: Pick<LogSettings, "producerExpirationMs"> | null = null,
+  ): AbortedTransaction | null {
     if (header.producerId < 0n || (header.control && marker === null)) return null;
-    const known = this.#byId.get(header.producerId) ?? this.#add(header.producerId);
+    const stored = this.get(header.producerId);
+    if (stored === undefined && history !== null) this.#expireHistory(nowMs, history.producerExpirationMs);
+    const known = stored ?? newProducer();
+    this.#advanceLogTime(header.maxTimestamp, nowMs);
+    known.historyMs = history === null ? -1 : this.#logTimeMs;
+    const aborted = this.#update(known, header, marker, nowMs);
+    this.set(header.producerId, known);
+    return aborted;
+  }
+
+  #update(known: Producer, header: BatchHeader, marker: Marker | null, nowMs: number): AbortedTransaction | null {
     if (header.producerEpoch !== known.epoch) {
       known.epoch = header.producerEpoch;
       known.batches = [];
@@ -216,42 +279,80 @@ export class Producers {
 
   /** Drops producers that sent nothing for `expirationMs` and have no open transaction. Those that had one stay until no marker of it can be under way. */
   expire(nowMs: number, expirationMs: number): void {
-    for (const [id, { openSince, usedMs, coordinatorEpoch }] of this.#byId) {
-      const keptMs = coordinatorEpoch < 0 ? expirationMs : Math.max(expirationMs, MARKER_LATE_MS);
-      if (openSince === null && nowMs - usedMs >= keptMs) this.#byId.delete(id);
+    for (let row = this.size - 1; row >= 0; row--) this.#expireRow(row, nowMs, expirationMs);
+    this.guards.expire(nowMs);
+  }
+
+  async expireInSlices(slice: Slice, nowMs: number, expirationMs: number): Promise<void> {
+    for (let row = this.size - 1; row >= 0; row = Math.min(row, this.size) - 1) {
+      this.#expireRow(row, nowMs, expirationMs);
+      if (slice.isOver()) await slice.next();
     }
     this.guards.expire(nowMs);
-    this.#max = PRODUCERS_MAX;
   }
 
   clear(): void {
-    this.#byId.clear();
-    this.guards.clear();
+    this.release();
     this.transactions.clear();
+    this.#logTimeMs = 0;
   }
 
-  #add(id: bigint): Producer {
-    if (this.#byId.size >= this.#max) this.#makeRoom();
-    const producer: Producer = {
-      epoch: -1,
-      coordinatorEpoch: -1,
-      lastTimestampMs: -1,
-      usedMs: 0,
-      openSince: null,
-      batches: [],
-    };
-    this.#byId.set(id, producer);
-    return producer;
+  #advanceLogTime(timestampMs: number, nowMs: number): void {
+    if (timestampMs > this.#logTimeMs && timestampMs <= nowMs + DELIVERY_MS) this.#logTimeMs = timestampMs;
   }
 
-  /** Drops the longest unused sixteenth at once, so that it is seldom done. Producers with an open transaction stay, and raise the bound. */
-  #makeRoom(): void {
-    const idle = [...this.#byId]
-      .filter(([, producer]) => producer.openSince === null)
-      .sort(([, a], [, b]) => a.usedMs - b.usedMs);
-    for (const [id] of idle.slice(0, PRODUCERS_MAX / 16)) this.#byId.delete(id);
-    this.#max = Math.max(PRODUCERS_MAX, this.#byId.size + PRODUCERS_MAX / 16);
+  /**
+   * A log has every producer of its retention period, and the leader only those of the last day. The log does not say
+   * when a batch arrived, so a replica that runs short of memory while it replays history uses timestamps, as Kafka
+   * always does. Using the log's largest timestamp protects a producer that writes old records among current ones.
+   */
+  #expireHistory(nowMs: number, expirationMs: number): void {
+    for (let i = 0; i < HISTORY_CHECKS && this.#isCrowded(); i++) {
+      this.#historyRow = (Math.min(this.#historyRow, this.size) || this.size) - 1;
+      this.#expireRow(this.#historyRow, nowMs, expirationMs);
+    }
   }
+
+  #isCrowded(): boolean {
+    if (this.size <= PARTITION_ENTRIES_MIN || this.#memory === null) return false;
+    const { usedBytes, limitBytes } = this.#memory.share;
+    return Math.max(usedBytes / limitBytes, this.size / PARTITION_ENTRIES_MAX) > HISTORY_FILL;
+  }
+
+  #expireRow(row: number, nowMs: number, expirationMs: number): void {
+    const { table } = this;
+    const page = table.page(row);
+    const at = table.position(row);
+    if (getLong(page, at + ROW.openSince) >= 0) return;
+    const keptMs = page.getInt32(at + ROW.coordinatorEpoch) < 0 ? expirationMs : Math.max(expirationMs, MARKER_LATE_MS);
+    if (nowMs - getLong(page, at + ROW.used) < keptMs) {
+      const historyMs = getLong(page, at + ROW.history);
+      if (historyMs < 0 || nowMs - historyMs < keptMs + DELIVERY_MS || !this.#isCrowded()) return;
+      this.#memory?.noteExpiredByTimestamp();
+    }
+    this.#memory?.count(table.keyAt(row), -1);
+    table.delete(row);
+    this.expiredCount++;
+  }
+}
+
+function newProducer(): Producer {
+  return {
+    epoch: -1,
+    coordinatorEpoch: -1,
+    lastTimestampMs: -1,
+    usedMs: 0,
+    historyMs: -1,
+    openSince: null,
+    batches: [],
+  };
+}
+
+function describeRow(table: ProducerTable, row: number): ProducerState {
+  const { epoch: producerEpoch, batches, lastTimestampMs, coordinatorEpoch, openSince } = table.read(row);
+  const producerId = BigInt(table.keyAt(row));
+  const lastSequence = batches.at(-1)?.lastSequence ?? -1;
+  return { producerId, producerEpoch, lastSequence, lastTimestampMs, coordinatorEpoch, openSince };
 }
 
 /** Sequences wrap from 2147483647 to 0. */

@@ -1,12 +1,16 @@
 /** Producers whose transactions are being verified with their coordinator, so that a response that comes after the transaction's end is ignored (KIP-890). */
 import type { VerificationGuard, VerifiedProducer } from "../types.js";
 
-/** Pending verifications. Beyond it the oldest is dropped, and its producer has to retry. */
+/** Pending verifications of a broker. Beyond it a partition drops its oldest, which is then verified again. */
 const GUARDS_MAX = 10_000;
+/** A partition keeps this many, however many the others have. */
+const PARTITION_GUARDS_MIN = 16;
 /** A refused producer may never retry. */
 const KEPT_MS = 10 * 60_000;
 
 export class VerificationGuards {
+  /** Counts the guards of all partitions. */
+  total = { guards: 0 };
   /** Oldest first. */
   readonly #byProducer = new Map<bigint, { readonly guard: VerificationGuard; sinceMs: number }>();
 
@@ -18,11 +22,13 @@ export class VerificationGuards {
       before.sinceMs = nowMs;
       return before.guard;
     }
-    this.#byProducer.delete(producerId); // reinserted as the newest
-    const [longest] = this.#byProducer.size < GUARDS_MAX ? [] : this.#byProducer.keys();
-    if (longest !== undefined) this.#byProducer.delete(longest);
+    this.end(producerId); // reinserted as the newest
+    const fits = this.total.guards < GUARDS_MAX || this.#byProducer.size < PARTITION_GUARDS_MIN;
+    const [longest] = fits ? [] : this.#byProducer.keys();
+    if (longest !== undefined) this.end(longest);
     const guard: VerificationGuard = { kind: "guard", ...producer };
     this.#byProducer.set(producerId, { guard, sinceMs: nowMs });
+    this.total.guards++;
     return guard;
   }
 
@@ -32,7 +38,7 @@ export class VerificationGuards {
 
   /** The transaction has begun here: its next batches need no guard. */
   end(producerId: bigint): void {
-    this.#byProducer.delete(producerId);
+    if (this.#byProducer.delete(producerId)) this.total.guards--;
   }
 
   /**
@@ -43,14 +49,15 @@ export class VerificationGuards {
     const guard = this.#byProducer.get(producerId)?.guard;
     if (guard === undefined) return;
     const endedEpoch = epochRises ? producerEpoch - 1 : producerEpoch;
-    if (guard.producerEpoch <= endedEpoch) this.#byProducer.delete(producerId);
+    if (guard.producerEpoch <= endedEpoch) this.end(producerId);
   }
 
   expire(nowMs: number): void {
-    for (const [id, { sinceMs }] of this.#byProducer) if (nowMs - sinceMs >= KEPT_MS) this.#byProducer.delete(id);
+    for (const [id, { sinceMs }] of this.#byProducer) if (nowMs - sinceMs >= KEPT_MS) this.end(id);
   }
 
   clear(): void {
+    this.total.guards -= this.#byProducer.size;
     this.#byProducer.clear();
   }
 }

@@ -178,7 +178,8 @@ export class LogScan {
     if (header.leaderEpoch > epochs.last) epochs.assign(header.leaderEpoch, header.baseOffset);
     if (header.producerId < 0n) return;
     const marker = header.control ? readMarker(bytes, at, header.bytes) : null;
-    const ended = producers.apply(header, marker, this.options.nowMs);
+    const history = header.lastOffset < (this.options.recoveryPoint ?? Infinity) ? this.options.settings : null;
+    const ended = producers.apply(header, marker, this.options.nowMs, history);
     if (ended !== null) aborted.push(ended);
   }
 }

@@ -1,10 +1,9 @@
 /**
  * Restores in-memory state from files: a segment's indexes, the producers at an offset, and the aborted transactions.
  */
-import type { Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { OffsetIndex } from "../read/offset-index.js";
-import { decodeSnapshot, restoreBatches } from "../producers/producer-snapshot.js";
+import { readProducers } from "../producers/producer-snapshot.js";
 import { Producers } from "../producers/producer-state.js";
 import type { HeaderWalk } from "../read/header-walk.js";
 import { OrderedWalk } from "../read/ordered-walk.js";
@@ -65,17 +64,21 @@ export function resumeSegment(
  * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file,
  * and with the last batch alone, retries of the four before it would be refused: then the log itself is read.
  */
-export function loadSnapshot(
-  disk: Disk,
+export async function loadSnapshot(
+  { disk, world }: DirectoryServices,
   folder: string,
   offsets: readonly number[],
   nowMs: number,
-): { readonly offset: number; readonly producers: Producers } | null {
+): Promise<{ readonly offset: number; readonly producers: Producers } | null> {
+  const slice = world.slices.task("loading producers");
   for (const at of [...offsets].sort((a, b) => b - a)) {
     const bytes = readSmallFile(disk, `${folder}/${segmentName(at, "snapshot")}`);
     const batches = readSmallFile(disk, `${folder}/${segmentName(at, "producers")}`);
-    const producers = bytes === null || batches === null ? null : decodeSnapshot(bytes, nowMs);
-    if (producers !== null && batches !== null && restoreBatches(producers, batches)) return { offset: at, producers };
+    if (bytes === null || batches === null) continue;
+    const steps = readProducers(bytes, batches, nowMs);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) if (slice.isOver()) await slice.next();
+    if (step.value !== null) return { offset: at, producers: step.value };
   }
   return null;
 }
@@ -85,6 +88,7 @@ export interface ProducersAt {
   readonly snapshots: readonly number[];
   readonly segments: readonly Segment[];
   readonly indexIntervalBytes: number;
+  readonly producerExpirationMs: number;
   readonly upTo: number;
   readonly nowMs: number;
 }
@@ -93,22 +97,32 @@ export interface ProducersAt {
 export async function rebuildProducers(services: DirectoryServices, at: ProducersAt): Promise<Producers> {
   const first = at.segments[0]?.base ?? 0;
   const usable = at.snapshots.filter((snapshot) => snapshot >= first && snapshot <= at.upTo);
-  const { offset, producers } = loadSnapshot(services.disk, at.folder, usable, at.nowMs) ?? {
+  const { offset, producers } = (await loadSnapshot(services, at.folder, usable, at.nowMs)) ?? {
     offset: first,
     producers: new Producers(),
   };
+  await producers.track(services.world);
+  try {
+    await replayProducers(services, at, offset, producers);
+  } catch (error) {
+    producers.release();
+    throw error;
+  }
+  return producers;
+}
+
+async function replayProducers(services: DirectoryServices, at: ProducersAt, offset: number, producers: Producers) {
   for (const segment of at.segments) {
     if (segment.next <= offset || segment.written === 0) continue;
     const { position } = scanStart({ services, indexIntervalBytes: at.indexIntervalBytes }, segment, offset);
     const visit: Visit = (header, _position, bytes, begin) => {
       if (header.baseOffset >= at.upTo) return false;
       if (header.baseOffset < offset || header.producerId < 0n) return true;
-      producers.apply(header, header.control ? readMarker(bytes, begin, header.bytes) : null, at.nowMs);
+      producers.apply(header, header.control ? readMarker(bytes, begin, header.bytes) : null, at.nowMs, at);
       return true;
     };
     await scanSegment(segment, services.buffers, visit, position);
   }
-  return producers;
 }
 
 // The rest recovers the index of aborted transactions (`.txnindex`).

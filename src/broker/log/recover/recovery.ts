@@ -109,6 +109,7 @@ class Recovery {
   }
 
   closeFiles(): void {
+    this.#producers.release();
     for (const { file } of this.#segments) file.retire();
   }
 
@@ -142,9 +143,10 @@ class Recovery {
     const usable = this.#folder.snapshots.filter(
       (at) => at === first || (!plan.everything && at > first && at <= trusted),
     );
-    const snapshot = loadSnapshot(this.services.disk, this.#folder.path, usable, this.options.nowMs);
+    const snapshot = await loadSnapshot(this.services, this.#folder.path, usable, this.options.nowMs);
     const from = snapshot?.offset ?? first;
     this.#producers = snapshot?.producers ?? new Producers();
+    await this.#producers.track(this.services.world);
     this.#epochs = new LeaderEpochCache(known.noted.entries);
     this.#epochs.truncateFromEnd(from);
     this.#aborted = loadAborted(this.#folder, this.#segments, from);

@@ -6,6 +6,7 @@ import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
+import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { isExpensive, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
 import { validateBatch } from "../../../protocol/records/validate-job.js";
 import type { World } from "../../../platform/world/world.js";
@@ -20,7 +21,8 @@ import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
-import { RefusedSequences } from "./refused-sequences.js";
+import { ProducerAdmission } from "./producer-admission.js";
+import { idempotentHeader, RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
 /** The least timeout: even the leader's own write takes some time, and Kafka accepts requests whose timeout is zero or negative. */
@@ -60,18 +62,20 @@ const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
   readonly #refused: RefusedSequences;
+  readonly #producers: ProducerAdmission;
   readonly #confirmed: Coalesced<boolean>;
   readonly #isolation: Isolation;
 
   constructor(
     readonly world: World,
-    readonly replicas: Pick<LocalReplicas, "findLeader">,
+    readonly replicas: Pick<LocalReplicas, "findLeader" | "all" | "count">,
     readonly waiting: Purgatory,
     readonly gate: TransactionGate,
     readonly signal: ReplicaSignal,
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination" | "schemas">,
   ) {
     this.#refused = new RefusedSequences(world.clock);
+    this.#producers = new ProducerAdmission(world, replicas, parts.coordination);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
     this.#isolation = new Isolation(world, parts.coordination, waiting);
   }
@@ -136,13 +140,25 @@ export class Appender {
 
   /** Returns a promise only if a coordinator has to be asked, which is for the first batch of a transaction in a partition. */
   #admitAll(batches: readonly Batch[], options: ProduceOptions): Admissions | Promise<Admissions> {
-    const each = batches.map(({ item: { records }, leader }) => {
+    const each = batches.map(({ item, leader }): Admission | Promise<Admission> => {
+      const { records } = item;
       if (!leader.ok || records === null || refusedOutright(leader.replica, options) !== null) return NEEDS_NO_GUARD;
+      // Verification can add the partition to the transaction, whose marker would then create the state anyway.
+      const message = this.#lacksMemory(leader.replica, item, idempotentHeader(records), options);
+      if (message !== null) return { ok: false, error: "NOT_ENOUGH_REPLICAS", message };
       return this.gate.admit(leader.replica, records, options);
     });
     return each.some((one) => isPromise(one))
       ? Promise.all(each.map((one) => Promise.resolve(one)))
       : (each as Admissions);
+  }
+
+  /** The reason goes with NOT_ENOUGH_REPLICAS, after which all clients retry the same batch at the same leader. */
+  #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, { sender }: ProduceOptions) {
+    if (sender === undefined || header === null || header.producerId < 0n) return null;
+    if (replica.log.parts.state.producers.has(header.producerId)) return null;
+    const isRetry = this.#refused.before(item, replica.topicId) !== null;
+    return this.#producers.check(replica, header, sender.memoryClient, isRetry);
   }
 
   #rules(replica: Replica, options: ProduceOptions): ProduceRules {
@@ -209,6 +225,10 @@ export class Appender {
       : (checked ?? validateProduce(item.records, this.#rules(replica, options)));
     if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
     const { batch, header } = validated;
+    const lack = this.#lacksMemory(replica, item, header, options);
+    if (lack !== null) return refused("NOT_ENOUGH_REPLICAS", lack);
+    const { producers } = replica.log.parts.state;
+    const countBefore = producers.size;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
       epoch: role.view.epoch as Replica["log"]["lastEpoch"],
@@ -222,6 +242,7 @@ export class Appender {
     if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
       return { ...refused(result.error, result.message), doubted: { replica, role } };
     if (!result.ok) return refused(result.error, result.message);
+    if (producers.size > countBefore && options.sender) this.#producers.charge(replica, options.sender.memoryClient);
     this.#isolation.onAppend(replica);
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;

@@ -14,7 +14,7 @@ export interface OpenTransaction extends Pick<
 export function* openTransactions(replicas: Iterable<Replica>): IterableIterator<OpenTransaction> {
   for (const { role, topic, partition, log, highWatermark } of replicas) {
     if (role.name !== "leader" || log.unstableFrom(highWatermark) === null) continue; // a cheap check
-    for (const producer of log.producers()) {
+    for (const producer of log.producers(0)) {
       const { openSince } = producer;
       if (openSince !== null) yield { ...producer, topic, partition, openSince };
     }

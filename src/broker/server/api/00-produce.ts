@@ -66,6 +66,7 @@ export const produce = handler("Produce", (services, request, context) => {
     knowsAbortable: context.version >= ABORTABLE_SINCE,
     addsPartitions: context.version >= ADDS_PARTITIONS_SINCE,
     internalTopics: context.clientId === ADMIN_CLIENT,
+    sender: context,
     trace: context.trace?.append ?? null,
   });
   const answer = () => {

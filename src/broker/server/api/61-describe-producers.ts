@@ -7,17 +7,22 @@
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
 
+/** A response lists this many producers. Beyond that, a partition lists only those with an open transaction. */
+export const LISTED_MAX = 20_000;
+const INCOMPLETE = `the response has reached ${LISTED_MAX} producers: some without an open transaction may be omitted`;
+
 export const describeProducers = handler("DescribeProducers", ({ replicas }, { topics }, context) => {
   const refused = (partitionIndex: number, error: ErrorName) => ({
     partitionIndex,
     errorCode: errorCode(error),
     activeProducers: [],
   });
+  let remaining = LISTED_MAX;
   const described = topics.map(({ name, partitionIndexes }) => {
     const allowed = context.may("read", "topic", name);
-    const partitions = partitionIndexes.map((partitionIndex) => {
+    const partitions = [...new Set(partitionIndexes)].map((partitionIndex) => {
       if (!allowed) return refused(partitionIndex, "TOPIC_AUTHORIZATION_FAILED");
-      const found = replicas.describeProducers({ topic: name, partition: partitionIndex });
+      const found = replicas.describeProducers({ topic: name, partition: partitionIndex }, remaining);
       if (!found.ok) return refused(partitionIndex, found.error);
       const activeProducers = found.value.map((one) => ({
         producerId: one.producerId,
@@ -27,7 +32,9 @@ export const describeProducers = handler("DescribeProducers", ({ replicas }, { t
         coordinatorEpoch: one.coordinatorEpoch,
         currentTxnStartOffset: BigInt(one.openSince ?? -1),
       }));
-      return { partitionIndex, errorCode: errorCode("NONE"), activeProducers };
+      remaining = Math.max(0, remaining - activeProducers.length);
+      const errorMessage = remaining === 0 ? INCOMPLETE : null;
+      return { partitionIndex, errorCode: errorCode("NONE"), errorMessage, activeProducers };
     });
     return { name, partitions };
   });

@@ -11,7 +11,9 @@ import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { SegmentFile } from "./segment-files.js";
 
-/** Offsets stand in for the clock: it only decides which producers are dropped from a table that is full. */
+/** With this time of last use, expiry counts from the start of the broker that loads the snapshot. */
+const UNKNOWN_MS = 0;
+
 export class ProducerReplay {
   highestId = -1n;
   #producers = new Producers();
@@ -42,8 +44,8 @@ export class ProducerReplay {
     this.#next = header.lastOffset + 1;
     if (header.producerId < 0n) return null;
     if (header.producerId > this.highestId) this.highestId = header.producerId;
-    if (!header.control) return this.#producers.apply(header, null, header.baseOffset);
-    const aborted = this.#producers.apply(header, readMarker(bytes, at, header.bytes), header.baseOffset);
+    if (!header.control) return this.#producers.apply(header, null, UNKNOWN_MS);
+    const aborted = this.#producers.apply(header, readMarker(bytes, at, header.bytes), UNKNOWN_MS);
     this.#producers.transactions.unstableFrom(this.log.highWatermark); // forgets those that hold back no reader
     return aborted;
   }
@@ -57,7 +59,7 @@ export class ProducerReplay {
     ) {
       this.#ahead.pop();
       const bytes = snapshot.base < this.#next ? null : readSmallFile(this.disk, snapshot.path);
-      const kafkas = bytes === null ? null : decodeSnapshot(bytes, snapshot.base);
+      const kafkas = bytes === null ? null : decodeSnapshot(bytes, UNKNOWN_MS);
       if (kafkas !== null) this.#adopt(kafkas);
     }
   }
@@ -73,7 +75,7 @@ export class ProducerReplay {
       if (id > this.highestId) this.highestId = id;
       const seen = this.#producers.get(id);
       if (seen?.epoch === producer.epoch && seen.batches.at(-1)?.lastOffset === producer.batches.at(-1)?.lastOffset)
-        producer.batches = seen.batches;
+        kafkas.set(id, { ...producer, batches: seen.batches });
     }
     for (const ended of this.#producers.transactions.ended) kafkas.transactions.restoreEnded(ended);
     this.#producers = kafkas;
