@@ -5,13 +5,11 @@
 import { execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { openSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { nodeSettings, writeSettings } from "../node-files.mjs";
 import { Nodes } from "./processes.mjs";
 
 const JVM = [
-  "-Xmx1G",
-  "-Xms1G",
   "-server",
   "-XX:+UseG1GC",
   "-XX:MaxGCPauseMillis=20",
@@ -21,6 +19,11 @@ const JVM = [
   "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
 ];
 
+/** The arguments of `java` for one of Kafka's main classes. */
+export function javaCommand(heapFlags, main, ...args) {
+  return [...heapFlags, ...JVM, "-cp", resolve(process.env.KAFKA_JARS ?? ".", "*"), main, ...args];
+}
+
 export class KafkaNodes extends Nodes {
   #clusterId = `K${randomBytes(16).toString("base64url").slice(1)}`;
   #formatted = new Set();
@@ -29,7 +32,7 @@ export class KafkaNodes extends Nodes {
   async launch(id) {
     const config = this.#configure(id);
     const log = openSync(join(this.data, `node-${id}.txt`), "a");
-    const java = (main, ...args) => [...JVM, "-cp", join(process.env.KAFKA_JARS ?? ".", "*"), main, ...args];
+    const java = (...args) => javaCommand(["-Xmx1G", "-Xms1G"], ...args);
     if (!this.#formatted.has(id)) {
       const format = java("kafka.tools.StorageTool", "format", "-t", this.#clusterId, "-c", config);
       execFileSync("java", format, { stdio: ["ignore", log, log] });

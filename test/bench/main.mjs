@@ -12,6 +12,7 @@ const BENCHMARKS = {
   "in-turn": "the same for builds that take turns every 300 ms",
   limits: "the limits of this machine's disk, loopback interface and one core",
   growth: "what ten times the partitions, connections, groups or bytes cost one node",
+  aged: "three nodes with a terabyte each in 512 MiB cgroups, also for Apache Kafka",
   rest: "CPU, wake-ups and memory of idle nodes",
   "full-fetches": "reading with fetch.min.bytes as large as max.partition.fetch.bytes",
   "other-clients": "kafkajs and librdkafka with their default settings, beside Apache Kafka",
@@ -63,7 +64,7 @@ if (name !== "first-start" && spawnSync("npm run -s build", { cwd: root, shell: 
   process.exit(1);
 
 const node =
-  name === "sim-speed"
+  name === "sim-speed" || name === "aged"
     ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
     : process.execPath;
 const flags = MEASURE_MEMORY.includes(name) ? ["--expose-gc"] : [];

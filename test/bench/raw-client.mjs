@@ -2,6 +2,7 @@
 import { createRequire } from "node:module";
 import net from "node:net";
 import { join } from "node:path";
+import tls from "node:tls";
 import { DIST, sleep } from "./processes.mjs";
 
 const require = createRequire(import.meta.url);
@@ -31,10 +32,11 @@ export class Link {
   #waiting = [];
   #splitter = new FrameSplitter(1 << 30);
 
-  static async to(address) {
+  static async to(address, tlsOptions) {
     const [host, port] = address.split(":");
-    const socket = net.connect({ host, port: Number(port), noDelay: true });
-    await new Promise((resolve, reject) => socket.once("connect", resolve).once("error", reject));
+    const socket = (tlsOptions ? tls : net).connect({ host, port: Number(port), noDelay: true, ...tlsOptions });
+    const connected = tlsOptions ? "secureConnect" : "connect";
+    await new Promise((resolve, reject) => socket.once(connected, resolve).on("error", reject));
     return new Link(socket);
   }
 
@@ -63,14 +65,15 @@ export class Link {
 export class RawClient {
   #links = new Map();
 
-  constructor(brokers) {
+  constructor(brokers, tlsOptions) {
+    this.tlsOptions = tlsOptions;
     this.brokers = brokers;
   }
 
   /** A connection that has ended, or never began, is made anew for the next who asks. */
   async link(address) {
     if (!this.#links.has(address)) {
-      const made = Link.to(address);
+      const made = Link.to(address, this.tlsOptions);
       this.#links.set(address, made);
       const forget = () => this.#links.get(address) === made && this.#links.delete(address);
       made.then(({ socket }) => socket.once("close", forget), forget);
@@ -191,12 +194,16 @@ export class RawClient {
   }
 
   close() {
-    for (const link of this.#links.values()) void link.then(({ socket }) => socket.destroy());
+    for (const link of this.#links.values())
+      void link.then(
+        ({ socket }) => socket.destroy(),
+        () => undefined,
+      );
   }
 }
 
 /** After the last whole batch; null where there is none. */
-function endOf(records) {
+export function endOf(records) {
   if (records === null) return null;
   const view = Buffer.from(records.buffer, records.byteOffset, records.length);
   let next = null;
