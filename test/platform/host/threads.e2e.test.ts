@@ -4,6 +4,7 @@ import * as fs from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RpcHub } from "../../../src/platform/host/rpc/hub.js";
 import { PortCarrier } from "../../../src/platform/host/rpc/port.js";
+import { poolThreads } from "../../../src/platform/host/threads/offload.js";
 import { startThread } from "../../../src/platform/host/threads/thread.js";
 import type { RpcEnd } from "../../../src/platform/world/rpc.js";
 import { later } from "../conformance/making.js";
@@ -251,4 +252,32 @@ test("all threads of a process know where a name leads once one of them was told
     `,
   );
   expect(execFileSync(process.execPath, [script], { encoding: "utf8", timeout: 20_000 })).toBe("known\n");
+});
+
+const HEAP_LIMIT_MB = `require("node:v8").getHeapStatistics().heap_size_limit / 2 ** 20 -
+  require("node:worker_threads").resourceLimits.maxYoungGenerationSizeMb`;
+
+test.each(["an argument", "NODE_OPTIONS"])("--max-old-space-size in %s does not raise a thread's limit", (place) => {
+  built.script("limit.cjs", `require("./host/threads/thread.js").threadSide().ready(${HEAP_LIMIT_MB});`);
+  built.script("limit-job.cjs", `exports.jobs = { limit: () => Buffer.from(String(${HEAP_LIMIT_MB})) };`);
+  const script = built.script(
+    "limits.cjs",
+    `(async () => {
+      const { startThread } = require("./host/threads/thread.js");
+      const { makeOffload } = require("./host/threads/offload.js");
+      const life = { keep() {}, living: (work) => work() };
+      const worker = makeOffload(life, { module: __dirname + "/limit-job.cjs" }).worker({ heapMaxMb: 80 });
+      const limits = [Buffer.from(await worker.run("limit", new Uint8Array(1), {})).toString()];
+      for (const heapMaxMb of [64, undefined, 900])
+        limits.push(await startThread({ module: __dirname + "/limit.cjs", name: "x", data: null, heapMaxMb }).started);
+      process.stdout.write(limits.join(), () => process.exit());
+    })();`,
+  );
+  const flag = "--max-old-space-size=700";
+  const [args, NODE_OPTIONS] = place === "NODE_OPTIONS" ? [[script], flag] : [[flag, script], ""];
+  expect(execFileSync(process.execPath, args, { encoding: "utf8", env: { NODE_OPTIONS } })).toBe("80,64,700,700");
+});
+
+test("a node with less than 1 GiB decompresses one large batch at a time", () => {
+  expect([512, 1023, 1024, 4096].map((mib) => poolThreads(mib * 2 ** 20))).toEqual([1, 1, 2, 2]);
 });

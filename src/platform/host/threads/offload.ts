@@ -2,12 +2,14 @@
  * Runs jobs in worker threads: pure functions over bytes, in a small pool that starts with the first job, or in a dedicated
  * thread, whose jobs share memory. In an in-process cluster, jobs run in the caller's thread, one turn of the loop later.
  */
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import { workerHere } from "../../world/worker-here.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
 import type { Life } from "../process/life.js";
+import { memoryLimits } from "../process/memory-limits.js";
 import { setImmediate } from "../real-timers.js";
+import { startWorker } from "./start-worker.js";
 
 /**
  * `{ module }`: the absolute path of a compiled CommonJS module that exports `jobs: JobTable`, loaded by each worker thread.
@@ -17,8 +19,12 @@ export type Jobs = JobTable | { readonly module: string };
 
 type RunJob = OwnWorker["run"];
 
-const THREADS = 2;
 const QUEUE_MAX_JOBS = 10_000;
+
+/** Each thread has its own heap, and holds a whole decompressed batch: 64 MiB with default settings. */
+export function poolThreads(processBytes: number): number {
+  return processBytes < 2 ** 30 ? 1 : 2;
+}
 
 export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "worker"> {
   if (isModule(jobs)) {
@@ -28,7 +34,8 @@ export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "wo
       const run: RunJob = (job, input, parameters) => life.living(() => pool.run(job, input, parameters));
       return { run, end: () => (forget(), pool.end()) };
     };
-    return { offload: begin(THREADS, false).run, worker: (limits) => begin(1, true, limits) };
+    const threads = poolThreads(memoryLimits().processBytes);
+    return { offload: begin(threads, false).run, worker: (limits) => begin(1, true, limits) };
   }
   const runWith =
     (memory: OffloadMemory): RunJob =>
@@ -115,8 +122,7 @@ class JobThreads {
 
   #start(): Worker {
     const { module, keepsMemory, limits } = this;
-    const resourceLimits = limits === undefined ? {} : { maxOldGenerationSizeMb: limits.heapMaxMb };
-    const worker = new Worker(WORKER, { eval: true, workerData: { module, keepsMemory }, resourceLimits });
+    const worker = startWorker(WORKER, { eval: true, workerData: { module, keepsMemory } }, limits?.heapMaxMb);
     worker.on("message", (outcome: Outcome) => {
       const order = this.#busy.get(worker);
       this.#busy.delete(worker);

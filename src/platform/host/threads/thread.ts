@@ -2,8 +2,9 @@
  * A role in its own thread: starts it, exchanges plain data with it, and reports its end. Streams between nodes do not go this way, but
  * through the rpc port that comes with the thread.
  */
-import { MessageChannel, type MessagePort, parentPort, Worker, workerData } from "node:worker_threads";
+import { MessageChannel, type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { isError } from "../../base/realm.js";
+import { startWorker } from "./start-worker.js";
 
 export interface RoleThread {
   /** For a PortCarrier here; the other end is `threadSide().rpcPort`. Messages wait until the thread reads them. */
@@ -60,12 +61,8 @@ export function startThread(options: {
 }): RoleThread {
   const { port1, port2 } = new MessageChannel();
   const start: StartData = { data: options.data, rpcPort: port2 };
-  const worker = new Worker(options.module, {
-    name: options.name,
-    workerData: start,
-    transferList: [port2],
-    ...(options.heapMaxMb === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: options.heapMaxMb } }),
-  });
+  const { module, name, heapMaxMb } = options;
+  const worker = startWorker(module, { name, workerData: start, transferList: [port2] }, heapMaxMb);
   const asked = new Map<
     number,
     { readonly resolve: (value: unknown) => void; readonly reject: (error: unknown) => void }
