@@ -4,8 +4,9 @@
  */
 import { gunzipSync, gzipSync } from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
-import { CODECS, type CodecName } from "./batch.js";
+import { asBuffer, CODECS, type CodecName } from "./batch.js";
 import { lz4Compress, lz4Decompress } from "./lz4.js";
+import { Scratch, unpooledBytes } from "./scratch.js";
 import { snappyCompress, snappyDecompress } from "./snappy.js";
 import { zstdCompress, zstdDecompress } from "./zstd.js";
 import { CodecError } from "./codec-support.js";
@@ -21,7 +22,7 @@ export function codecName(code: number): CodecName {
 
 interface Codec {
   compress(bytes: Uint8Array): Uint8Array;
-  decompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
+  decompress(bytes: Uint8Array, maxBytes: number, scratch?: Scratch): Uint8Array;
 }
 
 const BY_NAME: { readonly [name in CodecName]: Codec } = {
@@ -29,12 +30,30 @@ const BY_NAME: { readonly [name in CodecName]: Codec } = {
   gzip: { compress: gzip, decompress: gunzip },
   snappy: { compress: snappyCompress, decompress: snappyDecompress },
   lz4: { compress: lz4Compress, decompress: lz4Decompress },
-  zstd: { compress: zstdCompress, decompress: zstdDecompress },
+  zstd: { compress: zstdCompress, decompress: (bytes, max, scratch) => zstdDecompress(bytes, max, undefined, scratch) },
 };
 
 /** @throws CodecError "corrupt", "too-large", "unknown" */
 export function decompress(codec: CodecName, bytes: Uint8Array, limits: { readonly maxBytes: number }): Uint8Array {
   return BY_NAME[codec].decompress(bytes, limits.maxBytes);
+}
+
+/**
+ * Like `decompress`, without leaving garbage. `read` must keep no view of its argument, and not call this function.
+ * @throws CodecError
+ */
+export function withDecompressed<Result>(
+  codec: CodecName,
+  bytes: Uint8Array,
+  maxBytes: number,
+  read: (plain: Uint8Array) => Result,
+): Result {
+  const scratch = new Scratch(maxBytes);
+  try {
+    return read(BY_NAME[codec].decompress(bytes, maxBytes, scratch));
+  } finally {
+    scratch.release();
+  }
 }
 
 export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
@@ -43,9 +62,15 @@ export function compress(codec: CodecName, bytes: Uint8Array): Uint8Array {
 
 // Node's zlib does gzip. Concatenated members are one stream, as in RFC 1952.
 
-function gunzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
+function gunzip(bytes: Uint8Array, maxBytes: number, scratch?: Scratch): Uint8Array {
+  const maxOutputLength = Math.max(1, maxBytes);
   try {
-    return gunzipSync(bytes, { maxOutputLength: Math.max(1, maxBytes) });
+    if (scratch === undefined) return gunzipSync(bytes, { maxOutputLength });
+    // The trailer has the size of the last member. One chunk with a spare byte saves zlib from joining several.
+    const claimed = bytes.length < 4 ? 0 : asBuffer(bytes).readUInt32LE(bytes.length - 4);
+    const chunkSize = Math.max(unpooledBytes(), Math.min(claimed, maxBytes) + 1);
+    scratch.adopt(gunzipSync(bytes, { maxOutputLength, chunkSize }));
+    return scratch.bytes;
   } catch (error) {
     const large = isErrorNamed(error, "RangeError");
     throw new CodecError(

@@ -10,12 +10,13 @@ const COPY_FROM_BYTES = 48;
  *
  * @param limit bytes that the block may decompress to
  * @param over  the error for more
+ * @param into  space for `limit` bytes, instead of a new buffer
  * @throws CodecError "corrupt"
  */
-export function decodeBlock(input: Buffer, limit: number, over: () => CodecError): Uint8Array {
+export function decodeBlock(input: Buffer, limit: number, over: () => CodecError, into?: Buffer): Uint8Array {
   const damaged = () => new CodecError("corrupt", "corrupt lz4 block");
   const end = input.length;
-  let out = Buffer.allocUnsafe(Math.min(limit, end * 4));
+  let out = into ?? Buffer.allocUnsafe(Math.min(limit, end * 4));
   let to = 0;
   let at = 0;
   const grow = (needed: number) => {

@@ -6,6 +6,7 @@ import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
+import { Scratch } from "./scratch.js";
 
 const MAGIC = 0x184d2204;
 const BLOCK_BYTES = 64 * 1024;
@@ -53,7 +54,12 @@ export const nativeLz4 = lazy((): Lz4Blocks | null => {
 
 const best = lazy((): Lz4Blocks => nativeLz4() ?? plainLz4);
 
-export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Blocks = best()): Uint8Array {
+/** @param blocks a decoder, or the memory to decode into, which only the decoder in JavaScript can do */
+export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Blocks | Scratch = best()): Uint8Array {
+  const decode: Lz4Blocks["decompress"] = (block, limit, over) =>
+    blocks instanceof Scratch
+      ? decodeBlock(block, limit, over, blocks.reserve(limit))
+      : blocks.decompress(block, limit, over);
   const input = asBuffer(bytes);
   const out: Uint8Array[] = [];
   let total = 0;
@@ -90,23 +96,23 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Bl
         if (xxh32(block) !== input.readUInt32LE(at)) throw new CodecError("corrupt", "lz4 block with a wrong checksum");
         at += 4;
       }
-      const plain =
-        word >= 0x80000000
-          ? block
-          : blocks.decompress(
-              block,
-              Math.min(maxBlock, maxBytes - total),
-              maxBlock <= maxBytes - total ? overBlock : tooLarge,
-            );
+      const limit = Math.min(maxBlock, maxBytes - total);
+      const over = limit === maxBlock ? overBlock : tooLarge;
+      const isStored = word >= 0x80000000;
+      const plain = isStored ? block : decode(block, limit, over);
       total += plain.length;
       if (total > maxBytes) throw tooLarge();
-      if (plain.length > 0) out.push(plain);
+      if (!(blocks instanceof Scratch)) {
+        if (plain.length > 0) out.push(plain);
+      } else if (isStored) blocks.append(plain);
+      else blocks.advance(plain.length);
     }
     if ((flags & 4) !== 0) {
       need(4);
       at += 4;
     }
   } while (at < input.length);
+  if (blocks instanceof Scratch) return blocks.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
 }
 

@@ -5,7 +5,7 @@
  *   length | attributes | timestamp delta | offset delta | key length | key | value length | value | header count | { key length | key | value length | value } …
  */
 import { asBuffer, HEADER_BYTES, readBatchHeader, type BatchHeader } from "./batch.js";
-import { codecName, decompress } from "./codecs.js";
+import { codecName, decompress, withDecompressed } from "./codecs.js";
 
 /** The section is not exactly `recordCount` well-formed records. `index` is the record's index in the batch. */
 export class RecordFault extends Error {
@@ -188,6 +188,17 @@ export class RecordCursor {
 export function recordsSection(batch: Uint8Array, header: BatchHeader, maxBytes = DECOMPRESSED_MAX_BYTES): Uint8Array {
   const section = asBuffer(batch).subarray(HEADER_BYTES, header.bytes);
   return header.codec === 0 ? section : decompress(codecName(header.codec), section, { maxBytes });
+}
+
+/** Lends the decompressed records section to `read`, which must keep no view of it. @throws CodecError */
+export function withRecordsSection<Result>(
+  batch: Uint8Array,
+  header: BatchHeader,
+  maxBytes: number,
+  read: (section: Uint8Array) => Result,
+): Result {
+  const section = asBuffer(batch).subarray(HEADER_BYTES, header.bytes);
+  return header.codec === 0 ? read(section) : withDecompressed(codecName(header.codec), section, maxBytes, read);
 }
 
 /** The records of one batch, created lazily. @throws RecordFault, CodecError */

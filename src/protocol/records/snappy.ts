@@ -5,6 +5,7 @@
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
+import { Scratch } from "./scratch.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
@@ -38,10 +39,11 @@ export const plainSnappy = lazy((): SnappyBlocks => {
   return { compress: (b) => plain.compress(b), decompress: decodeBlock };
 });
 
+/** @param blocks a decoder, or the memory to decode into, which only the decoder in JavaScript can do */
 export function snappyDecompress(
   bytes: Uint8Array,
   maxBytes: number,
-  blocks: SnappyBlocks = nativeSnappy() ?? plainSnappy(),
+  blocks: SnappyBlocks | Scratch = nativeSnappy() ?? plainSnappy(),
 ): Uint8Array {
   const input = asBuffer(bytes);
   if (input.length < MAGIC.length || !input.subarray(0, MAGIC.length).equals(MAGIC))
@@ -57,20 +59,24 @@ export function snappyDecompress(
     if (size < 0 || size > input.length - at) throw new CodecError("corrupt", "incomplete snappy chunk");
     const plain = block(input.subarray(at, at + size), maxBytes - total, blocks);
     total += plain.length;
-    if (plain.length > 0) out.push(plain);
+    if (plain.length > 0 && !(blocks instanceof Scratch)) out.push(plain);
     at += size;
   }
+  if (blocks instanceof Scratch) return blocks.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
 }
 
 /** Checks the length that a block claims before it allocates memory for it. */
-function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks): Uint8Array {
+function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks | Scratch): Uint8Array {
   const { claimed } = readLength(input);
   if (claimed > maxBytes)
     throw new CodecError("too-large", `more than the ${maxBytes} bytes that are allowed when decompressed`);
   if (claimed > input.length * 64) throw new CodecError("corrupt", "snappy block claims an impossible length"); // 64 bytes take at least 2
   try {
-    return blocks.decompress(input);
+    if (!(blocks instanceof Scratch)) return blocks.decompress(input);
+    const plain = decodeBlock(input, blocks.reserve(claimed));
+    blocks.advance(claimed);
+    return plain;
   } catch (error) {
     throw new CodecError("corrupt", "corrupt snappy block", { cause: error });
   }
@@ -88,10 +94,10 @@ function readLength(input: Buffer): { readonly claimed: number; readonly at: num
 }
 
 /** Literals and copies, each with bounds checks. The caller has checked the claimed length. */
-function decodeBlock(input: Buffer): Uint8Array {
+function decodeBlock(input: Buffer, into?: Buffer): Uint8Array {
   const damaged = () => new CodecError("corrupt", "corrupt snappy block");
   const { claimed, at: start } = readLength(input);
-  const out = Buffer.allocUnsafe(claimed);
+  const out = into ?? Buffer.allocUnsafe(claimed);
   let at = start;
   let to = 0;
   while (at < input.length) {
@@ -114,7 +120,8 @@ function decodeBlock(input: Buffer): Uint8Array {
     }
     const width = kind === 3 ? 4 : kind;
     if (width > input.length - at) throw damaged();
-    let back = input.readUIntLE(at, width);
+    let back = width === 4 ? input.readUInt32LE(at) : (input[at] as number);
+    if (width === 2) back |= (input[at + 1] as number) << 8;
     at += width;
     if (kind === 1) {
       bytes = ((tag >> 2) & 7) + 4;

@@ -7,8 +7,8 @@ import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { CODECS, HEADER_BYTES, isIntact, readBatchHeader, splitBatches, type BatchHeader } from "./batch.js";
 import { CodecError, initCodecs } from "./codecs.js";
 import { packOutput, unpackOutput } from "./job-output.js";
-import { RecordCursor, RecordFault, recordsSection } from "./record.js";
-import { decompressedMaxBytes, OFFLOAD_FROM_BYTES } from "./validate.js";
+import { RecordCursor, RecordFault, withRecordsSection } from "./record.js";
+import { decompressedMaxBytes, decompressionMemoryBytes, needsCodec, OFFLOAD_FROM_BYTES } from "./validate.js";
 
 /** The name under which app/ registers `validateCopiedJob`. */
 export const VALIDATE_COPIED_JOB = "validate-copied";
@@ -18,23 +18,27 @@ export interface CopyRefusal {
   readonly message: string;
 }
 
-/** Checks few bytes here, and many in a worker thread. @returns null if all batches may be appended */
+/** Checks a few uncompressed bytes here, and all else in a worker thread. @returns null if all batches may be appended */
 export async function validateCopied(
-  world: Pick<World, "offload">,
+  world: Pick<World, "offload" | "memoryBudget">,
   bytes: Uint8Array,
   maxMessageBytes: number,
 ): Promise<CopyRefusal | null> {
-  if (bytes.length <= OFFLOAD_FROM_BYTES) return checkCopied(bytes, maxMessageBytes);
-  const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes });
+  const isCompressed = () => splitBatches(bytes).spans.some(({ position }) => needsCodec(bytes.subarray(position)));
+  if (bytes.length <= OFFLOAD_FROM_BYTES && !isCompressed()) return checkCopied(bytes, maxMessageBytes);
+  const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
+  const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes, memoryBytes });
   return unpackOutput<{ readonly refusal: CopyRefusal | null }>(output).facts.refusal;
 }
 
 export async function validateCopiedJob(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
   await initCodecs();
-  return packOutput({ refusal: checkCopied(input, Number(parameters["maxMessageBytes"])) }, []);
+  const { maxMessageBytes, memoryBytes = Infinity } = parameters;
+  return packOutput({ refusal: checkCopied(input, Number(maxMessageBytes), Number(memoryBytes)) }, []);
 }
 
-export function checkCopied(bytes: Uint8Array, maxMessageBytes: number): CopyRefusal | null {
+export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBytes = Infinity): CopyRefusal | null {
+  const maxBytes = decompressedMaxBytes({ maxMessageBytes, memoryBytes });
   const { spans, end } = splitBatches(bytes);
   if (end.reason !== "end" || spans.length === 0)
     return { error: "CORRUPT_MESSAGE", message: "the records are not whole batches of format 2" };
@@ -50,7 +54,7 @@ export function checkCopied(bytes: Uint8Array, maxMessageBytes: number): CopyRef
     if (batch.length > maxMessageBytes)
       return refuse("MESSAGE_TOO_LARGE", `has ${batch.length} bytes, max.message.bytes allows ${maxMessageBytes}`);
     if (next !== null && header.baseOffset !== next) return refuse("INVALID_RECORD", `does not follow ${next - 1}`);
-    const fault = headerFault(header) ?? recordsFault(batch, header, maxMessageBytes);
+    const fault = headerFault(header) ?? recordsFault(batch, header, maxBytes);
     if (fault !== null) return refuse("INVALID_RECORD", fault);
     next = header.lastOffset + 1;
   }
@@ -72,17 +76,19 @@ function headerFault(header: BatchHeader): string | null {
   return header.recordCount === 0 && header.bytes > HEADER_BYTES ? "has bytes, but no records" : null;
 }
 
-function recordsFault(batch: Uint8Array, header: BatchHeader, maxMessageBytes: number): string | null {
+function recordsFault(batch: Uint8Array, header: BatchHeader, maxBytes: number): string | null {
   if (header.recordCount === 0) return null;
   try {
-    const section = recordsSection(batch, header, decompressedMaxBytes({ maxMessageBytes }));
-    const cursor = new RecordCursor(section, header.recordCount);
-    for (let last = -1; cursor.next(); last = cursor.offsetDelta) {
-      if (cursor.offsetDelta <= last || cursor.offsetDelta > header.lastOffsetDelta) return "has offsets out of order";
-      if (!Number.isSafeInteger(header.baseTimestamp + cursor.timestampDelta)) return "has an invalid timestamp";
-      if (header.control && !isCommit(cursor)) return "is no commit marker";
-    }
-    return null;
+    return withRecordsSection(batch, header, maxBytes, (section) => {
+      const cursor = new RecordCursor(section, header.recordCount);
+      for (let last = -1; cursor.next(); last = cursor.offsetDelta) {
+        if (cursor.offsetDelta <= last || cursor.offsetDelta > header.lastOffsetDelta)
+          return "has offsets out of order";
+        if (!Number.isSafeInteger(header.baseTimestamp + cursor.timestampDelta)) return "has an invalid timestamp";
+        if (header.control && !isCommit(cursor)) return "is no commit marker";
+      }
+      return null;
+    });
   } catch (error) {
     if (error instanceof RecordFault || error instanceof CodecError) return `cannot be read: ${error.message}`;
     throw error;

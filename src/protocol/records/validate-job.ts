@@ -2,10 +2,14 @@
  * The leader's checks as a job for a worker thread: the batch goes in, a small verdict comes out, with the re-encoded batch if there is one.
  */
 import type { OffloadParameters, World } from "../../platform/world/world.js";
+import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./codecs.js";
+import { hasManyFrames, INLINE_BYTES } from "./inline-limits.js";
 import { packOutput, unpackOutput } from "./job-output.js";
 import {
+  decompressionMemoryBytes,
   isExpensive,
+  needsCodec,
   checkProduce,
   applyVerdict,
   validateProduce,
@@ -19,6 +23,10 @@ import {
 /** The name under which app/ registers `validateJob`. */
 export const VALIDATE_JOB = "validate-produce";
 
+/** Compressing is several times slower than decompressing. */
+const INLINE_RECOMPRESSED_BYTES = INLINE_BYTES / 4;
+const BATCH_STEPS = 50;
+
 /**
  * Checks cheap batches here, and expensive ones in a worker thread.
  * @param bytes must not change until the promise settles; stamped in place
@@ -28,8 +36,36 @@ export async function validateBatch(
   bytes: Uint8Array,
   rules: ProduceRules,
 ): Promise<Validated> {
-  if (!isExpensive(bytes, rules)) return validateProduce(bytes, rules);
+  if (!needsCodec(bytes, rules)) return validateProduce(bytes, rules);
+  if (!isExpensive(bytes, rules) && !hasManyFrames(bytes)) {
+    // Only decompressing shows how much a small batch expands: the sizes in its headers are optional or unverified.
+    const memoryBytes = mayRecompress(bytes, rules) ? INLINE_RECOMPRESSED_BYTES : INLINE_BYTES;
+    const validated = validateProduce(bytes, { ...rules, memoryBytes });
+    if (validated.ok || validated.error !== "MESSAGE_TOO_LARGE") return validated;
+  }
   return applyVerdict(bytes, readVerdict(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
+}
+
+const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>
+  compression !== "producer" && compression !== CODECS[attributesAt(bytes) & 7];
+
+/**
+ * Returns `validateBatch` for the batches of one request. Small batches are checked one after the other, in slices: a
+ * request can have thousands, which would block the event loop, or overflow the queue of the worker threads.
+ */
+export function requestValidator(
+  world: Pick<World, "offload" | "slices" | "memoryBudget">,
+): (bytes: Uint8Array, rules: ProduceRules) => Promise<Validated> {
+  const slice = world.slices.task("batch validation");
+  const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
+  let previous: Promise<unknown> = Promise.resolve();
+  return (bytes, rules) => {
+    const validate = () => validateBatch(world, bytes, { ...rules, memoryBytes });
+    if (isExpensive(bytes, rules)) return validate();
+    const validated = previous.then(() => (slice.isOver(BATCH_STEPS) ? slice.next().then(validate) : validate()));
+    previous = validated;
+    return validated;
+  };
 }
 
 /** Runs in the worker thread, which has to load the codecs itself. */

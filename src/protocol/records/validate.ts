@@ -3,10 +3,12 @@
  * refused, accepted unchanged but for two header fields, or re-encoded. The checks change nothing, so they can run in
  * a worker thread (validate-job.ts); the verdict is applied in this one.
  */
+import type { MemoryLimits } from "../../platform/world/memory-shares.js";
 import type { RecordPart } from "../schemas/framing.js";
 import type { ErrorName } from "../wire/errors.js";
 import {
   asBuffer,
+  attributesAt,
   CODECS,
   HEADER_BYTES,
   isIntact,
@@ -20,7 +22,7 @@ import {
 } from "./batch.js";
 import { assembleBatch, Section, varintBytes } from "./builder.js";
 import { CodecError, compress } from "./codecs.js";
-import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, recordsSection } from "./record.js";
+import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, withRecordsSection } from "./record.js";
 import { schemaUses, type SchemaUse } from "./schema-uses.js";
 
 export interface ProduceRules {
@@ -42,6 +44,8 @@ export interface ProduceRules {
   /** confluent.key.schema.validation and confluent.value.schema.validation: each that is not null names a schema. */
   readonly keyNeedsSchema?: boolean;
   readonly valueNeedsSchema?: boolean;
+  /** The memory available for the decompressed records, if that is less than `maxMessageBytes` would allow. */
+  readonly memoryBytes?: number;
 }
 
 export interface RecordError {
@@ -80,6 +84,8 @@ export type ProduceCheck = Accepted | Refused;
 /** Decompressed records may take so many times max.message.bytes, within these limits. */
 const EXPANSION_MAX = 64;
 const DECOMPRESSED_LEAST_BYTES = 1024 * 1024;
+/** Renumbering shortens padded varints, but never shrinks a record by this factor. */
+const RENUMBER_SHRINK_MAX = 4;
 const RECORD_ERRORS_MAX = 100;
 /** Larger compressed batches are checked in a worker thread. */
 export const OFFLOAD_FROM_BYTES = 64 * 1024;
@@ -91,8 +97,13 @@ const CLIENT_ATTRIBUTES = 0b10111;
 
 /** Whether the check is expensive enough for a worker thread. */
 export function isExpensive(bytes: Uint8Array, rules?: Pick<ProduceRules, "compression">): boolean {
-  if (bytes.length <= OFFLOAD_FROM_BYTES + HEADER_BYTES) return false;
-  const codec = asBuffer(bytes).readInt16BE(21) & 7;
+  return bytes.length > OFFLOAD_FROM_BYTES + HEADER_BYTES && needsCodec(bytes, rules);
+}
+
+/** Whether the check decompresses or compresses, so that the size of the batch does not limit its cost. */
+export function needsCodec(bytes: Uint8Array, rules?: Pick<ProduceRules, "compression">): boolean {
+  if (bytes.length < HEADER_BYTES) return false;
+  const codec = attributesAt(bytes) & 7;
   return codec !== 0 || (rules !== undefined && rules.compression !== "producer" && rules.compression !== "none");
 }
 
@@ -175,31 +186,9 @@ function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
 
 function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): ProduceCheck {
   try {
-    const section = recordsSection(batch, header, decompressedMaxBytes(rules));
-    const walk = walkRecords(section, header, rules);
-    if (walk.refused !== null) return walk.refused;
-    const parts = partsWithSchema(rules);
-    const schemas = parts === null ? undefined : schemaUses(section, header.recordCount, parts);
-    const codec = rules.compression === "producer" ? header.codec : CODECS.indexOf(rules.compression);
-    const attributes = (header.attributes & CLIENT_ATTRIBUTES & ~7) | codec | (rules.logAppendTime ? 8 : 0);
-    const maxTimestamp = rules.logAppendTime ? rules.nowMs : walk.maxTimestamp;
-    if (codec === header.codec && walk.gapless) {
-      const right = attributes === header.attributes && maxTimestamp === header.maxTimestamp;
-      const stamp = right ? null : { attributes, maxTimestamp };
-      return { ok: true, bytes: batch.length, stamp, rebuilt: null, schemas };
-    }
-    const rebuilt = rebuild(section, header, {
-      codec: CODECS[codec] ?? "none",
-      gapless: walk.gapless,
-      attributes,
-      maxTimestamp,
-    });
-    if (rebuilt.length > rules.maxMessageBytes)
-      return refuse(
-        "MESSAGE_TOO_LARGE",
-        `the batch has ${rebuilt.length} bytes in the topic's compression, max.message.bytes allows ${rules.maxMessageBytes}`,
-      );
-    return { ok: true, bytes: batch.length, stamp: null, rebuilt, schemas };
+    return withRecordsSection(batch, header, decompressedMaxBytes(rules), (section) =>
+      checkSection(section, header, rules),
+    );
   } catch (error) {
     if (error instanceof RecordFault)
       return refuse("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
@@ -210,13 +199,52 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): 
   }
 }
 
+/** @throws RecordFault */
+function checkSection(section: Uint8Array, header: BatchHeader, rules: ProduceRules): ProduceCheck {
+  const walk = walkRecords(section, header, rules);
+  if (walk.refused !== null) return walk.refused;
+  const parts = partsWithSchema(rules);
+  const schemas = parts === null ? undefined : schemaUses(section, header.recordCount, parts);
+  const codec = rules.compression === "producer" ? header.codec : CODECS.indexOf(rules.compression);
+  const attributes = (header.attributes & CLIENT_ATTRIBUTES & ~7) | codec | (rules.logAppendTime ? 8 : 0);
+  const maxTimestamp = rules.logAppendTime ? rules.nowMs : walk.maxTimestamp;
+  if (codec === header.codec && walk.gapless) {
+    const right = attributes === header.attributes && maxTimestamp === header.maxTimestamp;
+    const stamp = right ? null : { attributes, maxTimestamp };
+    return { ok: true, bytes: header.bytes, stamp, rebuilt: null, schemas };
+  }
+  if (codec === 0 && section.length > RENUMBER_SHRINK_MAX * rules.maxMessageBytes)
+    return refuse(
+      "MESSAGE_TOO_LARGE",
+      `the batch has ${section.length} bytes uncompressed, max.message.bytes allows ${rules.maxMessageBytes}`,
+    );
+  const rebuilt = rebuild(section, header, {
+    codec: CODECS[codec] ?? "none",
+    gapless: walk.gapless,
+    attributes,
+    maxTimestamp,
+  });
+  if (rebuilt.length > rules.maxMessageBytes)
+    return refuse(
+      "MESSAGE_TOO_LARGE",
+      `the batch has ${rebuilt.length} bytes in the topic's compression, max.message.bytes allows ${rules.maxMessageBytes}`,
+    );
+  return { ok: true, bytes: header.bytes, stamp: null, rebuilt, schemas };
+}
+
 function partsWithSchema({ keyNeedsSchema, valueNeedsSchema }: ProduceRules): readonly RecordPart[] | null {
   if (keyNeedsSchema === true) return valueNeedsSchema === true ? ["key", "value"] : ["key"];
   return valueNeedsSchema === true ? ["value"] : null;
 }
 
-export function decompressedMaxBytes(rules: Pick<ProduceRules, "maxMessageBytes">): number {
-  return Math.max(DECOMPRESSED_LEAST_BYTES, Math.min(DECOMPRESSED_MAX_BYTES, rules.maxMessageBytes * EXPANSION_MAX));
+export function decompressedMaxBytes(rules: Pick<ProduceRules, "maxMessageBytes" | "memoryBytes">): number {
+  const allowed = Math.max(DECOMPRESSED_LEAST_BYTES, rules.maxMessageBytes * EXPANSION_MAX);
+  return Math.min(allowed, DECOMPRESSED_MAX_BYTES, rules.memoryBytes ?? Infinity);
+}
+
+/** The `memoryBytes` of a node. It only matters where max.message.bytes was raised. */
+export function decompressionMemoryBytes({ processBytes }: MemoryLimits): number {
+  return Math.floor(processBytes / 4);
 }
 
 interface Walk {

@@ -9,6 +9,7 @@ import { isErrorNamed } from "../../platform/base/realm.js";
 import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
+import { type Scratch, unpooledBytes } from "./scratch.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {
@@ -16,9 +17,10 @@ export interface Zstd {
   /**
    * One frame.
    * @param bound enough for the whole output; with `stops`, the limit
+   * @param chunkSize how much a decoder that `stops` allocates at a time
    * @throws any error; a RangeError if it stopped at the bound
    */
-  decompress(frame: Buffer, bound: number): Uint8Array;
+  decompress(frame: Buffer, bound: number, chunkSize?: number): Uint8Array;
   /** Stops at the bound by itself, even if a frame has no content size. */
   readonly stops: boolean;
 }
@@ -27,7 +29,7 @@ const LEVEL = 3;
 
 type NodeZstd = {
   zstdCompressSync?(b: Uint8Array): Buffer;
-  zstdDecompressSync?(b: Uint8Array, o: { maxOutputLength: number }): Buffer;
+  zstdDecompressSync?(b: Uint8Array, o: { maxOutputLength: number; chunkSize: number | undefined }): Buffer;
 };
 
 /** Null before Node 22.15. */
@@ -36,7 +38,7 @@ export const nodeZstd = lazy((): Zstd | null => {
   if (zstdCompressSync === undefined || zstdDecompressSync === undefined) return null;
   return {
     compress: (b) => zstdCompressSync(b),
-    decompress: (b, bound) => zstdDecompressSync(b, { maxOutputLength: Math.max(1, bound) }),
+    decompress: (b, bound, chunkSize) => zstdDecompressSync(b, { maxOutputLength: Math.max(1, bound), chunkSize }),
     stops: true,
   };
 });
@@ -89,7 +91,12 @@ export async function initZstd(): Promise<void> {
   if (typeof jest !== "undefined" || nativeZstd() === null) await initWasm();
 }
 
-export function zstdDecompress(bytes: Uint8Array, maxBytes: number, zstd: Zstd = best()): Uint8Array {
+export function zstdDecompress(
+  bytes: Uint8Array,
+  maxBytes: number,
+  zstd: Zstd = best(),
+  scratch?: Scratch,
+): Uint8Array {
   const frames = zstdFrames(bytes);
   const least = frames.reduce((sum, frame) => sum + (frame.claimed ?? 0), 0);
   const most = frames.reduce((sum, frame) => sum + (frame.claimed ?? frame.most), 0);
@@ -97,18 +104,28 @@ export function zstdDecompress(bytes: Uint8Array, maxBytes: number, zstd: Zstd =
   const out: Uint8Array[] = [];
   let total = 0;
   for (const frame of frames) {
-    const plain = decodeFrame(asBuffer(bytes).subarray(frame.at, frame.end), frame, maxBytes - total, zstd);
+    const left = maxBytes - total;
+    // One chunk with a spare byte saves the decoder from joining several.
+    const chunkSize = scratch && Math.max(unpooledBytes(), Math.min(left, frame.claimed ?? frame.most) + 1);
+    const plain = decodeFrame(asBuffer(bytes).subarray(frame.at, frame.end), frame, { left, chunkSize }, zstd);
     total += plain.length;
     if (total > maxBytes) throw tooLarge(maxBytes);
-    out.push(plain);
+    if (scratch === undefined) out.push(plain);
+    else scratch.adopt(asBuffer(plain));
   }
+  if (scratch !== undefined) return scratch.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
 }
 
-function decodeFrame(bytes: Buffer, frame: ZstdFrame, left: number, zstd: Zstd): Uint8Array {
+function decodeFrame(
+  bytes: Buffer,
+  frame: ZstdFrame,
+  { left, chunkSize }: { readonly left: number; readonly chunkSize: number | undefined },
+  zstd: Zstd,
+): Uint8Array {
   const bound = zstd.stops ? Math.min(left, frame.claimed ?? left) : (frame.claimed ?? frame.most);
   try {
-    const plain = zstd.decompress(bytes, bound);
+    const plain = zstd.decompress(bytes, bound, chunkSize);
     if (frame.claimed !== null && plain.length !== frame.claimed)
       throw new Error("the frame has another size than its header claims");
     return plain;

@@ -7,8 +7,8 @@ import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import { isExpensive, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
-import { validateBatch } from "../../../protocol/records/validate-job.js";
+import { needsCodec, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
+import { requestValidator } from "../../../protocol/records/validate-job.js";
 import type { World } from "../../../platform/world/world.js";
 import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
@@ -122,15 +122,16 @@ export class Appender {
   }
 
   /**
-   * Before anything of the request is appended, validates large compressed batches in worker threads, and asks for the
+   * Before anything of the request is appended, validates compressed batches, in slices or threads, and asks for the
    * schemas that topics demand. Other batches are validated as they are appended.
    */
   #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
+    const validate = requestValidator(this.world);
     return Promise.all(
       batches.map(async (batch) => {
         const { item, leader } = batch;
         if (item.records === null || !leader.ok || !isHeavyBatch(batch)) return null;
-        const validated = await validateBatch(this.world, item.records, this.#rules(leader.replica, options));
+        const validated = await validate(item.records, this.#rules(leader.replica, options));
         if (!validated.ok || validated.schemas === undefined) return validated;
         if (this.parts.schemas === undefined) return schemasUnchecked("this broker has no schema registry");
         return (await this.parts.schemas.verify(leader.replica.topic, validated.schemas)) ?? validated;
@@ -315,7 +316,7 @@ const needsSchemas = (rules: TopicRules) => rules.keyNeedsSchema || rules.valueN
 /** Whether its checks may have to wait. */
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
   if (records === null || !leader.ok) return false;
-  return needsSchemas(leader.replica.rules) || isExpensive(records, leader.replica.rules);
+  return needsSchemas(leader.replica.rules) || needsCodec(records, leader.replica.rules);
 }
 
 /** Refusals that do not depend on the batch. */

@@ -1,0 +1,19 @@
+/** How much of one batch the event loop decompresses. Anything more is left to a worker thread. */
+import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";
+import { CodecError } from "./codec-support.js";
+import { zstdFrames } from "./zstd-frames.js";
+
+/** Decompressing and reading this much takes a few milliseconds. */
+export const INLINE_BYTES = 1024 * 1024;
+const INLINE_FRAMES = 16;
+
+/** Each zstd frame needs a new decoder, even if it is empty. Clients write one frame. */
+export function hasManyFrames(batch: Uint8Array): boolean {
+  if (CODECS[attributesAt(batch) & 7] !== "zstd") return false;
+  try {
+    return zstdFrames(batch.subarray(HEADER_BYTES, sizeAt(batch))).length > INLINE_FRAMES;
+  } catch (error) {
+    if (error instanceof CodecError) return false; // decompression fails in the same way, before it decodes a frame
+    throw error;
+  }
+}

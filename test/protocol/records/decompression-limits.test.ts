@@ -1,0 +1,150 @@
+/** What compressed batches may cost the event loop and the node's memory. */
+import * as fc from "fast-check";
+import { beforeAll, describe, expect, test } from "vitest";
+import { commonJobs } from "../../../src/node/common-jobs.js";
+import { MemoryBudget } from "../../../src/platform/world/memory.js";
+import { Slices } from "../../../src/platform/world/slices.js";
+import type { OffloadParameters } from "../../../src/platform/world/world.js";
+import { type CodecName, HEADER_BYTES, readBatchHeader } from "../../../src/protocol/records/batch.js";
+import { assembleBatch, buildBatch } from "../../../src/protocol/records/builder.js";
+import {
+  CodecError,
+  compress,
+  decompress,
+  initCodecs,
+  withDecompressed,
+} from "../../../src/protocol/records/codecs.js";
+import { findTimestamp } from "../../../src/protocol/records/find-timestamp.js";
+import { validateCopied } from "../../../src/protocol/records/validate-copied.js";
+import { requestValidator } from "../../../src/protocol/records/validate-job.js";
+import { OFFLOAD_FROM_BYTES, type ProduceRules } from "../../../src/protocol/records/validate.js";
+
+beforeAll(initCodecs);
+
+const MIB = 2 ** 20;
+const RULES: ProduceRules = {
+  maxMessageBytes: MIB,
+  compacted: false,
+  logAppendTime: false,
+  timestampBeforeMaxMs: Infinity,
+  timestampAfterMaxMs: Infinity,
+  nowMs: 0,
+  compression: "producer",
+  zstd: true,
+  transactional: false,
+};
+
+function countingWorld(processBytes = 512 * MIB) {
+  const counts = { jobs: 0, queued: 0, queuedMax: 0, turns: 0 };
+  const nextTurn = () => new Promise<void>((resolve) => setImmediate(resolve));
+  const clock = { nowMs: () => 0, yield: () => nextTurn().then(() => void counts.turns++) };
+  return {
+    counts,
+    slices: new Slices(clock, () => undefined),
+    memoryBudget: new MemoryBudget({ processBytes, heapBytes: processBytes / 2 }),
+    async offload(name: string, input: Uint8Array, parameters: OffloadParameters) {
+      counts.jobs++;
+      counts.queuedMax = Math.max(counts.queuedMax, ++counts.queued);
+      await nextTurn();
+      counts.queued--;
+      const job = commonJobs[name];
+      if (job === undefined) throw new Error(`unknown job ${name}`);
+      return job(input, parameters, new Map());
+    },
+  };
+}
+
+/** Four records with the timestamps 0, 10, 20 and 30. */
+const zeros = (codec: CodecName, bytes: number) =>
+  buildBatch(
+    [0, 10, 20, 30].map((timestamp) => ({ key: null, value: Buffer.alloc(bytes / 4), timestamp })),
+    { codec },
+  );
+
+describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => {
+  test.each([
+    [MIB - 100, 0],
+    [MIB + 100, 1],
+  ])("a small batch that expands to %i bytes takes %i jobs to validate or search", async (bytes, jobs) => {
+    const [world, batch] = [countingWorld(), zeros(codec, bytes)];
+    expect(batch.length).toBeLessThan(OFFLOAD_FROM_BYTES);
+    expect(await requestValidator(world)(batch, RULES)).toMatchObject({ ok: true });
+    expect(world.counts.jobs).toBe(jobs);
+    expect(await findTimestamp(world, batch, { timestamp: 5, offset: 0 })).toEqual({ timestamp: 10, offset: 1 });
+    expect(await findTimestamp(world, batch, { timestamp: 5, offset: 3 })).toEqual({ timestamp: 30, offset: 3 });
+    expect(await findTimestamp(world, batch, { timestamp: 31, offset: 0 })).toBeNull();
+    expect(world.counts.jobs).toBe(4 * jobs);
+  });
+
+  test("a batch may expand to a quarter of the node's memory, whether produced or copied", async () => {
+    const world = countingWorld(8 * MIB);
+    const [below, above] = [zeros(codec, 2 * MIB - 100), zeros(codec, 2 * MIB)];
+    expect(await requestValidator(world)(below, RULES)).toMatchObject({ ok: true });
+    expect(await requestValidator(world)(above, RULES)).toMatchObject({ error: "MESSAGE_TOO_LARGE" });
+    expect(await validateCopied(world, below, MIB)).toBeNull();
+    expect(await validateCopied(world, above, MIB)).toMatchObject({ error: "INVALID_RECORD" });
+    expect(world.counts.jobs).toBe(4);
+  });
+
+  test.each([0, 100, 200_000, 6 * MIB])("%i lent bytes are right, and are reused or freed afterwards", (bytes) => {
+    const plain = Buffer.alloc(bytes, "a text of 19 bytes.");
+    const packed = compress(codec, plain);
+    const lend = () =>
+      withDecompressed(codec, packed, 64 * MIB, (lent) => {
+        expect(plain.equals(lent)).toBe(true);
+        return lent.buffer;
+      });
+    const [first, second] = [lend(), lend()];
+    if (bytes > 0 && "transfer" in ArrayBuffer.prototype) expect(first === second || first.byteLength === 0).toBe(true);
+  });
+
+  test("lending gives the result of decompress, also for joined, corrupt and oversized streams", () => {
+    const outcome = (read: () => Uint8Array) => {
+      try {
+        return Buffer.from(read()).toString("base64");
+      } catch (error) {
+        if (error instanceof CodecError) return error.code;
+        throw error;
+      }
+    };
+    const part = fc.tuple(
+      fc.oneof(fc.nat(50), fc.nat(150_000)),
+      fc.uint8Array({ minLength: 1, maxLength: 80, size: "max" }),
+    );
+    const parts = fc.array(part, { minLength: 1, maxLength: 3 });
+    const property = fc.property(parts, fc.option(fc.nat(), { freq: 2 }), fc.nat(400_000), (all, flipAt, limit) => {
+      // A stream that is both corrupt and too large may fail with either error.
+      const maxBytes = flipAt === null ? limit : 64 * MIB;
+      const packed = Buffer.concat(all.map(([bytes, fill]) => compress(codec, Buffer.alloc(bytes, fill))));
+      if (flipAt !== null) packed.writeUInt8(packed.readUInt8(flipAt % packed.length) ^ 4, flipAt % packed.length);
+      const lent = outcome(() => withDecompressed(codec, packed, maxBytes, (plain) => Buffer.from(plain)));
+      expect(lent).toBe(outcome(() => decompress(codec, packed, { maxBytes })));
+    });
+    fc.assert(property, { numRuns: 100, seed: 1 });
+  });
+});
+
+test("a request's small batches are validated in slices", async () => {
+  const [world, batch] = [countingWorld(), zeros("lz4", 40)];
+  const validate = requestValidator(world);
+  await Promise.all(Array.from({ length: 1100 }, () => validate(batch, RULES)));
+  expect(world.counts).toMatchObject({ turns: 5, jobs: 0 });
+});
+
+test("a request's small batches wait for the worker threads one at a time", async () => {
+  const [world, batch] = [countingWorld(), zeros("zstd", 2 * MIB)];
+  const validate = requestValidator(world);
+  await Promise.all(Array.from({ length: 5 }, () => validate(batch, RULES)));
+  expect(world.counts).toMatchObject({ jobs: 5, queuedMax: 1 });
+});
+
+test.each([
+  [16, 0],
+  [17, 1],
+])("a batch of %i zstd frames takes %i jobs", async (frames, jobs) => {
+  const [world, batch] = [countingWorld(), zeros("zstd", 40)];
+  const empty = Array.from({ length: frames - 1 }, () => compress("zstd", Buffer.alloc(0)));
+  const joined = assembleBatch(Buffer.concat([batch.subarray(HEADER_BYTES), ...empty]), readBatchHeader(batch));
+  expect(await requestValidator(world)(joined, RULES)).toMatchObject({ ok: true });
+  expect(world.counts.jobs).toBe(jobs);
+});
