@@ -35,6 +35,7 @@ const BENCHMARKS = {
   compaction: "compaction of a topic while a producer writes to it",
   "disk-move": "moving a partition between two folders while a producer writes to it",
   backup: "backup, verification and restore of a busy node",
+  "large-topic": "memory and broker stalls of backup, restore and copy, in cgroups",
   schemas: "the schema registry: lookups, loading, and what a producer notices of a large schema",
   scrape: "a scrape of the metrics of many partitions",
   "console-cost": "what an open console costs the nodes",
@@ -63,10 +64,9 @@ if (!Object.hasOwn(BENCHMARKS, name)) {
 if (name !== "first-start" && spawnSync("npm run -s build", { cwd: root, shell: true, stdio: "inherit" }).status !== 0)
   process.exit(1);
 
-const node =
-  name === "sim-speed" || name === "aged"
-    ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
-    : process.execPath;
+const node = ["sim-speed", "aged", "large-topic"].includes(name)
+  ? execFileSync("bash", [join(root, ".ci/newest-node")], { encoding: "utf8" }).trim()
+  : process.execPath;
 const flags = MEASURE_MEMORY.includes(name) ? ["--expose-gc"] : [];
 const script = join(import.meta.dirname, `${name}.mjs`);
 const benchmark = spawn(node, [...flags, script, ...options], { stdio: "inherit" });

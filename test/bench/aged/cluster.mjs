@@ -2,7 +2,7 @@
 import { execFileSync, spawn } from "node:child_process";
 import { EventEmitter } from "node:events";
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { nodeSettings, writeSettings } from "../../node-files.mjs";
 import { javaCommand } from "../kafka-processes.mjs";
@@ -21,8 +21,7 @@ export class Cluster extends Nodes {
 
   async configure({ system, memoryMib, cgroup, logPrefix, retentionCheckMs }) {
     Object.assign(this, { isKafka: system === "kafka", memoryMib, logPrefix, retentionCheckMs });
-    for (const id of this.ids)
-      this.#cgroups.push(new Cgroup(`kontiki-aged-${process.pid}-${id}`, memoryMib * MIB, cgroup));
+    for (const id of this.ids) this.#cgroups.push(new Cgroup(`${basename(this.data)}-${id}`, memoryMib * MIB, cgroup));
     this.tlsPorts = await freePorts(this.count);
     this.httpPorts = await freePorts(this.count);
     const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out ca.pem";
