@@ -19,6 +19,8 @@ import { type Chunk, chunkKey, type StoredLog } from "./manifest.js";
 import type { Store } from "./store/store.js";
 
 const FETCH_BYTES = 4 * 1024 * 1024;
+/** A parsed batch takes about 400 bytes of heap, however small it is, and a restore parses whole files. */
+export const CHUNK_BATCHES_MAX = 32_768;
 /** For clocks that differ. */
 const MARGIN_MS = 60_000;
 
@@ -182,7 +184,7 @@ export class LogBackup {
           if (leaderEpoch > goal.end.epoch || lastOffset >= goal.end.offset) return "changed";
           if (!isSound(batch) || lastOffset < this.position)
             throw new UserError(`${partitionKey(this.place)}: the batch at offset ${baseOffset} is corrupt`);
-          if (open.bytes + batch.bytes.length > chunkBytes) await close();
+          if (open.bytes + batch.bytes.length > chunkBytes || open.batches.length === CHUNK_BATCHES_MAX) await close();
           open.batches.push(batch);
           open.bytes += batch.bytes.length;
           open.hasGaps ||= hasGaps;
