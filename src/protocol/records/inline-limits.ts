@@ -1,4 +1,5 @@
 /** How much of one batch the event loop decompresses. Anything more is left to a worker thread. */
+import { errorCode } from "../../platform/base/realm.js";
 import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 import { zstdFrames } from "./zstd-frames.js";
@@ -6,6 +7,12 @@ import { zstdFrames } from "./zstd-frames.js";
 /** Decompressing and reading this much takes a few milliseconds. */
 export const INLINE_BYTES = 1024 * 1024;
 const INLINE_FRAMES = 16;
+
+/** Turns a full queue of the worker threads into a retriable error, and rethrows any other failure of a job. */
+export function queueFullError(error: unknown) {
+  if (errorCode(error) !== "queue-full") throw error;
+  return { error: "REQUEST_TIMED_OUT", message: "too many compressed batches are waiting for validation" } as const;
+}
 
 /** Each zstd frame needs a new decoder, even if it is empty. Clients write one frame. */
 export function hasManyFrames(batch: Uint8Array): boolean {

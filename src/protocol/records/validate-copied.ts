@@ -6,6 +6,7 @@ import type { ErrorName } from "../wire/errors.js";
 import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { CODECS, HEADER_BYTES, isIntact, readBatchHeader, splitBatches, type BatchHeader } from "./batch.js";
 import { CodecError, initCodecs } from "./codecs.js";
+import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-limits.js";
 import { packOutput, unpackOutput } from "./job-output.js";
 import { RecordCursor, RecordFault, withRecordsSection } from "./record.js";
 import { decompressedMaxBytes, decompressionMemoryBytes, needsCodec, OFFLOAD_FROM_BYTES } from "./validate.js";
@@ -13,22 +14,34 @@ import { decompressedMaxBytes, decompressionMemoryBytes, needsCodec, OFFLOAD_FRO
 /** The name under which app/ registers `validateCopiedJob`. */
 export const VALIDATE_COPIED_JOB = "validate-copied";
 
+const INLINE_BATCHES = 16;
+
 export interface CopyRefusal {
   readonly error: ErrorName;
   readonly message: string;
 }
 
-/** Checks a few uncompressed bytes here, and all else in a worker thread. @returns null if all batches may be appended */
+/** Checks few bytes here, and those that are or expand to many in a worker thread. @returns null if all batches may be appended */
 export async function validateCopied(
   world: Pick<World, "offload" | "memoryBudget">,
   bytes: Uint8Array,
   maxMessageBytes: number,
 ): Promise<CopyRefusal | null> {
-  const isCompressed = () => splitBatches(bytes).spans.some(({ position }) => needsCodec(bytes.subarray(position)));
-  if (bytes.length <= OFFLOAD_FROM_BYTES && !isCompressed()) return checkCopied(bytes, maxMessageBytes);
+  if (bytes.length <= OFFLOAD_FROM_BYTES) {
+    const batches = splitBatches(bytes).spans.map(({ position }) => bytes.subarray(position));
+    const compressed = batches.filter((batch) => needsCodec(batch));
+    if (compressed.length === 0) return checkCopied(bytes, maxMessageBytes);
+    const isCheap = compressed.length <= INLINE_BATCHES && !compressed.some(hasManyFrames);
+    if (isCheap && checkCopied(bytes, maxMessageBytes, Math.floor(INLINE_BYTES / compressed.length)) === null)
+      return null;
+  }
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
-  const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes, memoryBytes });
-  return unpackOutput<{ readonly refusal: CopyRefusal | null }>(output).facts.refusal;
+  try {
+    const output = await world.offload(VALIDATE_COPIED_JOB, bytes, { maxMessageBytes, memoryBytes });
+    return unpackOutput<{ readonly refusal: CopyRefusal | null }>(output).facts.refusal;
+  } catch (error) {
+    return queueFullError(error);
+  }
 }
 
 export async function validateCopiedJob(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {

@@ -4,7 +4,7 @@
 import type { OffloadParameters, World } from "../../platform/world/world.js";
 import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./codecs.js";
-import { hasManyFrames, INLINE_BYTES } from "./inline-limits.js";
+import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-limits.js";
 import { packOutput, unpackOutput } from "./job-output.js";
 import {
   decompressionMemoryBytes,
@@ -43,7 +43,11 @@ export async function validateBatch(
     const validated = validateProduce(bytes, { ...rules, memoryBytes });
     if (validated.ok || validated.error !== "MESSAGE_TOO_LARGE") return validated;
   }
-  return applyVerdict(bytes, readVerdict(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
+  try {
+    return applyVerdict(bytes, readVerdict(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
+  } catch (error) {
+    return { ok: false, ...queueFullError(error), recordErrors: [] };
+  }
 }
 
 const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>

@@ -148,3 +148,10 @@ test.each([
   expect(await requestValidator(world)(joined, RULES)).toMatchObject({ ok: true });
   expect(world.counts.jobs).toBe(jobs);
 });
+
+test("a full queue of the worker threads is a retriable error", async () => {
+  const offload = () => Promise.reject(Object.assign(new Error("full"), { code: "queue-full" }));
+  const [world, batch] = [{ ...countingWorld(), offload }, zeros("zstd", 2 * MIB)];
+  expect(await requestValidator(world)(batch, RULES)).toMatchObject({ error: "REQUEST_TIMED_OUT" });
+  expect(await validateCopied(world, batch, MIB)).toMatchObject({ error: "REQUEST_TIMED_OUT" });
+});

@@ -4,6 +4,7 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Epoch } from "../../../platform/base/ids.js";
+import type { Slice } from "../../../platform/world/slices.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import {
@@ -23,6 +24,7 @@ import { acknowledgement } from "./append.js";
 /** Of one request: each costs files and syncs, on every replica. The client sends the rest once these are replicated. */
 const SEGMENTS_MAX = 32;
 const SEGMENT_OFFSETS_MAX = 0x7fffffff;
+const BATCH_STEPS = 5;
 
 export interface CopyOutcome {
   readonly error: ErrorName;
@@ -43,6 +45,8 @@ export async function appendCopied(
   if (!before.ok) return copyRefused(before.error);
   if (isInternalTopic(before.replica.topic))
     return copyRefused("INVALID_TOPIC_EXCEPTION", "only coordinators write to an internal topic");
+  const slice = waiting.world.slices.task("appending copied batches");
+  if (records !== null && slice.isOver(BATCH_STEPS)) await slice.next();
   const invalid = records && (await validateCopied(waiting.world, records, before.replica.rules.log.maxMessageBytes));
   if (invalid !== null) return copyRefused(invalid.error, invalid.message);
 
@@ -54,8 +58,17 @@ export async function appendCopied(
   const { epoch, isr, minIsr } = role.view;
   if (isr.length < minIsr)
     return copyRefused("NOT_ENOUGH_REPLICAS", `${isr.length} replicas are in sync, min.insync.replicas is ${minIsr}`);
-  const refusal = records && append(replica, records, { epoch: epoch as Epoch, nowMs: waiting.world.clock.wallMs() });
-  if (refusal !== null) return refusal;
+  if (records !== null) {
+    const steps = append(replica, records, { epoch: epoch as Epoch, nowMs: waiting.world.clock.wallMs() }, slice);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      await slice.next();
+      const current = replicas.findLeader(ref);
+      if (!current.ok) return copyRefused(current.error);
+      if (current.replica.role !== role || current.replica.log !== log) return copyRefused("NOT_LEADER_OR_FOLLOWER");
+    }
+    if (step.value !== null) return step.value;
+  }
 
   const { end } = log;
   const look = (): CopyOutcome | null => {
@@ -67,15 +80,24 @@ export async function appendCopied(
   return look() ?? (await waiting.until({ look, expired, awaited: [{ replica, end }], timeoutMs }));
 }
 
-/** The batches up to the last one before too many new segments, or none. @returns null if they were appended */
-function append(
+/**
+ * Appends the batches up to the last one before too many new segments, and yields when a slice is over. If another
+ * writer appends meanwhile, the rest is rejected, as if it had been a request of its own.
+ * @returns null if they were appended
+ */
+function* append(
   replica: Replica,
   records: Uint8Array,
   at: { readonly epoch: Epoch; readonly nowMs: number },
-): CopyOutcome | null {
+  slice: Slice,
+): Generator<void, CopyOutcome | null, void> {
   const { log, rules, traffic } = replica;
-  if (baseOffsetAt(records) !== log.end)
-    return copyRefused("OFFSET_OUT_OF_RANGE", `the log ends at ${log.end}, not at ${baseOffsetAt(records)}`);
+  const notAtEnd = (base: number) => copyRefused("OFFSET_OUT_OF_RANGE", `the log ends at ${log.end}, not at ${base}`);
+  const publish = () => {
+    if (rules.durable) log.requestSync();
+    replica.notifyMoved();
+  };
+  if (baseOffsetAt(records) !== log.end) return notAtEnd(baseOffsetAt(records));
   if (log.isWriteQueueFull) return copyRefused("REQUEST_TIMED_OUT", "the disk is behind");
   const { spans } = splitBatches(records);
   if (spans.some(({ bytes }) => bytes > rules.log.segmentBytes))
@@ -85,14 +107,19 @@ function append(
   for (const { position, bytes } of spans) {
     if (isNewSegment(readBatchHeader(records, position)) && ++segments > SEGMENTS_MAX) break;
     const base = baseOffsetAt(records, position);
+    if (position > 0 && slice.isOver(BATCH_STEPS)) {
+      publish();
+      yield;
+      if (base !== log.end) return notAtEnd(base);
+      if (replica.rules !== rules) return copyRefused("REQUEST_TIMED_OUT", "the topic's settings have changed");
+    }
     const result = log.appendAsLeader(records.subarray(position, position + bytes), { ...at, origin: "client" });
     assert(result.ok && result.base === base, "a copied batch keeps its offsets");
     traffic.messagesIn += recordCountAt(records, position);
     traffic.bytesIn += bytes;
     traffic.history.countIn(at.nowMs, recordCountAt(records, position), bytes);
   }
-  if (rules.durable) log.requestSync();
-  replica.notifyMoved();
+  publish();
   return null;
 }
 

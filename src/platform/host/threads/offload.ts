@@ -96,7 +96,8 @@ class JobThreads {
 
   run(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.length >= QUEUE_MAX_JOBS) return reject(new Error(`the queue is full: ${QUEUE_MAX_JOBS} jobs`));
+      if (this.#waiting.length >= QUEUE_MAX_JOBS)
+        return reject(Object.assign(new Error(`the queue is full: ${QUEUE_MAX_JOBS} jobs`), { code: "queue-full" }));
       this.#waiting.push({ job, input, parameters, resolve, reject });
       this.#next();
     });

@@ -1,0 +1,50 @@
+/** Requests with very many batches let other requests run in between. */
+import { expect, onTestFinished, test } from "vitest";
+import { type BatchOptions, buildBatch } from "../../../src/protocol/records/builder.js";
+import { HandCluster } from "./brokers.js";
+
+const OPTIONS = { acks: 1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
+const BATCHES = 5000;
+const ref = { topic: "t", partition: 0 };
+const batch = (options?: BatchOptions) => buildBatch([{ key: null, value: null, timestamp: 1 }], options);
+const copied = () => Buffer.concat(Array.from({ length: BATCHES }, (_, baseOffset) => batch({ baseOffset })));
+
+async function stage() {
+  const cluster = await HandCluster.make([1]);
+  onTestFinished(() => cluster.end());
+  cluster.topic("t", { replicas: [1] });
+  const { manager, world } = cluster.broker(1);
+  await cluster.until(() => manager.inspect().leaders === 1, "leads");
+  const produceOne = async () => (await manager.produce([{ ref, records: batch() }], OPTIONS).done)[0]?.baseOffset;
+  return { manager, world, produceOne };
+}
+
+test("copied batches are all appended, however many slices that takes", async () => {
+  const { manager } = await stage();
+  expect(await manager.appendCopied({ ref, records: copied() }, 10_000)).toMatchObject({ error: "NONE", end: BATCHES });
+});
+
+test("a write between two slices of copied batches rejects the rest", async () => {
+  const { manager, world, produceOne } = await stage();
+  const between: Promise<number | undefined>[] = [];
+  const task = world.slices.task.bind(world.slices);
+  world.slices.task = (name) => {
+    const slice = task(name);
+    return { ...slice, next: () => (between.push(produceOne()), slice.next()) };
+  };
+  const outcome = await manager.appendCopied({ ref, records: copied() }, 10_000);
+  expect(outcome).toMatchObject({ error: "OFFSET_OUT_OF_RANGE" });
+  const [offset = NaN] = await Promise.all(between);
+  expect(offset).toBeGreaterThan(0);
+  expect(offset).toBeLessThanOrEqual(2000);
+  expect(await produceOne()).toBe(offset + 1);
+});
+
+test("another request is served while many compressed batches are validated", async () => {
+  const { manager, world, produceOne } = await stage();
+  const items = Array.from({ length: 1000 }, () => ({ ref, records: batch({ codec: "lz4" }) }));
+  const { done } = manager.produce(items, OPTIONS);
+  await world.clock.yield();
+  expect(await produceOne()).toBe(0);
+  expect((await done).map(({ baseOffset }) => baseOffset)).toEqual(items.map((_, i) => i + 1));
+});
