@@ -28,6 +28,8 @@ import { GroupCoordinator } from "../broker/groups/coordinator.js";
 import type { Reserve } from "../broker/log/directory/room.js";
 import { observeBroker } from "./metrics/broker-metrics.js";
 import { EndOffsets } from "./metrics/end-offsets.js";
+import type { MemoryShare } from "../platform/world/memory.js";
+import { ClientMemory } from "../broker/server/memory/client-memory.js";
 import { FetchSessions } from "../broker/server/fetch/sessions.js";
 import { openLogDirectories } from "../broker/replication/log-directories.js";
 import { ReplicaManager } from "../broker/replication/replica-manager.js";
@@ -82,7 +84,8 @@ export interface BrokerRole {
 }
 
 /** Memory that is kept for large requests, and the largest request that it is reused for. */
-const FRAMES = { keepMaxBytes: 32 * 1024 * 1024, largestBytes: 4 * 1024 * 1024 };
+const framePool = (share: MemoryShare) =>
+  new BufferPool({ keepMaxBytes: share.limitBytes / 3, largestBytes: 4 * 1024 * 1024, share });
 
 /** The default is bounded, so that a large disk takes writes while many GB are free. A share that was set is obeyed. */
 function reserveOf(settings: BrokerSettings): Reserve {
@@ -206,6 +209,7 @@ export async function startBroker(
     fetchSessions: new FetchSessions(
       () => settings.number("max.incremental.fetch.session.cache.slots"),
       () => world.random.fraction(),
+      world.memoryBudget.shares["fetch-sessions"],
     ),
     groups,
     transactions,
@@ -222,7 +226,8 @@ export async function startBroker(
     times: new RequestTimes(),
     tracing: { recorder: null },
     reporting: { reports: null },
-    frames: new BufferPool(FRAMES),
+    memory: new ClientMemory(world, settings.number("queued.max.request.bytes")),
+    frames: framePool(world.memoryBudget.shares["record-cache"]),
   };
 
   // The port is open before registration, so that a refused connection proves that the broker is dead.

@@ -54,6 +54,11 @@ interface Watched {
 /** Clients have few different timeouts. Beyond so many, one is forgotten with its last request. */
 const TIMEOUTS_KEPT = 16;
 
+/** One record may complete thousands of fetches. A turn of the event loop handles those of this many partitions. */
+const TURN_WATCHES = 10_000;
+/** A response costs as much as looking up this many partitions. */
+const RESPONSE_WATCHES = 50;
+
 export class Purgatory {
   #count = 0;
   readonly #watched = new WeakMap<Replica, Watched>();
@@ -121,7 +126,15 @@ export class Purgatory {
   #look(): void {
     const due = this.#due;
     this.#due = new Set();
+    let left = TURN_WATCHES;
     for (const entry of due) {
+      if (left <= 0) {
+        for (const newer of this.#due) due.add(newer);
+        this.#due = due;
+        return this.#lookSoon();
+      }
+      due.delete(entry);
+      left -= RESPONSE_WATCHES + entry.watches.length;
       const result = entry.peers.has(entry) ? entry.operation.look() : null;
       if (result !== null && this.#leave(entry)) entry.result.settle(result);
     }
@@ -150,14 +163,16 @@ export class Purgatory {
     const nowMs = Math.max(atMs, this.world.clock.nowMs());
     const late: Entry[] = [];
     let nextMs = Infinity;
+    let left = TURN_WATCHES;
     for (const [timeoutMs, entries] of this.#wheel) {
       if (entries.size === 0) this.#wheel.delete(timeoutMs);
       for (const entry of entries) {
-        if (entry.deadlineMs > nowMs) {
-          nextMs = Math.min(nextMs, entry.deadlineMs);
+        if (entry.deadlineMs > nowMs || (left <= 0 && late.at(-1)?.peers === entries)) {
+          nextMs = Math.min(nextMs, Math.max(nowMs, entry.deadlineMs));
           break;
         }
         late.push(entry);
+        left -= RESPONSE_WATCHES + entry.watches.length;
       }
     }
     if (nextMs < Infinity) this.#wakeAt(nextMs, nowMs);

@@ -69,7 +69,23 @@ export interface ConsumerRack {
   readonly mayRedirect: boolean;
 }
 
+export interface ReadLease {
+  resize(bytes: number): unknown;
+  release(): void;
+}
+
+/** The memory for the records of one connection's responses. */
+export interface ReadMemory {
+  /** The size that a response should have at most now. */
+  readonly maxBytes: number;
+  tryTake(bytes: number): ReadLease | null;
+  /** Null if the wait has timed out, or the connection has ended. */
+  wait(bytes: number): Promise<ReadLease | null>;
+}
+
 export interface FetchOptions {
+  /** With it, a response may be shorter than `maxBytes` or empty, even though there are more records. */
+  readonly memory?: ReadMemory | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;

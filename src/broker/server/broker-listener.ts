@@ -114,8 +114,7 @@ export class BrokerListener {
       if (this.#closed) return;
       const limitMs = this.services.settings.number("connections.max.idle.ms");
       const now = this.world.clock.nowMs();
-      if (limitMs > 0)
-        for (const one of [...this.#connections]) if (!one.busy && now - one.lastActiveMs > limitMs) one.close();
+      if (limitMs > 0) for (const one of [...this.#connections]) if (one.idleMs(now) > limitMs) one.close();
       this.#sweepLater();
     });
   }

@@ -16,6 +16,9 @@ import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
+import { ConnectionMemory } from "./memory/connection-memory.js";
+import type { HeldRequest } from "./memory/held-request.js";
+import type { Lease } from "./memory/pools.js";
 import type { Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-proof.js";
 import type { RefusalLog } from "./refusal-log.js";
@@ -31,14 +34,16 @@ const PIPELINE_MAX = 64;
 const WAITING_MAX_BYTES = 1 << 20;
 /** How long a closing connection waits for its responses to be sent. */
 const LINGER_MS = 1_000;
+const NO_BYTES = new Uint8Array(0);
 
 export class ClientConnection {
   readonly #splitter: FrameSplitter;
-  readonly #queue = new RequestQueue<Uint8Array, Reply>(
+  readonly #queue = new RequestQueue<HeldRequest, Reply>(
     { slots: PIPELINE_MAX, waitingBytes: WAITING_MAX_BYTES },
-    (frame) => frame.length,
+    ({ frame }) => frame.length,
   );
   readonly #context: ConnectionContext;
+  readonly #memory: ConnectionMemory;
   readonly #security: ListenerSecurity;
   readonly #closers = new Set<() => void>();
   /** Waits that end early once another request has arrived, or none can. */
@@ -77,7 +82,21 @@ export class ClientConnection {
     this.#security = security;
     this.#splitter = new FrameSplitter(services.settings.number(FRAME_LIMIT), services.frames);
     this.lastActiveMs = services.world.clock.nowMs();
+    this.#memory = new ConnectionMemory(services, connection, {
+      context: () => this.#context,
+      canBegin: () => this.#mayBegin && this.#throttles === 0 && !this.#queue.hasNext,
+      isPaused: () => this.#paused,
+      resume: this.#run,
+      logClose: (detail) =>
+        this.#logRefusal(
+          { api: undefined, version: undefined, detail },
+          "connection closed: out of memory for clients",
+        ),
+    });
+    this.#splitter.admits = this.#memory.requests.admits;
     this.#context = {
+      memory: this.#memory.responses,
+      clientId: null,
       listener,
       number,
       ...dialled,
@@ -119,6 +138,7 @@ export class ClientConnection {
       this.#run();
     });
     connection.onEnd(() => this.#end());
+    this.#memory.open();
   }
 
   /** Until the client has authenticated, only small requests are accepted. */
@@ -138,7 +158,14 @@ export class ClientConnection {
   }
 
   get busy(): boolean {
-    return !this.#queue.idle;
+    return !this.#queue.idle || this.#memory.requests.isDeferring;
+  }
+
+  /** For how long the connection has waited for its client to send or to receive. */
+  idleMs(nowMs: number): number {
+    const { responses } = this.#memory;
+    if (this.connection.queuedBytes() > 0) return responses.stalledMs(nowMs);
+    return this.busy ? 0 : nowMs - Math.max(this.lastActiveMs, responses.progressMs);
   }
 
   /** A response has not been sent yet. */
@@ -153,6 +180,7 @@ export class ClientConnection {
   #receive(chunk: Uint8Array): void {
     if (this.#ended || this.#broken || this.#refused) return;
     this.lastActiveMs = this.services.world.clock.nowMs();
+    this.#memory.requests.onData(chunk.length, this.lastActiveMs);
     if (this.#opening !== null && this.#isForeign(this.#opening, chunk)) this.#broken = true;
     else this.#cut(chunk);
     if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
@@ -174,11 +202,12 @@ export class ClientConnection {
       for (const frame of this.#splitter.push(chunk)) {
         const report = this.#context.isFollower === true ? decodeReport(frame) : null;
         if (report !== null) {
+          this.#memory.requests.discardNext();
           (this.#tail ??= this.#openTail()).onReport(report);
           continue;
         }
         this.services.tracing.recorder?.came(frame);
-        this.#queue.push(frame);
+        this.#queue.push(this.#memory.requests.onFrame(frame));
       }
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
@@ -187,6 +216,7 @@ export class ClientConnection {
         "connection closed: invalid request",
       );
       this.#broken = true;
+      this.#memory.requests.discardNext();
     }
   }
 
@@ -204,10 +234,30 @@ export class ClientConnection {
     return tail;
   }
 
+  get #mayBegin(): boolean {
+    return (
+      !this.#ended &&
+      !this.#refused &&
+      !this.#congested &&
+      this.#queue.hasFreeSlot &&
+      !this.#memory.responses.isBacklogged
+    );
+  }
+
+  /** A request that already holds memory for which others wait is exempt. It still counts against the quota. */
+  get #isThrottled(): boolean {
+    return this.#throttles > 0 && !this.#memory.requests.delaysOthers(this.#queue.waiting);
+  }
+
   /** Begins requests, sends responses, and pauses the connection while too many requests wait. */
-  #run(): void {
-    while (!this.#ended && !this.#congested && this.#throttles === 0 && !this.#refused) {
-      const next = this.#queue.take();
+  readonly #run = (): void => {
+    const { requests } = this.#memory;
+    for (;;) {
+      if (!this.#queue.hasFreeSlot) this.#flush();
+      if (requests.shouldRetry) this.#cut(NO_BYTES);
+      const first = this.#queue.waiting[0];
+      if (first === undefined || !this.#mayBegin || this.#isThrottled) break;
+      const next = this.#memory.mayBegin(first) ? this.#queue.take() : null;
       if (next === null) break;
       this.#isBeginning = true;
       this.#begin(next.frame, next.slot);
@@ -216,41 +266,58 @@ export class ClientConnection {
     this.#notifyNext();
     this.#flush();
     if (this.#ended) return;
-    const hold = this.#queue.full || this.#congested || this.#throttles > 0;
+    const hold = this.#queue.full || this.#congested || this.#isThrottled || requests.isDeferring;
     if (hold === this.#paused) return;
     this.#paused = hold;
-    if (hold) this.connection.pause();
-    else this.connection.resume();
+    if (hold) return this.connection.pause();
+    requests.onResume();
+    this.connection.resume();
+  };
+
+  get #hasNext(): boolean {
+    return this.#queue.hasNext || this.#memory.requests.isDeferring;
   }
 
   #notifyNext(): void {
-    if (this.#onNext.size === 0 || (!this.#queue.hasNext && !this.#finishing)) return;
+    if (this.#onNext.size === 0 || (!this.#hasNext && !this.#finishing)) return;
     const callbacks = [...this.#onNext]; // one may begin a request that adds another
     this.#onNext.clear();
     for (const callback of callbacks) callback();
   }
 
-  #begin(frame: Uint8Array, slot: Slot<Reply>): void {
+  #begin(held: HeldRequest, slot: Slot<Reply>, granted: Lease | null = null): void {
     const { world } = this.services;
-    const begun = dispatch(this.services, frame, {
+    const begun = dispatch(this.services, held.frame, {
+      held,
       connection: this.#context,
       admit: () => {
         this.#queue.admit(slot);
-        if (!this.#isBeginning && this.#queue.hasNext) world.clock.soon(() => this.#run());
+        if (!this.#isBeginning && this.#hasNext) world.clock.soon(this.#run);
       },
-      recycle: () => this.#splitter.recycle(frame),
+      recycle: () => held.recycle(),
       logRefusal: this.#logRefusal,
     });
-    if (!(begun instanceof Later || "api" in begun)) return this.#complete(slot, begun);
+    if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);
     const complete = (reply: Reply) => {
-      this.#complete(slot, reply);
+      this.#complete(held, slot, reply, granted);
       if (!this.#isBeginning) this.#run();
     };
     if (begun instanceof Later) begun.take(complete);
     else world.own(begun.reply.then(complete), `handling api ${begun.api}`);
   }
 
-  #complete(slot: Slot<Reply>, reply: Reply): void {
+  #complete(held: HeldRequest, slot: Slot<Reply>, built: Reply, granted: Lease | null): void {
+    const { responses } = this.#memory;
+    const reply = responses.hold(held.apiKey, built, granted);
+    if (reply === null) {
+      const repeated = responses.waitToRepeat(built).then((lease) => {
+        if (lease === null) return this.#memory.finish(held);
+        this.#begin(held, slot, lease);
+        this.#run();
+      });
+      return this.services.world.own(repeated, "repeating a request");
+    }
+    this.#memory.finish(held);
     if (this.#ended) return reply.release?.(); // the client is gone
     if (reply.drop) this.#refused = true;
     if (reply.throttleMs > 0) this.#throttle(reply.throttleMs);
@@ -291,7 +358,7 @@ export class ClientConnection {
         reply.release === null ? this.connection.write(reply.parts) : this.connection.write(reply.parts, reply.release);
       if (!more) this.#congested = true;
     }
-    if (!this.#queue.idle) return;
+    if (this.busy) return;
     if (this.#broken) this.#drop();
     else if (this.#finishing) this.connection.finish();
   }
@@ -311,6 +378,7 @@ export class ClientConnection {
     assert(!this.#ended, "a connection ends once");
     this.#ended = true;
     this.#context.isFinished = true;
+    this.#memory.close(this.#queue.waiting);
     for (const closer of [...this.#closers]) closer();
     this.#closers.clear();
     for (const reply of this.#queue.abandon()) reply.release?.();

@@ -32,7 +32,7 @@ import type { BrokerServices } from "./services.js";
 import { HANDLERS } from "./table.js";
 
 /** What a request needs of its connection. */
-export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "recycle"> {
+export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "recycle" | "held"> {
   /** Logs why the connection is closed. */
   logRefusal(facts: RefusalFacts, message: string): void;
 }
@@ -48,6 +48,8 @@ export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
+
+const CLIENT_ID_MAX_LENGTH = 255;
 
 const DIAGNOSES: ReadonlySet<number> = new Set([
   DescribeQuorumRequest.key,
@@ -91,11 +93,13 @@ function handle(
   handler: Handler,
   { apiKey, apiVersion, clientId, correlationId, bytes }: RequestHeader,
   frame: Uint8Array,
-  { connection, admit, recycle, logRefusal }: Arrival,
+  { connection, admit, recycle, held, logRefusal }: Arrival,
 ): Dispatched {
-  const { admission, authorizer, coordination, quotas, times, tracing, world } = services;
-  const body = frame.subarray(bytes);
-  const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle });
+  const { admission, authorizer, memory, quotas, times, tracing, world } = services;
+  const body = frame.subarray(bytes); // no closure may refer to it: a Produce frees its frame before the response
+  const bodyBytes = body.length;
+  const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle, held });
+  connection.clientId ??= clientId?.slice(0, CLIENT_ID_MAX_LENGTH) ?? null;
   const isReplica = connection.softwareName === REPLICA_SOFTWARE;
   if (tracing.recorder !== null && !isReplica)
     context.trace = tracing.recorder.begin(apiKey, frame, { clientId, host: connection.remoteHost });
@@ -109,14 +113,16 @@ function handle(
   };
   let spentMs = 0;
   const encode = (result: HandlerResult<unknown>): Reply => {
-    ofThisApi.record(world.clock.nowMs() - beganMs);
+    const readyMs = world.clock.nowMs();
+    ofThisApi.record(readyMs - beganMs);
     if (context.denied !== null || context.allowed !== null) authorizer.audit?.note(apiKey, context);
     if (quotas.inForce) {
-      const producedBytes = apiKey === ProduceRequest.key || apiKey === AppendCopiedRequest.key ? body.length : 0;
+      const producedBytes = apiKey === ProduceRequest.key || apiKey === AppendCopiedRequest.key ? bodyBytes : 0;
       quotas.settle(context, { producedBytes, spentMs, hasResponse: result.body !== null });
     }
     try {
       const reply = handler.reply(result, context, correlationId);
+      memory.pacer.record(handler.work, world.clock.nowMs() - readyMs);
       return context.trace === null ? reply : context.trace.answered(reply);
     } catch (error) {
       return dropped(error, result.release ?? null);
@@ -125,17 +131,28 @@ function handle(
   const result =
     admission.isOpen || isAlwaysServed(apiKey, context)
       ? handler.handle(services, body, context)
-      : admission.wait().then((isOpen): Eventually<HandlerResult<unknown>> => {
-          if (isOpen) return handler.handle(services, body, context);
-          const detail = coordination.awaits ?? "all brokers of this cluster are fenced";
-          logRefusal({ api: apiKey, version: apiVersion, detail }, "connection closed: this broker is not ready");
-          return { body: null, drop: true };
-        });
-  if (quotas.inForce) spentMs = world.clock.nowMs() - beganMs;
+      : handleWhenReady(services, handler, body, context, logRefusal);
+  spentMs = world.clock.nowMs() - beganMs;
+  memory.pacer.record(handler.work, spentMs);
   context.trace?.handled();
   if (result instanceof Later) return result.map(encode);
   if (!isPromise(result)) return encode(result);
   return { api: apiKey, reply: result.then(encode, (error: unknown) => dropped(error, null)) };
+}
+
+function handleWhenReady(
+  services: BrokerServices,
+  handler: Handler,
+  body: Uint8Array,
+  context: RequestContext,
+  logRefusal: Arrival["logRefusal"],
+): Promise<HandlerResult<unknown>> {
+  return services.admission.wait().then((isOpen): Eventually<HandlerResult<unknown>> => {
+    if (isOpen) return handler.handle(services, body, context);
+    const detail = services.coordination.awaits ?? "all brokers of this cluster are fenced";
+    logRefusal({ api: handler.key, version: context.version, detail }, "connection closed: this broker is not ready");
+    return { body: null, drop: true };
+  });
 }
 
 /** These are served before the broker is ready: they help to find out why it is not. Only super users and other nodes are known by then. */

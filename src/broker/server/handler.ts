@@ -2,6 +2,7 @@
 import type { Eventually } from "../../platform/base/later.js";
 import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../protocol/wire/apis.js";
 import { encodeResponse } from "../../protocol/wire/frame.js";
+import { Reader } from "../../protocol/wire/reader.js";
 import type { Infer, Input } from "../../protocol/wire/schema.js";
 import { COORDINATOR_WAITS } from "./coordinator-wait.js";
 import type { RequestContext } from "./request-context.js";
@@ -11,6 +12,8 @@ import type { HandlerResult, Reply } from "./reply.js";
 /** One API of the table, its types hidden: what `handle` returns goes to the same handler's `reply`. */
 export interface Handler {
   readonly key: number;
+  /** Names the work in reports of stalls. */
+  readonly work: string;
   speaks(version: number): boolean;
   /** @throws ProtocolError from decoding */
   handle(services: BrokerServices, body: Uint8Array, context: RequestContext): Eventually<HandlerResult<unknown>>;
@@ -32,9 +35,13 @@ export function handler<Name extends ApiName | OwnApiName>(
   const waitFor = COORDINATOR_WAITS[api];
   return {
     key: request.key,
+    work: `${api} requests`,
     speaks: (version) => request.speaks(version),
     handle(services, body, context) {
-      const decoded = request.decode(body, context.version);
+      const { held } = context.parts;
+      const reader = new Reader(body, held?.elementsMax);
+      const decoded = request.read(reader, context.version);
+      held?.onDecoded(reader.elements);
       const wait = waitFor?.(services, decoded) ?? null;
       return wait === null ? handle(services, decoded, context) : wait.then(() => handle(services, decoded, context));
     },

@@ -14,6 +14,8 @@ import type { MemoryClient } from "../../platform/world/memory.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import type { AccessCheck } from "./audit-log.js";
 import type { Addressed } from "./dialled-address.js";
+import type { ReadMemory } from "../replication/replicas.js";
+import type { HeldRequest } from "./memory/held-request.js";
 import type { Gate } from "./sasl/gate.js";
 import type { RequestTrace } from "./trace/request-trace.js";
 
@@ -26,6 +28,10 @@ export interface ConnectionContext extends Requester, Addressed {
   readonly tls: TlsPeer | null;
   /** Whether records can be sent from their files. */
   readonly sendsFiles?: boolean;
+  /** Limits the records that are read for this connection. */
+  readonly memory?: ReadMemory;
+  /** From the first request that had one. */
+  clientId?: string | null;
   /** Rises with each connection that the listener accepts. */
   readonly number: number;
   /** When it was accepted, on the monotonic clock. */
@@ -53,6 +59,7 @@ export interface RequestParts {
   readonly connection: ConnectionContext;
   readonly version: number;
   readonly clientId: string | null;
+  readonly held?: HeldRequest | undefined;
   admit(): void;
   recycle(): void;
 }
@@ -122,6 +129,16 @@ export class RequestContext {
   /** Lets the connection's next request begin before the response to this one. */
   admit(): void {
     this.parts.admit();
+  }
+
+  /** Keeps the request's memory until `dropRecords` returns true, which may be before or after the response. */
+  holdRecords(dropRecords: () => boolean): void {
+    if (this.parts.held !== undefined) this.parts.held.dropRecords = dropRecords;
+  }
+
+  /** Calls back if other requests wait for the memory that this one holds. */
+  onPressure(endWait: () => void): void {
+    if (this.parts.held !== undefined) this.parts.held.endWait = endWait;
   }
 
   /** The request's bytes are no longer used: their memory can be reused. Optional: without it they are garbage collected. */

@@ -24,10 +24,18 @@ export class RequestQueue<Frame, Response> {
     this.#waitingBytes += this.sizeOf(frame);
   }
 
+  get hasFreeSlot(): boolean {
+    return this.#slots.length < this.limits.slots && this.#slots.at(-1)?.state !== "running";
+  }
+
+  /** The requests that have not begun, oldest first. */
+  get waiting(): readonly Frame[] {
+    return this.#waiting;
+  }
+
   /** The next request, if it may begin. */
   take(): { readonly frame: Frame; readonly slot: Slot<Response> } | null {
-    const last = this.#slots.at(-1);
-    if (this.#slots.length >= this.limits.slots || (last !== undefined && last.state === "running")) return null;
+    if (!this.hasFreeSlot) return null;
     const frame = this.#waiting.shift();
     if (frame === undefined) return null;
     this.#waitingBytes -= this.sizeOf(frame);

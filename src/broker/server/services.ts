@@ -16,6 +16,7 @@ import type { World } from "../../platform/world/world.js";
 import type { BrokerSettings } from "./broker-settings-view.js";
 import type { AutoTopicCreation } from "./auto-create.js";
 import type { Admission } from "./admission.js";
+import type { ClientMemory } from "./memory/client-memory.js";
 import type { Reporting } from "./metrics/node-report.js";
 import type { PeerLinks } from "./peers/peer-links.js";
 import type { ProducerIds } from "./producer-ids.js";
@@ -51,6 +52,7 @@ export interface BrokerServices {
   readonly times: RequestTimes;
   readonly tracing: Tracing;
   readonly reporting: Reporting;
+  readonly memory: ClientMemory;
   /** Memory for large requests. */
   readonly frames: BufferPool;
 }

@@ -4,14 +4,16 @@
  *   queued ──its turn, and records──▶ read ─▶ acquire ─▶ leaves the queues ─▶ committed ─▶ locks start ─▶ response
  *                                                                                └─ not committed, or the member is gone: undone
  */
+import { bytesTotal } from "../../platform/base/bytes.js";
 import { offset } from "../../platform/base/ids.js";
 import { LogError } from "../log/partition-log.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
+import type { ReadLease, ReadMemory } from "../replication/replicas.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
 import { countOf, type Holder, type Range } from "./in-flight/ranges.js";
-import { readBatches, recordsOf, type Batches } from "./log-reader.js";
+import { readBatches, recordsOf, type Batches, type ReadWanted } from "./log-reader.js";
 import { refusal, type Refusal } from "./refusal.js";
 import type { SessionPartition } from "./sessions.js";
 import { SharePartition } from "./share-partition.js";
@@ -21,6 +23,7 @@ export interface FetchOptions extends Demand {
   readonly maxWaitMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
+  readonly memory?: ReadMemory | undefined;
   /** Would these bytes exceed the client's quota? Then they are not acquired, and the fetch ends. */
   readonly withholds: (bytes: number) => boolean;
   /** The response would reach nobody who can acknowledge it. */
@@ -58,6 +61,9 @@ interface Entry {
 }
 
 const NONE: readonly never[] = [];
+/** The least that a read reserves: its first batch comes whole. */
+const BATCH_BYTES = 1024 * 1024;
+const UNCOUNTED: ReadLease = { resize: () => undefined, release: () => undefined };
 
 export class ShareFetch {
   readonly #entries: readonly Entry[];
@@ -155,20 +161,37 @@ export class ShareFetch {
 
   /** @returns whether anything was read */
   async #acquireAll(): Promise<boolean> {
+    const { memory } = this.options;
+    const maxBytes = Math.min(this.options.maxBytes, memory?.maxBytes ?? Infinity);
     let hasRead = false;
     for (const entry of this.#entries) {
-      if (this.#records >= this.options.maxRecords || this.#bytes >= this.options.maxBytes) break;
-      const from = entry.partition?.offerTo(this.#wake) ?? null;
-      if (entry.partition === null || from === null) continue;
+      if (this.#records >= this.options.maxRecords || this.#bytes >= maxBytes) break;
+      const { partition } = entry;
+      let from = partition?.offerTo(this.#wake) ?? null;
+      if (partition === null || from === null) continue;
+      const leftBytes = maxBytes - this.#bytes;
+      let lease = memory === undefined ? UNCOUNTED : memory.tryTake(Math.max(leftBytes, BATCH_BYTES));
+      // A fetch that has records responds with those: fetches that hold memory must not wait for each other.
+      if (lease === null && this.#records === 0) {
+        lease = (await memory?.wait(Math.max(leftBytes, BATCH_BYTES))) ?? null;
+        from = partition.offerTo(this.#wake);
+      }
       hasRead = true;
-      await this.#read(entry, entry.partition, from);
+      if (lease === null) this.#isWithheld = true;
+      else if (from === null) lease.release();
+      else await this.#read(entry, partition, { from, maxBytes: leftBytes }, lease);
       if (this.#isWithheld) break;
     }
     return hasRead;
   }
 
-  async #read(entry: Entry, partition: SharePartition, from: number): Promise<void> {
-    const { maxRecords, batchSize, isStrict, maxBytes } = this.options;
+  async #read(
+    entry: Entry,
+    partition: SharePartition,
+    { from, maxBytes }: Pick<ReadWanted, "from" | "maxBytes">,
+    lease: ReadLease,
+  ): Promise<void> {
+    const { maxRecords, batchSize, isStrict } = this.options;
     const rules = partition.parts.rules();
     const demand = { maxRecords: maxRecords - this.#records, batchSize, isStrict };
     const read = await readBatches(this.parts.replicas, {
@@ -177,12 +200,16 @@ export class ShareFetch {
       isolation: rules.isolationLevel === "read_committed" ? "read-committed" : "read-uncommitted",
       from,
       upTo: partition.state === null ? from : readEnd(partition.state, demand, rules),
-      maxBytes: maxBytes - this.#bytes,
+      maxBytes,
     });
-    if (typeof read !== "string") {
-      if (this.#acquire(entry, partition, read, demand)) this.#releases.push(read.release);
-      else read.release();
-    } else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
+    if (typeof read !== "string" && this.#acquire(entry, partition, read, demand)) {
+      lease.resize(bytesTotal(read.parts));
+      this.#releases.push(read.release, () => lease.release());
+      return;
+    }
+    lease.release();
+    if (typeof read !== "string") read.release();
+    else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
     else this.#fail(entry, refusal(read));
   }
 

@@ -217,7 +217,7 @@ export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
   { name: "producer.id.expiration.check.interval.ms", type: "int", default: "600000", update: "read-only", use: "none", min: 1 },
   { name: "producer.id.expiration.ms", type: "int", default: "86400000", update: "cluster-wide", use: "applied", min: 1 },
   { name: "producer.purgatory.purge.interval.requests", type: "int", default: "1000", update: "read-only", use: "none" },
-  { name: "queued.max.request.bytes", type: "long", default: "-1", update: "read-only", use: "none" },
+  { name: "queued.max.request.bytes", type: "long", default: "-1", update: "read-only", use: "applied" },
   { name: "queued.max.requests", type: "int", default: "500", update: "read-only", use: "none", min: 1 },
   { name: "quota.window.num", type: "int", default: "11", update: "read-only", use: "applied", min: 1 },
   { name: "quota.window.size.seconds", type: "int", default: "1", update: "read-only", use: "applied", min: 1 },

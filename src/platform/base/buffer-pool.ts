@@ -3,15 +3,23 @@ import { assert } from "./assert.js";
 
 const SMALLEST_BYTES = 4096;
 
+/** Counts the idle buffers of several pools. */
+interface SharedLimit {
+  readonly freeBytes: number;
+  add(bytes: number): void;
+}
+
 export class BufferPool {
   readonly #keepMaxBytes: number;
   readonly #largestBytes: number;
   readonly #free: Buffer[][] = [];
   /** Lent buffers. One that was given back twice would have two owners. */
   readonly #out = new WeakMap<ArrayBufferLike, Buffer>();
+  readonly #share: SharedLimit | null;
   #kept = 0;
 
-  constructor(options: { readonly keepMaxBytes: number; readonly largestBytes: number }) {
+  constructor(options: { readonly keepMaxBytes: number; readonly largestBytes: number; readonly share?: SharedLimit }) {
+    this.#share = options.share ?? null;
     this.#keepMaxBytes = options.keepMaxBytes;
     this.#largestBytes = options.largestBytes;
   }
@@ -35,7 +43,7 @@ export class BufferPool {
     assert(bytes <= this.#largestBytes, "a pooled buffer has at most the pool's largest size");
     const found = this.#free[levelOf(bytes)]?.pop();
     if (found === undefined) return null;
-    this.#kept -= found.length;
+    this.#count(-found.length);
     return this.#lend(found);
   }
 
@@ -44,14 +52,31 @@ export class BufferPool {
     const buffer = this.#out.get(view.buffer);
     assert(buffer !== undefined && view.byteOffset === 0, "a buffer comes back once, to the pool that lent it");
     this.#out.delete(view.buffer);
-    if (this.#kept + buffer.length > this.#keepMaxBytes) return;
-    this.#kept += buffer.length;
+    if (!this.#fits(buffer)) this.#evictFor(buffer);
+    if (!this.#fits(buffer)) return;
+    this.#count(buffer.length);
     (this.#free[levelOf(buffer.length)] ??= []).push(buffer);
   }
 
   /** It belongs to this pool and was not given back. */
   lent(view: Uint8Array): boolean {
     return this.#out.has(view.buffer);
+  }
+
+  #fits({ length }: Buffer): boolean {
+    return this.#kept + length <= this.#keepMaxBytes && length <= (this.#share?.freeBytes ?? Infinity);
+  }
+
+  /** Drops one buffer of another size, or a pool that is full of sizes which are no longer used would stay useless. */
+  #evictFor({ length }: Buffer): void {
+    if (length > this.#keepMaxBytes) return;
+    const others = this.#free.findLast((list: Buffer[] | undefined) => (list?.[0]?.length ?? length) !== length);
+    this.#count(-(others?.pop()?.length ?? 0));
+  }
+
+  #count(bytes: number): void {
+    this.#kept += bytes;
+    this.#share?.add(bytes);
   }
 
   #lend(buffer: Buffer): Buffer {

@@ -20,8 +20,8 @@ const SHARE_RULES = {
   requests: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
   responses: { of: "process", fraction: 1 / 16, maxBytes: 64 * MIB },
   replication: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
-  connections: { of: "process", fraction: 1 / 8 },
-  "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 64 * MIB },
+  connections: { of: "process", fraction: 1 / 4 },
+  "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 96 * MIB },
 
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
 

@@ -89,6 +89,10 @@ export interface Connection {
    * large write. Costs a system call.
    */
   unacknowledgedBytes?(): number;
+  /** A number that changes whenever the peer takes bytes, including those sent from files. Costs a system call. */
+  sendProgress?(): number;
+  /** Encrypts at most this many bytes at a time. */
+  limitTlsWrites?(bytes: number): void;
   /** Stops delivery of data (back-pressure to the sender) until resume. */
   pause(): void;
   resume(): void;

@@ -118,8 +118,15 @@ export function decodeResponse<T, In>(
  * Splits a byte stream into frames. Every frame has its own buffer, which does not change afterwards. With a pool, a frame that is no longer used
  * may be passed to `recycle`; otherwise it is garbage collected.
  * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was received.
+ * A frame that `admits` has accepted is allocated whole.
  */
 export class FrameSplitter {
+  /**
+   * Asked before memory is allocated for a frame, with the bytes received after its length. After false, the splitter
+   * keeps those bytes, and asks again at the next `push`, whose chunk may be empty.
+   */
+  admits: ((size: number, received: Uint8Array) => boolean) | null = null;
+  #deferred: Uint8Array | null = null;
   #headBytes = 0;
   #body: Buffer | null = null;
   #size = 0;
@@ -145,13 +152,21 @@ export class FrameSplitter {
    * Yields the frames that this chunk completes, without their length. Must be run to its end before the next chunk.
    * @throws ProtocolError for a frame that is too long, after the frames before it
    */
-  *push(chunk: Uint8Array): Generator<Uint8Array, void, undefined> {
+  *push(received: Uint8Array): Generator<Uint8Array, void, undefined> {
+    const kept = this.#deferred;
+    const chunk = kept === null ? received : received.length === 0 ? kept : Buffer.concat([kept, received]);
+    this.#deferred = null;
     let at = 0;
     while (at < chunk.length) {
       if (this.#body === null) {
         for (; this.#headBytes < 4 && at < chunk.length; this.#headBytes++)
           this.#size = (this.#size << 8) | (chunk[at++] as number); // within the chunk
         if (this.#headBytes < 4) return;
+        this.#checkSize(this.#size);
+        if (this.admits?.(this.#size, chunk.subarray(at)) === false) {
+          this.#deferred = chunk === kept ? chunk.subarray(at) : Buffer.from(chunk.subarray(at));
+          return;
+        }
         this.#begin(this.#size, chunk.length - at);
       }
       const count = Math.min(this.#size - this.#filled, chunk.length - at);
@@ -172,12 +187,16 @@ export class FrameSplitter {
     if (this.pool?.lent(frame) === true) this.pool.give(frame);
   }
 
-  #begin(size: number, known: number): void {
+  #checkSize(size: number): void {
     if (size <= 0 || size > this.#maxBytes)
       throw new ProtocolError(
         `a frame of ${size} bytes; from 1 to ${this.#maxBytes} are allowed, see ${this.#setting}`,
       );
-    this.#body = this.#poolFor(size)?.takeKept(size) ?? this.#make(Math.min(size, Math.max(GROW_FIRST_BYTES, known)));
+  }
+
+  #begin(size: number, known: number): void {
+    const firstBytes = this.admits === null ? Math.min(size, Math.max(GROW_FIRST_BYTES, known)) : size;
+    this.#body = this.#poolFor(size)?.takeKept(size) ?? this.#make(firstBytes);
     this.#filled = 0;
   }
 

@@ -28,10 +28,18 @@ export class Reader {
   position = 0;
 
   /** @param elementsMax see ELEMENTS_MAX */
-  constructor(bytes: Uint8Array, elementsMax = ELEMENTS_MAX) {
+  constructor(
+    bytes: Uint8Array,
+    private readonly elementsMax = ELEMENTS_MAX,
+  ) {
     this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#elementsLeft = elementsMax;
     this.#numbersLeft = elementsMax * NUMBERS_FACTOR;
+  }
+
+  /** The array elements read so far. Numbers count as a fraction of one. */
+  get elements(): number {
+    return Math.ceil(2 * this.elementsMax - this.#elementsLeft - this.#numbersLeft / NUMBERS_FACTOR);
   }
 
   get remaining(): number {
@@ -118,8 +126,10 @@ export class Reader {
       throw new ProtocolError(`${count} elements cannot fit into ${this.remaining} bytes`);
     if (heavy) this.#elementsLeft -= count;
     else this.#numbersLeft -= count;
-    if (this.#numbersLeft < 0) throw new ProtocolError("too many numbers");
-    if (this.#elementsLeft < 0) throw new ProtocolError("too many elements");
+    if (this.#numbersLeft < 0)
+      throw new ProtocolError(`too many numbers: the limit is ${this.elementsMax * NUMBERS_FACTOR}; split the request`);
+    if (this.#elementsLeft < 0)
+      throw new ProtocolError(`too many elements: the limit is ${this.elementsMax}; split the request`);
   }
 
   /** 32 bits in at most five bytes. As in Kafka, overlong forms are accepted, and bits beyond 32 are dropped. */

@@ -8,6 +8,7 @@ import { dispatch, type Arrival } from "../../../src/broker/server/dispatch.js";
 import type { Reply } from "../../../src/broker/server/reply.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import { RequestTimes } from "../../../src/broker/server/request-times.js";
+import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";
 import { HANDLERS } from "../../../src/broker/server/table.js";
 import type { Coordination, SessionState } from "../../../src/controller/coordination/coordination.js";
@@ -47,6 +48,7 @@ class StartingBroker {
       authorizer,
       admission: this.admission,
       quotas: noQuotas(world.clock),
+      memory: new ClientMemory(world),
       times: new RequestTimes(),
       tracing: { recorder: null },
     } as unknown as BrokerServices; // handlers are mocked

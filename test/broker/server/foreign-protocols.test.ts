@@ -5,6 +5,7 @@ import { connect as connectTls } from "node:tls";
 import { afterEach, expect, test } from "vitest";
 import { BrokerListener } from "../../../src/broker/server/broker-listener.js";
 import { foreignProtocolOf } from "../../../src/broker/server/foreign-protocols.js";
+import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { hostMaking, type HostMaking } from "../../platform/host/making.js";
@@ -24,10 +25,14 @@ test("each is named once for a peer, however often it tries, and its connection 
         ? LARGEST_BYTES
         : Number(BROKER_SETTINGS.find((one) => one.name === name)?.default),
   };
-  const listener = new BrokerListener({ world, settings, frames: null } as unknown as BrokerServices, "PLAINTEXT", {
-    host: "127.0.0.1",
-    port: 0,
-  });
+  const listener = new BrokerListener(
+    { world, settings, frames: null, memory: new ClientMemory(world) } as unknown as BrokerServices,
+    "PLAINTEXT",
+    {
+      host: "127.0.0.1",
+      port: 0,
+    },
+  );
   await listener.open();
   const { port } = listener;
   const at = { host: "127.0.0.1", port };

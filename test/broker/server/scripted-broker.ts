@@ -6,6 +6,7 @@ import { BrokerListener } from "../../../src/broker/server/broker-listener.js";
 import { noQuotas } from "../../../src/broker/server/quotas/client-quotas.js";
 import type { RequestContext } from "../../../src/broker/server/request-context.js";
 import { RequestTimes } from "../../../src/broker/server/request-times.js";
+import { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
 import type { BrokerServices } from "../../../src/broker/server/services.js";
 import type { HandlerResult } from "../../../src/broker/server/reply.js";
 import { HANDLERS } from "../../../src/broker/server/table.js";
@@ -51,6 +52,7 @@ export async function answersOf(
     admission: { isOpen: true },
     authorizer: ALLOW_ALL,
     quotas: noQuotas(world.clock),
+    memory: new ClientMemory(world),
     times: new RequestTimes(),
     tracing: { recorder: null },
     frames: new BufferPool({ keepMaxBytes: 0, largestBytes: 0 }),

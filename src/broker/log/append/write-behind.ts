@@ -46,6 +46,7 @@ export class WriteBehind {
     const { heldBytes } = file;
     file.hold(position, parts, this.services.buffers);
     this.services.journal.onHeld(this.log, heldBytes, heldBytes + bytes);
+    this.services.world.memoryBudget.shares["record-cache"].add(bytes);
     this.owed++;
   }
 
@@ -57,6 +58,7 @@ export class WriteBehind {
       try {
         file.writeHeld();
         journal.onHeldWritten(heldBytes);
+        world.memoryBudget.shares["record-cache"].add(-heldBytes);
       } catch (error) {
         if (!isFull(error)) {
           world.halt(`${file.path} could not be written`, error);

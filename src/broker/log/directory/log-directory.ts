@@ -97,13 +97,18 @@ export class LogDirectory {
     this.#removals = new DelayedRemovals(world, state.room);
     this.#folders = new FolderNames(disk);
     const walk = new HeaderWalk();
+    const cache = world.memoryBudget.shares["record-cache"];
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX);
     const { journalBytes = () => 0, journalHasHalves = () => true } = options;
     const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
       ...base,
-      buffers: new BufferPool({ keepMaxBytes: READ_BUFFERS_MAX_BYTES, largestBytes: READ_MAX_BYTES }),
+      buffers: new BufferPool({
+        keepMaxBytes: Math.min(READ_BUFFERS_MAX_BYTES, cache.limitBytes / 2),
+        largestBytes: READ_MAX_BYTES,
+        share: cache,
+      }),
       walk,
       indexes: new IndexFiles(disk, walk),
       checkpoints: this.#checkpoints,

@@ -1,13 +1,17 @@
 /** Keeps a fetcher for each broker from which partitions are replicated. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Replica } from "../replica.js";
+import { FetchMemory } from "./fetch-memory.js";
 import { Fetcher, type FetcherParts } from "./fetcher.js";
 
 export class FetcherManager {
   readonly #fetchers = new Map<NodeId, Fetcher>();
+  readonly #memory: FetchMemory;
   #stopped = false;
 
-  constructor(readonly parts: FetcherParts) {}
+  constructor(readonly parts: FetcherParts) {
+    this.#memory = new FetchMemory(parts.world, () => this.count);
+  }
 
   /** The fetchers that have partitions. */
   get count(): number {
@@ -32,7 +36,7 @@ export class FetcherManager {
   follow(replica: Replica, leader: NodeId): void {
     if (this.#stopped) return;
     let fetcher = this.#fetchers.get(leader);
-    if (fetcher === undefined) this.#fetchers.set(leader, (fetcher = new Fetcher(this.parts, leader)));
+    if (fetcher === undefined) this.#fetchers.set(leader, (fetcher = new Fetcher(this.parts, leader, this.#memory)));
     fetcher.add(replica);
   }
 

@@ -7,7 +7,6 @@
  *   fetch-session-handler.ts ──request──▶ leader ──response─▶ process-partition-reply.ts
  *   (next-fetch.ts decides)                                  (follower-steps.ts decides)
  */
-import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { backoffMs } from "../../../platform/base/backoff.js";
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -20,6 +19,7 @@ import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
 import type { FetchReply, PartitionReply } from "./fetch-messages.js";
+import { FetchMemory } from "./fetch-memory.js";
 import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
 import { PeerTimeouts } from "./link-limits.js";
@@ -36,8 +36,6 @@ const REDIAL = { firstMs: 10, maxMs: 500 };
  */
 const HURRY_MS = 250;
 const REDIAL_HURRIED_MS = 5;
-/** Memory for responses that is kept while idle, and the largest response it is kept for. */
-const FRAMES = { keepMaxBytes: 8 * 1024 * 1024, largestBytes: 8 * 1024 * 1024 };
 /**
  * How long the next fetch waits for syncs. It is long, since going on with the partitions that are ready was slower on fast disks and slow ones: with fewer records in
  * each fetch, there are more fetches and more syncs. It bounds how long one hanging file delays the other partitions.
@@ -58,8 +56,7 @@ export class Fetcher {
   readonly #session: FetchSessionHandler;
   #client: ReplicaClient | null = null;
   #tail: Tail | null = null;
-  readonly #frames = new BufferPool(FRAMES);
-  readonly #backlog = new WriteBacklog();
+  readonly #backlog: WriteBacklog;
   readonly #timeouts = new PeerTimeouts();
   #running = false;
   #stopped = false;
@@ -79,7 +76,9 @@ export class Fetcher {
   constructor(
     readonly parts: FetcherParts,
     readonly leader: NodeId,
+    readonly memory = new FetchMemory(parts.world, () => 1),
   ) {
+    this.#backlog = new WriteBacklog(memory.share);
     this.#session = new FetchSessionHandler(parts, this.#partitions);
   }
 
@@ -253,7 +252,8 @@ export class Fetcher {
     let reply: FetchReply;
     try {
       const silenceMs = this.#timeouts.silenceMs(this.parts.settings.number("replica.socket.timeout.ms"));
-      reply = await client.fetch(request, boundedDelayMs(request.maxWaitMs + silenceMs));
+      const maxBytes = Math.min(request.maxBytes, this.memory.responseMaxBytes);
+      reply = await client.fetch({ ...request, maxBytes }, boundedDelayMs(request.maxWaitMs + silenceMs));
     } finally {
       this.#fetching = this.#hasHurried = false;
       this.#hurry?.cancel();
@@ -282,7 +282,7 @@ export class Fetcher {
     const client = await ReplicaClient.connect(world, where, {
       clientId: `replica-${nodeId}`,
       token,
-      frames: this.#frames,
+      frames: this.memory.frames,
       tls,
       timeoutMs: this.#timeouts.connectMs,
     });

@@ -39,6 +39,7 @@ export class FollowedPartition {
   /** The log start offset in the last fetch that the leader counted. */
   reportedStart = -1;
   #rejections = 0;
+  #hasLeft = false;
   /** Set while the replica catches up without waiting for its syncs. */
   #isSyncDeferred = false;
   /** The write or sync that the fetcher waits for. */
@@ -54,7 +55,7 @@ export class FollowedPartition {
   ) {
     this.#unsubscribe = signal.on(replica.key, () => {
       onMove(this);
-      if (this.#isSyncDeferred) backlog.update(replica.log);
+      if (!this.#hasLeft) backlog.update(replica.log);
       if (this.#wait?.isOver() === true) this.#endWait();
     });
   }
@@ -66,6 +67,8 @@ export class FollowedPartition {
   /** It is no longer followed from this leader. */
   leave(): void {
     this.#unsubscribe();
+    this.#hasLeft = true;
+    this.backlog.remove(this.replica.log);
     if (this.#isSyncDeferred) this.requireSync();
     this.#endWait();
   }
@@ -90,7 +93,7 @@ export class FollowedPartition {
   /** The partition is not fetched again until its log is synced to the end. */
   requireSync(): void {
     this.#isSyncDeferred = false;
-    this.backlog.remove(this.replica.log);
+    if (!this.#hasLeft) this.backlog.update(this.replica.log);
     if (this.replica.rules.durable) this.replica.log.requestSync();
   }
 

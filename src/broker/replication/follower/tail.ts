@@ -126,6 +126,7 @@ export class Tail {
       throw error;
     }
     if (rules.durable) log.requestSync();
+    one.backlog.update(log);
     return true;
   }
 

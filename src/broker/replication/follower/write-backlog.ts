@@ -1,4 +1,5 @@
 /** Bounds the fetched records that wait in memory for a disk that is slower than the link. */
+import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { PartitionLog } from "../../log/partition-log.js";
 
 /** Per leader. Beyond it, a partition is not fetched again until its queued records are written. */
@@ -10,8 +11,12 @@ export class WriteBacklog {
   readonly #queued = new Map<QueuedLog, number>();
   #bytes = 0;
 
+  /** @param share common to all leaders; a quarter of it is left for transfers */
+  constructor(private readonly share: MemoryShare | null = null) {}
+
   get isFull(): boolean {
-    return this.#bytes >= BACKLOG_MAX_BYTES;
+    const { share } = this;
+    return this.#bytes >= BACKLOG_MAX_BYTES || (share !== null && share.freeBytes < share.limitBytes / 4);
   }
 
   /** Called after an append to the log, and after it has written records. */
@@ -19,11 +24,17 @@ export class WriteBacklog {
     this.remove(log);
     if (log.queuedBytes === 0) return;
     this.#queued.set(log, log.queuedBytes);
-    this.#bytes += log.queuedBytes;
+    this.#add(log.queuedBytes);
   }
 
   remove(log: QueuedLog): void {
-    this.#bytes -= this.#queued.get(log) ?? 0;
+    if (this.#queued.size === 0) return;
+    this.#add(-(this.#queued.get(log) ?? 0));
     this.#queued.delete(log);
+  }
+
+  #add(bytes: number): void {
+    this.#bytes += bytes;
+    this.share?.add(bytes);
   }
 }

@@ -346,9 +346,9 @@ function explained(refusal: Pending, { topicId, partition }: Replica, image: Met
   );
 }
 
-/** The batch was refused or is written: the log no longer uses the request's bytes. */
+/** The batch was rejected, written, or discarded with its queue: the log no longer uses the request's bytes. */
 function isWritten({ wait }: Pending): boolean {
-  return wait === null || wait.replica.log.writtenEnd >= wait.end;
+  return wait === null || wait.replica.log.writtenEnd >= wait.end || wait.replica.log.queuedBytes === 0;
 }
 
 /** Is the batch that ends at `end` replicated as `acks` requires? */

@@ -15,6 +15,7 @@ import {
   type Divergence,
 } from "./leader-view.js";
 import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./lookup.js";
+import { readWithin } from "./read-memory.js";
 import type { FetchedPartition, FetchItem, FetchOptions, FetchOutcome, Lookup } from "../replicas.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
@@ -92,10 +93,22 @@ export class Reader {
   }
 
   #answer(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
-    if (!lookups.some(isUnconfirmed)) return this.#respond(lookups, items, options);
+    if (!lookups.some(isUnconfirmed)) return this.#admit(lookups, items, options);
     return this.#confirmed
       .run()
-      .then((confirmed) => this.#respond(this.#lookUpAll(items, options, confirmed), items, options));
+      .then((confirmed) => this.#admit(this.#lookUpAll(items, options, confirmed), items, options));
+  }
+
+  #admit(
+    lookups: readonly Lookup[],
+    items: readonly FetchItem[],
+    options: FetchOptions,
+  ): FetchOutcome | Promise<FetchOutcome> {
+    const read = () => this.#respond(lookups, items, options);
+    return readWithin(options.memory, lookups, read, (memory) => {
+      const granted = { ...options, memory };
+      return this.#answer(this.#lookUpAll(items, granted), items, granted);
+    });
   }
 
   /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
@@ -129,12 +142,13 @@ export class Reader {
   }
 
   #lookUpAll(items: readonly FetchItem[], options: FetchOptions, confirmed = false): readonly Lookup[] {
-    let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES);
+    const memoryBytes = options.memory?.maxBytes ?? Infinity;
+    let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES, memoryBytes);
     let any = false;
     let throttledLeft = options.replica === null ? Infinity : this.throttle.left();
     const lookUp = (item: FetchItem): Lookup => {
       if (item.lastLookup != null && stillHolds(item.lastLookup, options)) return item.lastLookup;
-      const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any, confirmed });
+      const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any && memoryBytes > 0, confirmed });
       if (lookup.plan !== null && lookup.plan.bytes > 0) {
         any ||= !lookup.plan.isEmpty;
         left = Math.max(0, left - lookup.plan.bytes);

@@ -20,6 +20,7 @@ import {
   type FollowerView,
   type LeaderView,
 } from "./leader-view.js";
+import { replicationBytes } from "../transfer-size.js";
 import { RESPONSE_MAX_BYTES } from "./read.js";
 
 /** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
@@ -188,7 +189,10 @@ export class TailFeed {
     this.#detached = [];
     if (lent.length === 0) return this.link.send(frame);
     this.link.onDelivered(this.parts.world.clock.nowMs() - this.#reportedMs);
+    const share = this.parts.world.memoryBudget.shares.replication;
+    share.add(bytes);
     this.link.send(frame, () => {
+      share.add(-bytes);
       for (const one of lent) one.release();
     });
   }
@@ -198,7 +202,7 @@ export class TailFeed {
     const { log } = slot.replica;
     try {
       const plan = log.plan(offset(slot.sent), {
-        maxBytes: slot.maxBytes,
+        maxBytes: Math.min(slot.maxBytes, replicationBytes(this.parts.world.memoryBudget.shares.replication, 2)),
         upTo: log.writtenEnd,
         wholeFirstBatch: true,
         defersCold: true,

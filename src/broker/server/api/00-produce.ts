@@ -69,15 +69,23 @@ export const produce = handler("Produce", (services, request, context) => {
     sender: context,
     trace: context.trace?.append ?? null,
   });
+  context.holdRecords(() => {
+    if (!written()) return false;
+    items.forEach(dropRecords);
+    for (const { partitionData } of topicData) partitionData.forEach(dropRecords);
+    return true;
+  });
   const answer = () => {
     context.admit();
-    return andThen(done, (outcomes) => {
-      if (written()) context.recycle();
-      return respond(withDenied(topicData, allowed, outcomes));
-    });
+    return andThen(done, (outcomes) => respond(withDenied(topicData, allowed, outcomes)));
   };
   return admitted === null ? answer() : Promise.resolve(admitted).then(answer);
 });
+
+/** A request that waits for followers must not keep its frame alive. */
+function dropRecords(holder: { records: unknown }): void {
+  holder.records = null;
+}
 
 /** Adds the outcomes of denied partitions, so that there is one for each partition of the request, in its order. */
 function withDenied(

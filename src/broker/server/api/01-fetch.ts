@@ -66,7 +66,9 @@ export function handleFetch(
     isolation: request.isolationLevel === 1 ? "read-committed" : "read-uncommitted",
     replica,
     rack: replica === null ? rackOf(services, request, context) : null,
+    memory: connection.memory,
     onCancel(cancel) {
+      context.onPressure(cancel);
       forgets = [connection.onClose(cancel)];
       if (replica !== null && connection.onNext !== undefined) forgets = [...forgets, connection.onNext(cancel)];
     },

@@ -45,6 +45,7 @@ export async function followerFetch(
       maxBytes: Math.min(request.maxBytes, services.settings.number("fetch.max.bytes")),
       isolation: "read-uncommitted",
       replica,
+      memory: connection.memory,
       onCancel: () => undefined,
     });
     const each = checked.map((one, i): Found => ({ one, found: read.partitions[i] as FetchedPartition })); // one for each item

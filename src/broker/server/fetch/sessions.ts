@@ -7,6 +7,7 @@
  *   id, n   only what has changed since request n - 1, from 1 on
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
+import { MemoryShare } from "../../../platform/world/memory.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import type { FetchItem } from "../../replication/replicas.js";
@@ -39,6 +40,8 @@ export interface Session {
   readonly replica: number | null;
   readonly createdMs: number;
   usedMs: number;
+  /** Its part of the memory share. Followers' sessions are not counted: they are part of what a replica costs. */
+  bytes: number;
   partitions: Map<string, SessionPartition>;
   /** Of a follower: partitions that may have changes, longest waiting first. */
   readonly dirty: Set<SessionPartition>;
@@ -64,8 +67,13 @@ export interface Round {
 
 const EVICT_AFTER_MS = 120_000;
 const FINAL_EPOCH = -1;
+/** Heap for a partition with its last lookup, without the topic's name. */
+const PARTITION_BYTES = 700;
+
+const bytesOf = ({ topic }: SessionPartition) => PARTITION_BYTES + 2 * topic.length;
 
 export class FetchSessions {
+  /** Least recently used first. */
   readonly #sessions = new Map<number, Session>();
 
   /**
@@ -75,6 +83,7 @@ export class FetchSessions {
   constructor(
     readonly slots: () => number,
     readonly draw: () => number,
+    readonly share = new MemoryShare("fetch-sessions", Infinity),
   ) {}
 
   get count(): number {
@@ -100,7 +109,8 @@ export class FetchSessions {
       };
       if (options.version < 7 || request.sessionEpoch === FINAL_EPOCH) return without;
       const session = this.#begin(usesIds, options);
-      if (session === null) return without;
+      const bytes = partitions.reduce((sum, one) => sum + bytesOf(one), 0);
+      if (session === null || !this.#grow(session, bytes)) return without;
       for (const one of partitions) session.partitions.set(one.key, one);
       return { ...without, sessionId: session.id, session, rotate: rotation(session) };
     }
@@ -119,14 +129,18 @@ export class FetchSessions {
     if (session.usesIds !== usesIds) return refuse("FETCH_SESSION_TOPIC_ID_ERROR");
     session.epoch = session.epoch === 0x7fffffff ? 1 : session.epoch + 1;
     session.usedMs = options.nowMs;
+    this.#sessions.delete(session.id);
+    this.#sessions.set(session.id, session);
+    let addedBytes = 0;
     for (const topic of request.forgottenTopicsData)
       for (const partition of topic.partitions)
-        forget(session, keyOf({ topic: topic.topic, topicId: topic.topicId, partition }));
+        addedBytes -= forget(session, keyOf({ topic: topic.topic, topicId: topic.topicId, partition }));
     const named: SessionPartition[] = [];
     for (const one of listed(request, usesIds).values()) {
       const { key } = one;
       const known = session.partitions.get(key);
       if (known === undefined) session.partitions.set(key, one);
+      if (known === undefined) addedBytes += bytesOf(one);
       named.push(known ?? one);
       if (known !== undefined && known.currentEpoch !== one.currentEpoch) known.sentHighWatermark = NEVER_SENT; // a follower resets it with each leader epoch
       if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT; // it may have dropped the last response, and its consumers would wait for the next record
@@ -140,6 +154,7 @@ export class FetchSessions {
       known.lastFetchedEpoch = one.lastFetchedEpoch;
       known.lastLookup = null;
     }
+    if (!this.#grow(session, addedBytes)) return refuse("FETCH_SESSION_ID_NOT_FOUND");
     const partitions = session.replica !== null ? [] : [...session.partitions.values()]; // a follower's are checked when they change
     return {
       error: "NONE",
@@ -162,10 +177,27 @@ export class FetchSessions {
     return 0;
   }
 
+  /** Evicts unused sessions as needed. @returns false if this one was ended instead: its consumer sends full fetches */
+  #grow(session: Session, bytes: number): boolean {
+    if (session.replica !== null || bytes === 0) return true;
+    for (const one of this.#sessions.values()) {
+      if (bytes <= this.share.freeBytes || session.usedMs - one.usedMs <= EVICT_AFTER_MS) break;
+      this.#end(one.id);
+    }
+    if (bytes > this.share.freeBytes) {
+      this.#end(session.id);
+      return false;
+    }
+    session.bytes += bytes;
+    this.share.add(bytes);
+    return true;
+  }
+
   #end(id: number): void {
     const session = this.#sessions.get(id);
     if (session === undefined) return;
     this.#sessions.delete(id);
+    this.share.add(-session.bytes);
     for (const stop of session.watches.values()) stop();
     session.watches.clear();
     session.dirty.clear();
@@ -177,11 +209,9 @@ export class FetchSessions {
     if (options.replica !== null)
       for (const one of [...this.#sessions.values()]) if (one.replica === options.replica) this.#end(one.id);
     if (this.#sessions.size >= this.slots()) {
-      const stale = [...this.#sessions.values()]
-        .sort((a, b) => a.usedMs - b.usedMs)
-        .find(
-          (one) => options.nowMs - one.usedMs > EVICT_AFTER_MS || (options.replica !== null && one.replica === null),
-        );
+      const stale = [...this.#sessions.values()].find(
+        (one) => options.nowMs - one.usedMs > EVICT_AFTER_MS || (options.replica !== null && one.replica === null),
+      );
       if (stale === undefined) return null;
       this.#end(stale.id);
     }
@@ -194,6 +224,7 @@ export class FetchSessions {
       replica: options.replica,
       createdMs: options.nowMs,
       usedMs: options.nowMs,
+      bytes: 0,
       partitions: new Map(),
       dirty: new Set(),
       watches: new Map(),
@@ -235,13 +266,15 @@ function keyOf(one: { readonly topic: string; readonly topicId: Uuid; readonly p
   return `${one.topicId === NO_UUID ? one.topic : one.topicId}/${one.partition}`;
 }
 
-function forget(session: Session, key: string): void {
+/** @returns the bytes freed */
+function forget(session: Session, key: string): number {
   const one = session.partitions.get(key);
-  if (one === undefined) return;
+  if (one === undefined) return 0;
   session.partitions.delete(key);
   session.dirty.delete(one);
   session.watches.get(one)?.();
   session.watches.delete(one);
+  return bytesOf(one);
 }
 
 function rotation(session: Session): (served: readonly SessionPartition[]) => void {

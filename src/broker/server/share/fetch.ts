@@ -38,7 +38,9 @@ export async function fetchSession(
     maxBytes,
     withholds: (bytes) => quotas.inForce && quotas.withholds(context, bytes),
     isGone: () => isClosed || session.isClosed || connection.isFinished === true,
+    memory: connection.memory,
     onCancel(cancel) {
+      context.onPressure(cancel);
       const onClose = () => {
         isClosed = true;
         cancel();

@@ -11,6 +11,7 @@ import type { Life } from "../process/life.js";
 import { plainHost } from "./listening.js";
 import { connectionEnd } from "./network-fault.js";
 import { setImmediate } from "../real-timers.js";
+import { TlsSender } from "./tls-sender.js";
 import { unacknowledgedBytes } from "./unacknowledged.js";
 
 interface Batch {
@@ -40,6 +41,7 @@ export class HostConnection implements Connection {
   readonly #flushSoon: () => void;
   readonly #sent: Batch[] = []; // passed to Node, oldest first
   readonly #files: FileSender | null;
+  readonly #pieces: TlsSender | null;
   #queuedBytes = 0;
   #aboveHigh = false;
   #finishing = false;
@@ -60,6 +62,7 @@ export class HostConnection implements Connection {
       descriptor < 0
         ? null
         : new FileSender({ socket, descriptor, onFault: (error) => life.halt("a log could not be read", error) });
+    this.#pieces = tls === undefined ? null : new TlsSender(socket);
     socket.setKeepAlive(true, KEEPALIVE_MS);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
@@ -120,7 +123,15 @@ export class HostConnection implements Connection {
   }
 
   unacknowledgedBytes(): number {
-    return this.#partsBytes + unacknowledgedBytes(this.socket);
+    return this.#partsBytes + (this.#pieces?.pendingBytes ?? 0) + unacknowledgedBytes(this.socket);
+  }
+
+  sendProgress(): number {
+    return this.socket.bytesWritten - unacknowledgedBytes(this.socket);
+  }
+
+  limitTlsWrites(bytes: number): void {
+    if (this.#pieces !== null) this.#pieces.limitBytes = bytes;
   }
 
   pause(): void {
@@ -148,7 +159,8 @@ export class HostConnection implements Connection {
     this.#parts = [];
     this.#partsBytes = 0;
     const socket = this.socket;
-    if (this.tls === undefined || socket.writableLength > 0 || socket.writableEnded) return void socket.destroy();
+    if (this.#pieces === null || this.#pieces.isBusy || socket.writableLength > 0 || socket.writableEnded)
+      return void socket.destroy();
     // Nothing is truncated, and close_notify says so: without it, the other side must suspect an attack (RFC 8446, 6.1).
     this.#dropped = true;
     this.#finishing = true;
@@ -176,8 +188,9 @@ export class HostConnection implements Connection {
 
   #send(parts: Uint8Array[], batch: Batch): void {
     this.#sent.push(batch);
-    if (this.#files !== null && (this.#files.isBusy || parts.some(isInFile))) {
-      this.#files.send(parts, () => {
+    const sender = this.#senderFor(parts, batch.bytes);
+    if (sender !== null) {
+      sender.send(parts, () => {
         this.#written();
         this.#endIfDone();
       });
@@ -192,13 +205,20 @@ export class HostConnection implements Connection {
     }
   }
 
+  #senderFor(parts: readonly Uint8Array[], bytes: number): FileSender | TlsSender | null {
+    const pieces = this.#pieces;
+    if (pieces !== null)
+      return pieces.isBusy || (bytes > 0 && bytes + this.socket.writableLength > pieces.pieceBytes) ? pieces : null;
+    return this.#files !== null && (this.#files.isBusy || parts.some(isInFile)) ? this.#files : null;
+  }
+
   readonly #onWrite = (error?: Error | null): void => {
     if (error === null || error === undefined) this.#written();
   };
 
   /** Node would close the connection before bytes that still wait for the end of this turn, or for room in the kernel. */
   #endIfDone(): void {
-    if (this.#finishing && !this.#planned && this.#files?.isBusy !== true) this.socket.end();
+    if (this.#finishing && !this.#planned && (this.#files ?? this.#pieces)?.isBusy !== true) this.socket.end();
   }
 
   /** Writes complete in order, so it is the oldest batch. */
@@ -219,6 +239,7 @@ export class HostConnection implements Connection {
     this.#ended = true;
     this.#forget();
     this.#files?.clear();
+    this.#pieces?.clear();
     this.#parts = [];
     this.#queuedBytes = 0;
     const lent = [...this.#sent.flatMap((batch) => batch.releases), ...this.#releases];

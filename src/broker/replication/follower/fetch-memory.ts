@@ -1,0 +1,26 @@
+/** The memory that the fetchers of all leaders share. */
+import { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { MemoryShare } from "../../../platform/world/memory.js";
+import type { World } from "../../../platform/world/world.js";
+import { replicationBytes } from "../transfer-size.js";
+
+const POOLED_MAX_BYTES = 8 * 1024 * 1024;
+
+export class FetchMemory {
+  readonly share: MemoryShare;
+  readonly frames: BufferPool;
+
+  constructor(
+    { memoryBudget: { shares } }: World,
+    private readonly countLeaders: () => number,
+  ) {
+    const cache = shares["record-cache"];
+    this.share = shares.replication;
+    this.frames = new BufferPool({ keepMaxBytes: cache.limitBytes / 4, largestBytes: POOLED_MAX_BYTES, share: cache });
+  }
+
+  /** Nothing is reserved, since most fetches return nothing. The responses of all leaders fit if they arrive together. */
+  get responseMaxBytes(): number {
+    return replicationBytes(this.share, this.countLeaders() + 1);
+  }
+}

@@ -1,0 +1,110 @@
+/** Ties one connection to the broker's memory: its slot, its requests and its responses. */
+import type { MemoryClient } from "../../../platform/world/memory.js";
+import type { Connection } from "../../../platform/world/network.js";
+import { NODE } from "../../../protocol/security/principal.js";
+import type { ConnectionContext } from "../request-context.js";
+import type { BrokerServices } from "../services.js";
+import { classOf } from "./api-classes.js";
+import { type ClientMemory, STALLED_MS } from "./client-memory.js";
+import type { HeldRequest } from "./held-request.js";
+import { type AccountOwner, RequestAccount } from "./request-account.js";
+import { ResponseAccount } from "./response-account.js";
+
+export interface ConnectionState {
+  readonly context: () => ConnectionContext;
+  readonly canBegin: () => boolean;
+  readonly isPaused: () => boolean;
+  readonly resume: () => void;
+  readonly logClose: (reason: string) => void;
+}
+
+export class ConnectionMemory implements AccountOwner {
+  readonly requests: RequestAccount;
+  readonly responses: ResponseAccount;
+  readonly isTls: boolean;
+  readonly canBegin: () => boolean;
+  readonly resume: () => void;
+  readonly #memory: ClientMemory;
+  #isAttributed = false;
+  #isEvicted = false;
+
+  constructor(
+    { memory, frames }: Pick<BrokerServices, "memory" | "frames">,
+    private readonly connection: Connection,
+    private readonly state: ConnectionState,
+  ) {
+    this.#memory = memory;
+    this.isTls = connection.tls !== undefined;
+    this.canBegin = state.canBegin;
+    this.resume = state.resume;
+    this.requests = new RequestAccount(memory, this, frames);
+    this.responses = new ResponseAccount(memory, this, connection);
+  }
+
+  open(): void {
+    this.#memory.reclaimers.add(this.#reclaim);
+    this.#memory.connections.open(this);
+  }
+
+  isNode(): boolean {
+    const { principal, isFollower } = this.state.context();
+    return principal === NODE || isFollower === true;
+  }
+
+  isAuthenticated(): boolean {
+    return this.state.context().gate?.isOpen !== false;
+  }
+
+  client(): MemoryClient {
+    const { principal, clientId, remoteHost } = this.state.context();
+    return { principal: `${principal.type}:${principal.name}`, clientId: clientId ?? "", host: remoteHost };
+  }
+
+  /** After false, the connection is either resumed later or closed. */
+  mayBegin({ apiKey }: HeldRequest): boolean {
+    const { connections, pacer } = this.#memory;
+    if (this.#isEvicted) return false;
+    if (this.isNode()) return connections.use(this, "node");
+    const api = classOf(apiKey);
+    if (!connections.use(this, api === "produce" || api === "fetch" ? "records" : "other")) return false;
+    return api === "heartbeat" || pacer.admits(this.resume);
+  }
+
+  /** The request is answered, so the client has named itself. */
+  finish(request: HeldRequest): void {
+    this.requests.finish(request);
+    if (this.#isAttributed || !this.isAuthenticated()) return;
+    this.#isAttributed = true;
+    if (this.isNode()) this.#memory.connections.use(this, "node");
+    else this.#memory.connections.attribute(this);
+  }
+
+  evict(reason: string): void {
+    if (this.#isEvicted) return;
+    this.#isEvicted = true;
+    this.state.logClose(reason);
+    this.connection.destroy();
+  }
+
+  /** @param queued the requests that have not begun; the others keep their memory until they are answered */
+  close(queued: readonly HeldRequest[]): void {
+    this.#memory.reclaimers.delete(this.#reclaim);
+    this.#memory.connections.close(this);
+    this.requests.discardNext();
+    for (const request of queued) this.requests.finish(request);
+    this.requests.reclaimLater();
+    this.responses.close();
+  }
+
+  readonly #reclaim = (nowMs: number): void => {
+    if (this.isNode()) return;
+    if (this.responses.stalledMs(nowMs) > STALLED_MS)
+      return this.evict(`the client has not read its responses for ${STALLED_MS} ms`);
+    if (this.#memory.requestGroup.waiting === 0) return;
+    this.requests.reclaim();
+    if (this.state.isPaused())
+      this.resume(); // a throttle may no longer apply
+    else if (this.requests.isStalled(nowMs))
+      this.evict(`the client has not continued its request for ${STALLED_MS} ms`);
+  };
+}

@@ -1,0 +1,96 @@
+/**
+ * Bounds the number of connections by their memory. Who has connected is unknown until the first request, so connections
+ * beyond the share get a spare slot: it serves other brokers, heartbeats and `kontiki status`, but no records.
+ */
+import type { MemoryClient, MemoryShare } from "../../../platform/world/memory.js";
+
+const KIB = 1024;
+/** `paused`: received bytes that wait in our buffers, and in those of Node and OpenSSL. */
+export const CONNECTION_BYTES = {
+  plain: { open: 16 * KIB, paused: 64 * KIB },
+  tls: { open: 60 * KIB, paused: 192 * KIB },
+};
+export const SPARE_SLOTS = 128;
+/** This many connections may wait for request memory even if the share is full. */
+const PAUSED_MIN = 64;
+const TLS_PIECE_MIN_BYTES = 16_000;
+
+export interface SlotOwner {
+  readonly isTls: boolean;
+  client(): MemoryClient;
+  evict(reason: string): void;
+}
+
+const costOf = ({ isTls }: SlotOwner) => CONNECTION_BYTES[isTls ? "tls" : "plain"];
+
+export class ConnectionSlots {
+  readonly #regular = new Set<SlotOwner>();
+  /** Least recently used first. */
+  readonly #spare = new Set<SlotOwner>();
+  readonly #paused = new Set<SlotOwner>();
+  #regularBytes = 0;
+
+  constructor(private readonly share: MemoryShare) {}
+
+  /** A TLS socket permanently keeps a buffer as large as its largest write, so writes shrink as connections are added. */
+  get tlsPieceBytes(): number {
+    return Math.max(TLS_PIECE_MIN_BYTES, Math.floor(this.share.freeBytes / 8 / Math.max(1, this.#regular.size)));
+  }
+
+  open(owner: SlotOwner): void {
+    this.share.add(costOf(owner).open);
+    this.#spare.add(owner);
+    if (this.#promote(owner, false) || this.#spare.size <= SPARE_SLOTS) return;
+    const [oldest = owner] = this.#spare;
+    this.#reject(oldest);
+  }
+
+  /** Called before each request. @returns false if the connection was closed instead */
+  use(owner: SlotOwner, purpose: "node" | "records" | "other"): boolean {
+    if (this.#spare.size === 0 || !this.#spare.has(owner) || this.#promote(owner, purpose === "node")) return true;
+    if (purpose === "records") return this.#reject(owner);
+    this.#spare.delete(owner);
+    this.#spare.add(owner);
+    return true;
+  }
+
+  /** @returns false if the connection was closed instead */
+  pause(owner: SlotOwner): boolean {
+    if (this.#paused.has(owner)) return true;
+    if (this.#paused.size >= PAUSED_MIN && this.share.freeBytes < costOf(owner).paused) return this.#reject(owner);
+    this.#paused.add(owner);
+    this.share.add(costOf(owner).paused);
+    return true;
+  }
+
+  resume(owner: SlotOwner): void {
+    if (this.#paused.delete(owner)) this.share.add(-costOf(owner).paused);
+  }
+
+  /** Called once the client has named itself. */
+  attribute(owner: SlotOwner): void {
+    this.share.attribute(owner.client(), costOf(owner).open);
+  }
+
+  close(owner: SlotOwner): void {
+    this.resume(owner);
+    if (this.#regular.delete(owner)) this.#regularBytes -= costOf(owner).open;
+    else if (!this.#spare.delete(owner)) return;
+    this.share.add(-costOf(owner).open);
+  }
+
+  #promote(owner: SlotOwner, isForced: boolean): boolean {
+    if (!isForced && this.#regularBytes >= this.share.limitBytes) return false;
+    this.#spare.delete(owner);
+    this.#regular.add(owner);
+    this.#regularBytes += costOf(owner).open;
+    return true;
+  }
+
+  #reject(owner: SlotOwner): false {
+    this.share.noteRejection(owner.client());
+    this.close(owner);
+    owner.evict("too many connections for this broker's memory");
+    return false;
+  }
+}

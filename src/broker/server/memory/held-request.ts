@@ -1,0 +1,54 @@
+/** The memory of one request, from its first bytes until it is answered and its records are written. */
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { apiKeyOf } from "./api-classes.js";
+import { ELEMENT_BYTES } from "./client-memory.js";
+import type { Lease } from "./pools.js";
+
+/** Heap for the context and the closures of a request. */
+export const REQUEST_BYTES = 1024;
+const NO_BYTES = new Uint8Array(0);
+
+export class HeldRequest {
+  readonly apiKey: number;
+  /** Set by a handler that passes the frame's bytes to logs. Once it has returned true, nothing refers to them. */
+  dropRecords: (() => boolean) | null = null;
+  /** Set by a handler whose wait may end early. */
+  endWait: (() => void) | null = null;
+
+  /** @param minBytes what the handler needs, however small the request is */
+  constructor(
+    public frame: Uint8Array,
+    readonly lease: Lease,
+    readonly elementsMax: number,
+    private readonly minBytes: number,
+    private readonly frames: BufferPool | null,
+  ) {
+    this.apiKey = apiKeyOf(frame);
+  }
+
+  onDecoded(elements: number): void {
+    this.lease.resize(this.frame.length + this.minBytes + elements * ELEMENT_BYTES);
+  }
+
+  /** @returns false while a write queue still has records of this request */
+  releaseRecords(): boolean {
+    if (this.dropRecords === null) return true;
+    if (!this.dropRecords()) return false;
+    this.dropRecords = null;
+    this.recycle();
+    return true;
+  }
+
+  recycle(): void {
+    if (this.frames?.lent(this.frame) === true) this.frames.give(this.frame);
+    this.lease.resize(this.lease.bytes - this.frame.length);
+    this.frame = NO_BYTES;
+  }
+
+  /** Called once the request is answered. @returns false if it has to be called again later */
+  release(): boolean {
+    if (!this.releaseRecords()) return false;
+    this.lease.release();
+    return true;
+  }
+}

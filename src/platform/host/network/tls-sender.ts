@@ -1,0 +1,70 @@
+/**
+ * Passes large writes to a TLS socket piece by piece. Node encrypts a write whole and synchronously, into a second copy
+ * that the socket keeps for as long as it lives.
+ */
+import type * as net from "node:net";
+
+const PIECE_MAX_BYTES = 1024 * 1024;
+const PIECE_MIN_BYTES = 16_000;
+/** A sender encrypts one piece per turn of the event loop. Those with a limit share this many bytes. */
+const TURN_BYTES = 4 * 1024 * 1024;
+
+let busySenders = 0;
+
+export class TlsSender {
+  /** Null: the connection does not compete with others, such as one between brokers. */
+  limitBytes: number | null = null;
+  /** Bytes that the socket has not been given yet. */
+  pendingBytes = 0;
+  /** `parts` is in reverse order. */
+  readonly #waiting: { readonly parts: Uint8Array[]; readonly done: () => void }[] = [];
+
+  constructor(private readonly socket: net.Socket) {}
+
+  /** While it is, all writes must go through here, to keep their order. */
+  get isBusy(): boolean {
+    return this.#waiting.length > 0;
+  }
+
+  get pieceBytes(): number {
+    if (this.limitBytes === null) return PIECE_MAX_BYTES;
+    const fairBytes = Math.max(PIECE_MIN_BYTES, Math.floor(TURN_BYTES / (busySenders + 1)));
+    return Math.min(PIECE_MAX_BYTES, this.limitBytes, fairBytes);
+  }
+
+  /** @param done called when the kernel has accepted all of it; never if the connection ends before */
+  send(parts: readonly Uint8Array[], done: () => void): void {
+    for (const part of parts) this.pendingBytes += part.length;
+    if (this.#waiting.push({ parts: parts.toReversed(), done }) > 1) return;
+    busySenders++;
+    this.#next();
+  }
+
+  clear(): void {
+    if (this.isBusy) busySenders--;
+    this.#waiting.length = this.pendingBytes = 0;
+  }
+
+  readonly #next = (error?: Error | null): void => {
+    if (error != null || this.socket.destroyed) return; // the connection reports its end
+    for (let [first] = this.#waiting; first !== undefined; [first] = this.#waiting) {
+      if (first.parts.length > 0) return this.#writePiece(first.parts);
+      this.#waiting.shift();
+      if (!this.isBusy) busySenders--;
+      first.done();
+    }
+  };
+
+  #writePiece(parts: Uint8Array[]): void {
+    this.socket.cork();
+    for (let leftBytes = this.pieceBytes; leftBytes > 0 && parts.length > 0;) {
+      const part = parts.pop() as Uint8Array;
+      const piece = part.subarray(0, leftBytes);
+      if (piece.length < part.length) parts.push(part.subarray(piece.length));
+      leftBytes -= piece.length;
+      this.pendingBytes -= piece.length;
+      this.socket.write(piece, leftBytes === 0 || parts.length === 0 ? this.#next : undefined);
+    }
+    this.socket.uncork();
+  }
+}
