@@ -221,7 +221,7 @@ export async function startBroker(
     peers,
     autoCreation: new AutoTopicCreation(world, coordination, settings),
     quotas,
-    telemetry: new ClientTelemetry(world, coordination, settings),
+    telemetry: new ClientTelemetry(world, coordination, settings, usableHeapBytes(world.memoryBudget.limits)),
     events: new ClusterEvents(world, { nodeId, coordination, links: peers }),
     times: new RequestTimes(),
     tracing: { recorder: null },

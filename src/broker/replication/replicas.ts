@@ -84,7 +84,7 @@ export interface ReadMemory {
 }
 
 export interface FetchOptions {
-  /** With it, a response may be shorter than `maxBytes` or empty, even though there are more records. */
+  /** With it, a response may be shorter than `maxBytes` even though there are more records, or be withheld. */
   readonly memory?: ReadMemory | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -128,6 +128,8 @@ interface AtEnd {
 }
 
 export interface FetchOutcome {
+  /** No memory became available in time. `partitions` is empty. */
+  readonly isWithheld?: true;
   /** One per item, in order. */
   readonly partitions: readonly FetchedPartition[];
   release(): void;

@@ -25,6 +25,7 @@ import { CLUSTER } from "./authorizer.js";
 import { errorResponse, type WholeError } from "./error-answers.js";
 import { clientSettings } from "./foreign-protocols.js";
 import type { Handler } from "./handler.js";
+import { short } from "./quotas/accounts.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
 import type { Gate } from "./sasl/gate.js";
@@ -48,8 +49,6 @@ export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
-
-const CLIENT_ID_MAX_LENGTH = 255;
 
 const DIAGNOSES: ReadonlySet<number> = new Set([
   DescribeQuorumRequest.key,
@@ -99,7 +98,7 @@ function handle(
   const body = frame.subarray(bytes); // no closure may refer to it: a Produce frees its frame before the response
   const bodyBytes = body.length;
   const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle, held });
-  connection.clientId ??= clientId?.slice(0, CLIENT_ID_MAX_LENGTH) ?? null;
+  connection.clientId ??= clientId === null ? null : short(clientId);
   const isReplica = connection.softwareName === REPLICA_SOFTWARE;
   if (tracing.recorder !== null && !isReplica)
     context.trace = tracing.recorder.begin(apiKey, frame, { clientId, host: connection.remoteHost });

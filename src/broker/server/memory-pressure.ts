@@ -15,6 +15,7 @@ const ADVICE: { readonly [Name in ShareName]?: string } = {
   groups: "reuse group ids, and delete the groups that are no longer used",
   "share-state": "delete the share groups that are no longer used",
   schemas: "permanently delete the subjects that are no longer used",
+  requests: "send smaller requests",
   connections: "reuse connections",
   partitions: "delete topics, or move partitions to more brokers",
 };

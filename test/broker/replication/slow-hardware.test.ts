@@ -195,6 +195,24 @@ describe("a follower that catches up", () => {
     expect(unsyncedCounted).toBe(0);
   });
 
+  test("holds no more fetched records than its replication share", async () => {
+    await stage(4);
+    for (const partition of [0, 1, 2, 3]) await fill(6 * MB, partition);
+    delaySyncs(1_000);
+    const share = () => cluster.broker(3).world.memoryBudget.shares.replication;
+    let queuedBytes = 0;
+    await rejoinMs(() => {
+      share().limitBytes = 3 * MB;
+      queuedBytes = Math.max(
+        queuedBytes,
+        held(3).reduce((sum, { log }) => sum + log.queuedBytes, 0),
+      );
+    });
+    expect(queuedBytes).toBeLessThanOrEqual(3 * MB);
+    expect(share().peakBytes).toBeGreaterThan(0);
+    expect(share().usedBytes).toBe(0);
+  });
+
   test("does not delay DeleteRecords until it is in sync", async () => {
     await stage();
     await fill(10 * MB);

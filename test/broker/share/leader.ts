@@ -177,6 +177,7 @@ export class Member {
   throttleMs = 0;
   /** The last response to a fetch. */
   response: ShareFetchResponse | null = null;
+  connection: Parameters<typeof requestContext>[1] = {};
   readonly #closers = new Set<() => void>();
 
   constructor(
@@ -243,7 +244,10 @@ export class Member {
     version = 2,
   ): Promise<Out> {
     const onClose = (callback: () => void) => (this.#closers.add(callback), () => this.#closers.delete(callback));
-    const context = requestContext({ version, clientId: "client", authorizer: this.cluster.authorizer }, { onClose });
+    const context = requestContext(
+      { version, clientId: "client", authorizer: this.cluster.authorizer },
+      { ...this.connection, onClose },
+    );
     const services = this.cluster.services.get(this.broker) as BrokerServices;
     const { body, release } = await handler.handle(services, joined(request.encode(fields, version)), context);
     const bytes = Buffer.from(joined(response.encode(body as Body, version)));

@@ -9,6 +9,9 @@ const PARTITION_MIN_BYTES = 4096;
 /** The size of a cold first batch is unknown until it is read. Few topics that allow more than this have such batches. */
 const COLD_BATCH_MAX_BYTES = 4 * 1024 * 1024;
 
+/** Clients take an empty first partition for the end of its records (KIP-74), so no partition is reported. */
+const WITHHELD: FetchOutcome = { partitions: [], isWithheld: true, release: () => undefined };
+
 /** @param lookUpAgain answers the fetch within the given memory; plans do not survive a wait */
 export function readWithin(
   memory: ReadMemory | undefined,
@@ -21,12 +24,13 @@ export function readWithin(
   const lease = memory.tryTake(bytes);
   if (lease !== null) return holding(lease, read());
   return memory.wait(bytes).then((granted) => {
+    if (granted === null) return WITHHELD;
     const outcome = lookUpAgain({
-      maxBytes: granted === null ? 0 : bytes,
+      maxBytes: bytes,
       tryTake: () => granted,
       wait: () => Promise.resolve(null),
     });
-    return granted === null ? outcome : holding(granted, outcome);
+    return holding(granted, outcome);
   });
 }
 

@@ -142,13 +142,12 @@ export class Reader {
   }
 
   #lookUpAll(items: readonly FetchItem[], options: FetchOptions, confirmed = false): readonly Lookup[] {
-    const memoryBytes = options.memory?.maxBytes ?? Infinity;
-    let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES, memoryBytes);
+    let left = Math.min(options.maxBytes, RESPONSE_MAX_BYTES, options.memory?.maxBytes ?? Infinity);
     let any = false;
     let throttledLeft = options.replica === null ? Infinity : this.throttle.left();
     const lookUp = (item: FetchItem): Lookup => {
       if (item.lastLookup != null && stillHolds(item.lastLookup, options)) return item.lastLookup;
-      const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any && memoryBytes > 0, confirmed });
+      const lookup = this.#lookUp(item, options, { left, throttledLeft, first: !any, confirmed });
       if (lookup.plan !== null && lookup.plan.bytes > 0) {
         any ||= !lookup.plan.isEmpty;
         left = Math.max(0, left - lookup.plan.bytes);

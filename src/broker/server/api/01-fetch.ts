@@ -77,6 +77,8 @@ export function handleFetch(
   });
   return andThen(reading, (read): FetchResult => {
     for (const forget of forgets) forget();
+    if (read.isWithheld === true)
+      return { body: { sessionId: services.fetchSessions.withhold(round), throttleTimeMs: 1 }, release: read.release };
     context.trace?.read(allowed, read.partitions, services.coordination.image);
     if (quotaMaxBytes < Infinity && quotas.withholds(context, bytesOf(read.partitions))) {
       read.release();

@@ -13,6 +13,7 @@ import type { Input } from "../../../protocol/wire/schema.js";
 import { brokerStateOf, finalizedFeatures, supportedFeatures } from "../broker-state.js";
 import { handler } from "../handler.js";
 import { admitNode, nodeThatShows } from "../peers/node-proof.js";
+import { short } from "../quotas/accounts.js";
 import { QUORUM_APIS } from "../quorum-apis.js";
 
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -25,8 +26,8 @@ export const apiVersions = handler("ApiVersions", (services, request, context) =
     const shown = { clientId: context.clientId, softwareName, softwareVersion };
     const isFirst = context.connection.softwareName === ""; // a node is identified by its first request only
     if (isFirst && nodeThatShows(services.coordination, shown) !== null) admitNode(context.connection);
-    context.connection.softwareName = softwareName;
-    context.connection.softwareVersion = softwareVersion;
+    context.connection.softwareName = short(softwareName);
+    context.connection.softwareVersion = short(softwareVersion);
   }
   const { image, quorum } = services.coordination;
   const { clusterId, featureLevel, position } = image;

@@ -114,6 +114,6 @@ export class Accounts {
 }
 
 /** Truncated names are copied, since a substring would keep the whole string in memory. */
-function short(name: string): string {
+export function short(name: string): string {
   return name.length <= NAME_MAX ? name : Buffer.from(name.slice(0, NAME_MAX)).toString();
 }

@@ -13,7 +13,7 @@ import type { PushTelemetryRequest } from "../../../protocol/wire/messages/72-pu
 import { CodecError, codecName, decompress } from "../../../protocol/records/codecs.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeMetrics, type Pushed, type PushedMetric } from "./otlp.js";
-import { PushedSeries } from "./pushed-series.js";
+import { limitsFor, PushedSeries } from "./pushed-series.js";
 import {
   isRequested,
   readSubscriptions,
@@ -60,9 +60,10 @@ export class ClientTelemetry {
     readonly world: Pick<World, "clock" | "logger" | "meter">,
     readonly coordination: Pick<Coordination, "image" | "onImage">,
     readonly settings: { number(name: string): number },
+    heapBytes = Infinity,
   ) {
     const { meter } = world;
-    this.#series = new PushedSeries(meter);
+    this.#series = new PushedSeries(meter, limitsFor(heapBytes));
     coordination.onImage((_, previous, { configs }) => {
       if (previous === null || [...configs].some((name) => name.startsWith("client-metrics/")))
         this.#subscriptions = null;

@@ -18,6 +18,15 @@ export interface SeriesLimits {
 export const BROKER_LIMITS: SeriesLimits = { names: 2_000, series: 100_000, characters: 16 * 1024 * 1024 };
 export const CLIENT_LIMITS: SeriesLimits = { names: 500, series: 5_000, characters: 1024 * 1024 };
 
+/** At BROKER_LIMITS the series take about a twentieth of this heap. */
+const FULL_HEAP_BYTES = 2 ** 30;
+
+export function limitsFor(heapBytes: number) {
+  const scaled = (limit: number) => Math.floor(limit * Math.min(1, heapBytes / FULL_HEAP_BYTES));
+  const { names, series, characters } = BROKER_LIMITS;
+  return { broker: { names, series: scaled(series), characters: scaled(characters) }, client: CLIENT_LIMITS };
+}
+
 /** Values by the text of their labels. */
 type Values = Map<string, number>;
 

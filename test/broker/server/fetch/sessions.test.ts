@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { NO_UUID, uuid } from "../../../../src/platform/base/ids.js";
 import { FetchSessions, NEVER_SENT } from "../../../../src/broker/server/fetch/sessions.js";
+import { MemoryShare } from "../../../../src/platform/world/memory.js";
 import type { FetchRequest } from "../../../../src/protocol/wire/messages/01-fetch.js";
 
 const T = uuid("topic00000000000000000");
@@ -38,7 +39,10 @@ function ask(
   };
 }
 
-function cache(slots = 3): {
+function cache(
+  slots = 3,
+  share?: MemoryShare,
+): {
   resolve: (
     request: FetchRequest,
     options?: { version?: number; nowMs?: number; replica?: number | null },
@@ -49,12 +53,27 @@ function cache(slots = 3): {
   const sessions = new FetchSessions(
     () => slots,
     () => ++drawn / 1000,
+    share,
   );
   return {
     sessions,
     resolve: (request, options = {}) => sessions.resolve(request, { version: 12, nowMs: 0, replica: null, ...options }),
   };
 }
+
+test("consumers beyond the memory share fetch without a session, and followers always get one", () => {
+  const share = new MemoryShare("fetch-sessions", 2_500);
+  const { resolve } = cache(10, share);
+  expect(resolve(ask(0, 0, [0, 1, 2])).sessionId).not.toBe(0);
+  expect(resolve(ask(0, 0, [0]))).toMatchObject({ error: "NONE", sessionId: 0, partitions: [{ partition: 0 }] });
+  expect(resolve(ask(0, 0, [0, 1, 2, 3]), { replica: 2 }).sessionId).not.toBe(0);
+  const later = { nowMs: 200_000 };
+  const { sessionId } = resolve(ask(0, 0, [0, 1, 2]), later);
+  expect(resolve(ask(sessionId, 1, [3], { forgotten: [0] }), later).error).toBe("NONE");
+  expect(resolve(ask(sessionId, 2, [4]), later).error).toBe("FETCH_SESSION_ID_NOT_FOUND");
+  expect(share.usedBytes).toBe(0);
+  expect(share.peakBytes).toBeLessThanOrEqual(share.limitBytes);
+});
 
 describe("the table of KIP-227", () => {
   test("0, -1: a full fetch without a session", () => {

@@ -1,0 +1,88 @@
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { CONNECTION_BYTES, SPARE_SLOTS } from "../../../../src/broker/server/memory/connection-slots.js";
+import { type Client, LIMIT, produceFrame, range, smallBroker, type SmallBroker } from "./small-broker.js";
+
+const BATCH = 200_000;
+let broker: SmallBroker;
+let client: Client;
+
+beforeEach(async () => {
+  broker = await smallBroker();
+  client = await broker.connect();
+  await client.produce("b", BATCH);
+});
+afterEach(() => broker.end());
+
+const logs = () => [...broker.cluster.broker(1).manager.held].map(({ log }) => log);
+
+test.each([0, 1, -1])("with acks=%i, a hanging disk holds at most queued.max.request.bytes", async (acks) => {
+  const hang = broker.sim.sleep(100_000);
+  broker.cluster.onSync = () => hang;
+  const frame = produceFrame("a", BATCH, { acks, timeoutMs: acks === 0 ? 200_000 : 1 }); // acks=0 closes on a timeout
+  for (const { connection } of await broker.connectMany(20)) {
+    connection.write([frame, frame, frame]);
+    connection.finish();
+  }
+  await broker.sim.sleep(90_000);
+  expect(Math.max(...logs().map(({ queuedBytes }) => queuedBytes))).toBeLessThanOrEqual(LIMIT);
+  expect(await client.metadata(range(500).map(String))).toBe(500);
+  await broker.sim.until("all is written", () => logs().some(({ writtenEnd }) => writtenEnd === 60), 60_000);
+  expect(broker.shares.requests.peakBytes).toBeLessThanOrEqual(LIMIT * 1.1);
+});
+
+test("requests that wait for a dead follower do not block other partitions", async () => {
+  broker.cluster.kill(2);
+  const waiting = (await broker.connectMany(40)).map((one) => one.produce("replicated", BATCH));
+  await broker.sim.sleep(2_000);
+  expect(await broker.durationMs(async () => (await broker.connect()).produce("a", BATCH))).toBeLessThan(500);
+  broker.cluster.fence(2);
+  expect(await Promise.all(waiting)).not.toContain(null);
+});
+
+test("half-sent requests do not delay a fast producer, and are closed for a new one", async () => {
+  const half = produceFrame("a", BATCH).subarray(0, BATCH / 2);
+  for (const { connection } of await broker.connectMany(20)) connection.write([half]);
+  await broker.sim.sleep(500);
+  expect(await broker.durationMs(() => client.produce("b", BATCH))).toBeLessThan(500);
+  expect(await (await broker.connect()).produce("a", BATCH)).toBe(0);
+  expect(broker.listener.connectionCount).toBeLessThan(20);
+});
+
+test("slow uploads complete under pressure", async () => {
+  broker.shares.requests.limitBytes = BATCH;
+  const slow = await broker.connectMany(2, "far");
+  broker.sim.network.shape(["far"], ["n1"], { bytesPerSecond: 20_000 });
+  expect(await Promise.all(slow.map((one) => one.produce("a", 3 * BATCH)))).toEqual([0, 0]);
+});
+
+test("parked fetches and the requests behind them yield their memory", async () => {
+  const parked = { maxWaitMs: 2 ** 30, minBytes: 2 ** 30, repeats: 500 };
+  for (const one of await broker.connectMany(40)) void Promise.all([one.fetch("a", parked), one.produce("b", BATCH)]);
+  await broker.sim.sleep(2_000);
+  expect((await client.fetch("b", { repeats: 500 }))?.bytes).toBeGreaterThan(BATCH);
+  expect(await (await broker.connect()).produce("b", BATCH)).toBe(0);
+  expect(broker.shares.requests.peakBytes).toBeLessThanOrEqual(LIMIT * 1.1);
+});
+
+test("a request with too many elements or bytes closes its connection", async () => {
+  Object.assign(broker.memory.requestMax, { elements: 100, produceBytes: produceFrame("a", BATCH).length - 4 });
+  expect(await client.metadata(range(100).map(String))).toBe(100);
+  expect(await client.produce("a", BATCH)).toBe(0);
+  expect(await client.metadata(range(101).map(String))).toBeNull();
+  expect(await (await broker.connect()).send([produceFrame("a", BATCH + 1).subarray(0, 2_000)])).toBeNull();
+  expect(broker.shares.requests.rejections).toBe(1);
+});
+
+test("connections beyond the share get Metadata but no records, until another one closes", async () => {
+  broker.shares.connections.limitBytes = CONNECTION_BYTES.plain.open;
+  await broker.connectMany(2 * SPARE_SLOTS);
+  await broker.sim.sleep(100);
+  expect(broker.listener.connectionCount).toBe(1 + SPARE_SLOTS);
+  expect(await (await broker.connect()).fetch("b")).toBeNull();
+  const late = await broker.connect();
+  expect(await late.metadata(null)).toBe(3);
+  expect(await client.produce("a", 1)).toBe(0);
+  client.connection.destroy();
+  await broker.sim.sleep(100);
+  expect(await late.produce("a", 1)).toBe(0);
+});
