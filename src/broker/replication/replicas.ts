@@ -78,7 +78,8 @@ export interface ReadLease {
 export interface ReadMemory {
   /** The size that a response should have at most now. */
   readonly maxBytes: number;
-  tryTake(bytes: number): ReadLease | null;
+  /** @param isTailing the read reaches the end of all its partitions */
+  tryTake(bytes: number, isTailing?: boolean): ReadLease | null;
   /** Null if the wait has timed out, or the connection has ended. */
   wait(bytes: number): Promise<ReadLease | null>;
 }

@@ -38,7 +38,7 @@ export function handler<Name extends ApiName | OwnApiName>(
     work: `${api} requests`,
     speaks: (version) => request.speaks(version),
     handle(services, body, context) {
-      const { held } = context.parts;
+      const { held } = context;
       const reader = new Reader(body, held?.elementsMax);
       const decoded = request.read(reader, context.version);
       held?.onDecoded(reader.elements);

@@ -88,6 +88,10 @@ export class RequestContext {
     return this.parts.clientId;
   }
 
+  get held(): HeldRequest | undefined {
+    return this.parts.held;
+  }
+
   get memoryClient(): MemoryClient {
     const { principal, remoteHost } = this.connection;
     return { principal: `${principal.type}:${principal.name}`, clientId: this.clientId ?? "", host: remoteHost };

@@ -21,7 +21,7 @@ export function readWithin(
 ): Outcome {
   const bytes = plannedBytes(lookups);
   if (memory === undefined || bytes === 0) return read();
-  const lease = memory.tryTake(bytes);
+  const lease = memory.tryTake(bytes, lookups.every(reachesEnd));
   if (lease !== null) return holding(lease, read());
   return memory.wait(bytes).then((granted) => {
     if (granted === null) return WITHHELD;
@@ -33,6 +33,9 @@ export function readWithin(
     return holding(granted, outcome);
   });
 }
+
+const reachesEnd = ({ plan, lastStable }: Lookup) =>
+  plan === null || (plan.deferred === undefined && plan.next >= lastStable);
 
 const bufferBytes = (bytes: number) => (bytes === 0 ? 0 : Math.max(PARTITION_MIN_BYTES, bytes));
 

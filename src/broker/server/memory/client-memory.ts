@@ -7,13 +7,13 @@ import { RequestPacer } from "./request-pacer.js";
 
 const RECLAIM_MS = 100;
 /** A transfer that takes longer marks its client as slow. */
-export const FAST_MS = 250;
+export const FAST_MS = 1_000;
 /** While others wait for memory, a connection that holds some is closed after this long without progress. */
 export const STALLED_MS = 10_000;
 /** Heap for one decoded array element, with what its handler derives from it. */
 export const ELEMENT_BYTES = 512;
 /** Decoding and handling are synchronous, so a larger heap does not allow more. */
-const ELEMENTS_MAX = 1 << 18;
+const ELEMENTS_MAX = 1 << 17;
 
 export class ClientMemory {
   readonly requestGroup: PoolGroup;

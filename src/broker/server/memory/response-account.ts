@@ -61,7 +61,8 @@ export class ResponseAccount implements ReadMemory {
     return Math.ceil(Math.max(minBytes, slowBytes, Math.min(this.#fastBytes, responses.fast.freeBytes / 4)));
   }
 
-  tryTake(bytes: number): Lease | null {
+  tryTake(bytes: number, isTailing = false): Lease | null {
+    if (isTailing && this.#slowUntilMs === -Infinity) this.#fastBytes ||= FAST_MIN_BYTES;
     const lease = this.#takeExempt(bytes) ?? this.#poolFor(bytes).tryTake(bytes);
     if (lease !== null) this.#onLease(lease);
     return lease;

@@ -33,8 +33,7 @@ test("a batch larger than the request and response shares is written and read", 
   expect((await client.fetch("b"))?.bytes).toBeGreaterThan(LIMIT + MB);
 });
 
-test("frozen consumers do not delay a tailing consumer or Metadata", async () => {
-  await client.fetch("b");
+test("frozen consumers do not delay a new tailing consumer or Metadata", async () => {
   await freeze(60, (one) => one.fetch("a"));
   const { waits } = broker.shares.responses;
   await client.produce("b", 900_000);
