@@ -11,6 +11,7 @@ const require = createRequire(import.meta.url);
 const ours = (file) => require(join(import.meta.dirname, "../../dist", file));
 const { offset, epoch, uuid } = ours("platform/base/ids.js");
 const { GroupCoordinatorShard } = ours("broker/groups/group-shard.js");
+const { Slices } = ours("platform/world/slices.js");
 const { offsetRecord } = ours("broker/groups/group-records.js");
 const { AbortedData } = ours("broker/log/compact/batch-fate.js");
 const { Compactor } = ours("broker/log/compact/compactor.js");
@@ -106,7 +107,7 @@ const clock = {
     }),
 };
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
-const world = { clock, logger, own: () => undefined }; // loading uses no more of it
+const world = { clock, logger, own: () => undefined, slices: new Slices(clock, () => undefined) }; // loading uses no more of it
 
 async function load(chunks) {
   const log = {

@@ -26,7 +26,7 @@ const clock = {
   },
 };
 const logger = { debug() {}, info() {}, warn() {}, error() {}, with: () => logger };
-const world = { clock, logger, own: () => undefined };
+const world = { clock, logger, own: () => undefined, slices: { task: () => ({ isOver: () => false }) } };
 
 function advance(ms) {
   nowMs += ms;
@@ -60,7 +60,7 @@ const shard = new GroupCoordinatorShard(
   { membersMax: 2 ** 31 - 1, initialDelayMs: 3_000 },
   { settings: SETTINGS },
 );
-shard.onLoaded(log);
+shard.store.open(log);
 
 let longestMs = 0;
 const step = (name, work) => {

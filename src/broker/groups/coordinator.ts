@@ -41,7 +41,6 @@ import {
   type ListedGroup,
 } from "./describe.js";
 import { expirePeriodically } from "./expiry.js";
-import { QUOTA_MIN_BYTES } from "./group-memory.js";
 import { GroupCoordinatorShard } from "./group-shard.js";
 import { BATCH_MAX_BYTES } from "./group-store.js";
 import { describeHistory, type HistoryDescription } from "./history/describe.js";
@@ -113,7 +112,6 @@ export class GroupCoordinator {
       topic: OFFSETS_TOPIC,
       spansEpochs: true,
       share: "groups",
-      quotaMinBytes: QUOTA_MIN_BYTES,
       shard: (memory) =>
         new GroupCoordinatorShard(world, limits, { ...options, memory, movements: new Movements(progress) }, history),
       loadBytes: LOAD_BYTES,

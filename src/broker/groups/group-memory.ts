@@ -4,8 +4,6 @@ import { stringBytes, type ShardMemory } from "../shards/memory.js";
 import { groupBytes, type AnyGroup } from "./kinds.js";
 import type { OffsetBook } from "./offsets.js";
 
-/** Groups stay for days, so waiting frees nothing: under any limit a partition has space for a few small ones. */
-export const QUOTA_MIN_BYTES = 128 * 1024;
 /** An entry with an empty offset book and an empty history. */
 const ENTRY_BYTES = 520;
 /** How far a group may exceed `grantedBytes` when others may not grow: by its own size, within these bounds. */

@@ -121,10 +121,16 @@ export class CoordinatorMemory {
       const lends = shard.isLoaded || shard === asking;
       freeBytes += allowedBytes - Math.max(heldBytes, lends ? quotaBytes * GUARANTEED : allowedBytes);
     }
-    return freeBytes >= 0 || (demand === "upkeep" && reserveBytes >= 0);
+    // A broker that stands in for others lends no more to one shard than a leader could hold once they are back.
+    const replicas = this.#placement.topic?.partition(asking.partition)?.replicas.length ?? 1;
+    const maxBytes = Math.max(quotaOf(asking), this.share.limitBytes / replicas) * LEVELS[demand];
+    return (
+      (freeBytes >= 0 && asking.usedBytes + asking.reservedBytes + bytes <= maxBytes) ||
+      (demand === "upkeep" && reserveBytes >= 0)
+    );
   }
 
-  /** What is held, as a fraction of that plus what the fullest shard could still give to new clients. */
+  /** What is held, as a fraction of that plus what the pool has left for new clients. */
   #fillRatio(): number {
     const quotaOf = this.#quotas();
     let [usedBytes, capacityBytes] = [0, 0];

@@ -1,16 +1,14 @@
 /** One request's walk over topics, replicas and groups: what its client may see, and pauses in which other clients are served. */
 import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
+import type { Slice } from "../../../platform/world/slices.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
-
-/** About two milliseconds. */
-const PAUSE_AFTER = 2_000;
 
 export class Walk {
   readonly image: MetadataImage;
   readonly nowMs: number;
   visited = 0;
-  #pausedAt = 0;
+  readonly #slice: Slice;
 
   /** @param names of topics; null: all */
   constructor(
@@ -20,6 +18,7 @@ export class Walk {
   ) {
     this.image = services.coordination.image;
     this.nowMs = services.world.clock.wallMs();
+    this.#slice = services.world.slices.task("DescribeActivity");
   }
 
   shows(topic: string): boolean {
@@ -35,11 +34,11 @@ export class Walk {
 
   /** @returns whether it is time to `pause` */
   visit(count = 1): boolean {
-    return (this.visited += count) - this.#pausedAt >= PAUSE_AFTER;
+    this.visited += count;
+    return this.#slice.isOver(count);
   }
 
   pause(): Promise<void> {
-    this.#pausedAt = this.visited;
-    return this.services.world.clock.yield();
+    return this.#slice.next();
   }
 }

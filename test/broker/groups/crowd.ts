@@ -1,0 +1,54 @@
+/** Creates many groups, of any kind. */
+import type { ErrorName } from "../../../src/protocol/wire/errors.js";
+import { Consumer } from "./consumer.js";
+import { Member } from "./share/member.js";
+import { context, named, type GroupSim } from "./sim.js";
+import { StreamsSim, Thread } from "./streams/sim.js";
+
+export const KINDS = ["classic", "consumer", "share", "streams"] as const;
+export const range = (length: number) => Array.from({ length }, (_, i) => i);
+export const shareOf = (sim: GroupSim) => sim.groups.world.memoryBudget.shares.groups;
+
+export async function started(partitions = 50, settings: { readonly [name: string]: number } = {}) {
+  const sim = await StreamsSim.started({ "group.initial.rebalance.delay.ms": 0, ...settings });
+  sim.putTopic("t", partitions);
+  sim.putTopic("store", partitions);
+  return sim;
+}
+
+export async function finished<Result>(sim: GroupSim, work: Promise<Result>): Promise<Result> {
+  await sim.clock.advance(100);
+  return await work;
+}
+
+export async function commit(sim: GroupSim, groupId: string, indexes = range(50), committedMetadata = "") {
+  const partitions = indexes.map((partitionIndex) => ({ partitionIndex, committedOffset: 5n, committedMetadata }));
+  const { topics } = await sim.api.offsetCommit({ groupId, topics: [{ name: "t", partitions }] }, context(8));
+  return named(topics?.[0]?.partitions?.[0] ?? {});
+}
+
+/** A member joins, and gets an assignment if it is alone. */
+export async function join(
+  sim: StreamsSim,
+  kind: (typeof KINDS)[number],
+  groupId: string,
+  memberId: string,
+): Promise<ErrorName | "waits"> {
+  if (kind === "share") return await new Member(sim, memberId).beat({ groupId });
+  if (kind === "streams") return await new Thread(sim, memberId).beat({ groupId });
+  if (kind === "consumer") {
+    const request = { groupId, memberId, rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["t"], topicPartitions: [] };
+    return named(await sim.answered(sim.api.consumerGroupHeartbeat(request, context(1))));
+  }
+  const consumer = new Consumer(sim, { group: groupId, sessionTimeoutMs: 45_000 });
+  const joining = consumer.join();
+  await sim.clock.advance(2);
+  const joined = await sim.now(joining);
+  if (joined === "waits") return joined;
+  return named(named(joined) === "NONE" ? await sim.answered(consumer.sync({ [consumer.memberId]: "all" })) : joined);
+}
+
+export async function deleteGroups(sim: GroupSim, groupsNames: readonly string[]) {
+  const { results = [] } = await finished(sim, sim.api.deleteGroups({ groupsNames }, context(2)));
+  return [...new Set(results.map(named))];
+}
