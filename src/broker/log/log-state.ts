@@ -16,6 +16,8 @@ import { segmentLimitBytes } from "./compact/compaction-room.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import { Segment } from "./segment.js";
 import type { AbortedTransaction } from "./producers/transactions.js";
+import { RecentWrites } from "./read/recent-writes.js";
+import { StaleSearch, type Search } from "./read/search.js";
 
 /** What recovery has found in a log's folder. */
 export interface RecoveredLog {
@@ -37,10 +39,13 @@ export interface RecoveredLog {
   readonly report: RecoveryReport;
 }
 
+export type RunSearch = <T>(search: Search<T>) => Promise<T>;
+
 export class LogState {
   readonly segments: Segment[];
   readonly epochs: LeaderEpochCache;
   readonly tail = new Tail();
+  readonly recent: RecentWrites;
   producers: Producers;
   aborted: AbortedTransaction[];
   start: number;
@@ -65,6 +70,8 @@ export class LogState {
   cuts = 0;
   /** Number of times that compaction has replaced segments. */
   swaps = 0;
+  /** Changes whenever a segment is truncated, replaced, moved or removed. Searches in progress then start over. */
+  layout = 0;
   closed = false;
   /** Open files of no segment: of those that left the log, with reads possibly in progress, and the one that compaction writes. */
   readonly leaving = new Set<Pick<PooledFile, "retire">>();
@@ -78,6 +85,8 @@ export class LogState {
     recovered: RecoveredLog,
   ) {
     this.segments = recovered.segments;
+    this.recent = new RecentWrites(services.cacheTraffic);
+    this.active.estimateFirstAppend();
     this.epochs = recovered.epochs;
     this.producers = recovered.producers;
     this.aborted = recovered.aborted;
@@ -103,6 +112,11 @@ export class LogState {
 
   get indexIntervalBytes(): number {
     return this.settings.indexIntervalBytes;
+  }
+
+  /** Whether the records from this offset on can be read without waiting for the disk. */
+  isHot(from: number): boolean {
+    return from >= this.checkedFrom && from >= this.recent.from;
   }
 
   /** Whether this batch has to begin a new segment. */
@@ -140,6 +154,9 @@ export class LogState {
   /** After a truncation: everything left is written and synced. */
   cutAt(end: number): void {
     this.cuts++;
+    this.layout++;
+    this.checkedFrom = Math.min(this.checkedFrom, end);
+    this.active.estimateFirstAppend();
     this.damaged = this.damaged.filter((place) => place.base < end);
     this.end = this.writtenEnd = this.durableEnd = end;
     this.tail.clear();
@@ -166,15 +183,16 @@ export class LogState {
   }
 
   /** For reads that take several turns: they start over if a segment is removed under them. @throws LogError "closed" */
-  async search<T>(read: () => Promise<T>): Promise<T> {
+  async search<T>(read: (run: RunSearch) => Promise<T>): Promise<T> {
     for (;;) {
       this.checkOpen();
-      const before = [...this.segments];
+      const { layout } = this;
+      const isCurrent = () => !this.closed && this.layout === layout;
       try {
-        return await read();
+        return await read((search) => this.services.searches.later(search, isCurrent));
       } catch (error) {
         const isRemoved = error instanceof DiskFault && (error.code === "closed" || error.code === "missing");
-        if (!isRemoved || (!this.closed && before.every((one, i) => one === this.segments[i]))) throw error;
+        if (!(error instanceof StaleSearch) && (!isRemoved || isCurrent())) throw error;
       }
     }
   }

@@ -34,7 +34,9 @@ import { LogLane } from "./log-lane.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
 import { abortedIn, type AbortedTransaction } from "./producers/transactions.js";
 import { readLater, readNow } from "./read/log-reads.js";
-import { planRead, type PlanOptions } from "./read/read-plan.js";
+import { IndexChecks } from "./read/index-checks.js";
+import type { PlanOptions } from "./read/read-plan.js";
+import { ReadPlanner } from "./read/read-planner.js";
 import { findMaxTimestamp, findTimestamp } from "./read/timestamps.js";
 import { LogRepair } from "./recover/log-repair.js";
 import type { Segment } from "./segment.js";
@@ -73,6 +75,7 @@ export class PartitionLog implements CheckpointedLog {
   readonly #logStart: LogStart;
   readonly #truncation: Truncation;
   readonly #closer: LogCloser;
+  readonly #planner: ReadPlanner;
 
   constructor(shared: DirectoryServices, options: PartitionLogOptions, recovered: RecoveredLog) {
     this.topic = options.topic;
@@ -90,7 +93,9 @@ export class PartitionLog implements CheckpointedLog {
     this.#saver = new LogSaver(services, state, files);
     this.#closer = new LogCloser(state, writer, appender, this.#saver);
     this.#truncation = new Truncation(services, state, files, writer, logStart, lane);
-    this.parts = { services, state, files, writer, lane, appender, logStart, alone: (work) => lane.whileOpen(work) };
+    const checks = new IndexChecks(state, lane);
+    this.#planner = new ReadPlanner(state, checks);
+    this.parts = { services, state, files, writer, lane, appender, logStart, checks, alone: lane.whileOpen.bind(lane) };
     this.compaction = new LogCompaction(this.parts);
     this.repair = new LogRepair(this.parts, this.compaction);
     state.check();
@@ -214,7 +219,7 @@ export class PartitionLog implements CheckpointedLog {
    */
   plan(from: Offset, options: PlanOptions): ReadPlan {
     this.#state.checkOpen();
-    return planRead(this.#state, from, options);
+    return this.#planner.plan(from, options);
   }
 
   /**
@@ -227,6 +232,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Reads through the thread pool, for segments that may be cold. @throws LogError "corrupt-batch" */
   read(plan: ReadPlan): Promise<LentBytes> {
+    this.#state.recent.traffic.bytes += plan.bytes;
     return readLater(plan, this.#services.buffers);
   }
 
@@ -248,12 +254,12 @@ export class PartitionLog implements CheckpointedLog {
 
   /** First offset below `upTo` whose timestamp >= `timestampMs`; null without one. */
   async findTimestamp(timestampMs: number, upTo: Offset): Promise<TimestampHit | null> {
-    return this.#state.search(() => findTimestamp(this.#state, timestampMs, Math.min(upTo, this.writtenEnd)));
+    return findTimestamp(this.parts.checks, timestampMs, upTo);
   }
 
   /** First offset below `upTo` with the largest timestamp; null without one. */
   async findMaxTimestamp(upTo: Offset): Promise<TimestampHit | null> {
-    return this.#state.search(() => findMaxTimestamp(this.#state, Math.min(upTo, this.writtenEnd)));
+    return findMaxTimestamp(this.parts.checks, upTo);
   }
 
   // ---- producers and transactions
@@ -330,7 +336,8 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   /** Rolls by time, applies retention by time and size below `upTo` (the high watermark), expires producers. Called periodically. */
-  maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
+  async maintain(options: { readonly nowMs: number; readonly upTo: Offset }): Promise<void> {
+    if (!(await this.#logStart.verifyExpired(this.parts.checks, options.nowMs))) return;
     return this.#lane.unlessWaiting(async () => {
       await this.#saver.expireProducers(options.nowMs);
       if (this.#state.closed) return;
@@ -341,7 +348,7 @@ export class PartitionLog implements CheckpointedLog {
       if (active.bytes > 0 && ageMs > settings.segmentMs && !room.isFull) this.#appender.roll();
       if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
-      if (this.#writer.isFree && !room.isFull) await ifRoom(() => this.#saver.unpinIdle());
+      if (this.#writer.isFree && !room.isFull) await ifRoom(() => this.#saver.saveIndexes());
     });
   }
 

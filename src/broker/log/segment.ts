@@ -1,18 +1,23 @@
 /**
- * One segment: a `.log` file with its offset and time index. Sizes and indexes include accepted batches; `written` is what can be read. The
- * active segment keeps its indexes in memory and saves them at intervals; those of sealed segments come from the index cache.
+ * One segment: a `.log` file with its offset and time index. Sizes and indexes include accepted batches; `written` is what can be read.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
 import type { Expiry } from "../../platform/world/expiry.js";
 import type { PooledFile } from "./files/file-pool.js";
-import { OffsetIndex } from "./read/offset-index.js";
-import { TimeIndex, type TimeEntry } from "./read/time-index.js";
+import { OFFSETS, PagedIndex, TIMES, type OffsetEntry } from "./read/paged-index.js";
+import type { TimeEntry } from "./read/time-index.js";
 
 export interface Indexes {
-  readonly offsets: OffsetIndex;
-  readonly times: TimeIndex;
+  readonly offsets: PagedIndex<OffsetEntry>;
+  readonly times: PagedIndex<TimeEntry>;
 }
+
+/**
+ * How far the batches confirm a largest timestamp (read/max-check.ts). "partial": its batch has it, and neither the
+ * next nor the last batches have a larger one. "unreadable": a corrupt batch is in the way.
+ */
+export type MaxCheck = "complete" | "partial" | "unreadable";
 
 export class Segment {
   readonly base: number;
@@ -25,10 +30,10 @@ export class Segment {
   written: number;
   /** Takes no more batches. */
   sealed = false;
-  /** In memory while it takes batches, and until they are saved. */
-  pinned: Indexes | null = null;
-  /** Entries in the index files. */
-  saved = { offsets: 0, times: 0 };
+  offsets: PagedIndex<OffsetEntry>;
+  times: PagedIndex<TimeEntry>;
+  /** This process has rebuilt the indexes, so another rebuild would not make them denser. */
+  wasReindexed = false;
   /** False while the indexes of a sealed segment are not durable: the recovery point must not pass it. */
   indexed = true;
   #sinceEntry = 0;
@@ -36,7 +41,10 @@ export class Segment {
   firstTimestampMs = -1;
   #max: TimeEntry | null = null;
   #maxKnown: boolean;
-  /** When this process appended the first batch. */
+  maxCheck: MaxCheck = "complete";
+  /** The timestamp of the last time index entry. */
+  #indexedMs = -1;
+  /** When this process appended the first batch; an estimate if an earlier process did. */
   firstAppendMs: number | null = null;
   /** When the last batch was appended; by an earlier process, when its file was last written. -1 without any. */
   lastAppendMs = -1;
@@ -49,7 +57,8 @@ export class Segment {
     this.bytes = state.bytes;
     this.written = state.bytes;
     this.#maxKnown = state.bytes === 0;
-    if (state.bytes === 0) this.pinned = { offsets: new OffsetIndex(base), times: new TimeIndex(base) };
+    this.offsets = new PagedIndex(OFFSETS, base);
+    this.times = new PagedIndex(TIMES, base);
   }
 
   /** Largest timestamp and the last offset of its batch; undefined until it is known, null if no batch has one. */
@@ -64,29 +73,43 @@ export class Segment {
 
   /** From when it ages: by its largest timestamp, or without one by its last append. */
   timeMs(max: TimeEntry | null, expiry: Expiry): number {
-    return max === null ? this.lastAppendMs : expiry.recordTimeMs(max.timestampMs, this.lastAppendMs);
+    const timeMs = max === null ? this.lastAppendMs : expiry.recordTimeMs(max.timestampMs, this.lastAppendMs);
+    return this.maxCheck === "unreadable" ? Math.max(timeMs, this.lastAppendMs) : timeMs;
   }
 
-  /** Continues from indexes that cover the file up to the batch at `position`, which is indexed (or is the first). */
-  resume(indexes: Indexes, at: { readonly position: number; readonly next: number }): void {
-    this.pinned = indexes;
-    this.saved = { offsets: indexes.offsets.count, times: indexes.times.count };
-    this.bytes = at.position;
-    this.written = at.position;
-    this.next = at.next;
-    this.max = indexes.times.last;
-    this.#sinceEntry = 0;
+  /** @param last the last entry of the time index */
+  setIndexes({ offsets, times }: Indexes, last: TimeEntry | null): void {
+    this.offsets = offsets;
+    this.times = times;
+    this.max = last;
+    this.#indexedMs = last?.timestampMs ?? -1;
+  }
+
+  /** Continues after `prefix`, which describes the first batches of the same file. */
+  resume(prefix: Segment): void {
+    this.setIndexes(prefix, prefix.#max);
+    this.#indexedMs = prefix.#indexedMs;
+    this.#sinceEntry = prefix.#sinceEntry;
+    this.maxCheck = prefix.maxCheck;
+    this.bytes = this.written = prefix.bytes;
+    this.next = prefix.next;
+    this.firstTimestampMs = prefix.firstTimestampMs;
+  }
+
+  /** No file records the time of the first append. Its timestamp stands in, unless that is later than the last write. */
+  estimateFirstAppend(): void {
+    const stampedMs = this.firstTimestampMs < 0 ? Infinity : this.firstTimestampMs;
+    this.firstAppendMs = this.bytes === 0 ? null : (this.firstAppendMs ?? Math.min(stampedMs, this.lastAppendMs));
   }
 
   /** Adds a batch at the end: sizes, timestamps and, every `indexIntervalBytes`, an index entry, exactly as Kafka does. */
   accept(header: BatchHeader, indexIntervalBytes: number): void {
-    const indexes = this.pinned;
-    assert(indexes !== null && !this.sealed, "only the active segment takes batches");
+    assert(!this.sealed, "only the active segment takes batches");
     if (this.bytes === 0) this.firstTimestampMs = header.maxTimestamp;
     if (header.maxTimestamp > (this.#max?.timestampMs ?? -1))
       this.#max = { timestampMs: header.maxTimestamp, offset: header.lastOffset };
     if (this.#sinceEntry > indexIntervalBytes) {
-      indexes.offsets.append(header.lastOffset, this.bytes);
+      this.offsets.append(header.lastOffset, this.bytes);
       this.noteMaxTimestamp();
       this.#sinceEntry = 0;
     }
@@ -96,26 +119,22 @@ export class Segment {
   }
 
   seal(): Indexes {
-    const indexes = this.pinned;
-    assert(indexes !== null, "the active segment has its indexes");
     this.noteMaxTimestamp();
     this.sealed = true;
     this.indexed = false;
-    return indexes;
+    return this;
   }
 
   /** A clean stop and a roll add the largest timestamp to the time index, wherever it is. */
   noteMaxTimestamp(): void {
-    if (this.#max !== null) this.pinned?.times.append(this.#max.timestampMs, this.#max.offset);
+    if (this.#max === null || this.#max.timestampMs <= this.#indexedMs) return;
+    this.times.append(this.#max.timestampMs, this.#max.offset);
+    this.#indexedMs = this.#max.timestampMs;
   }
 
   /** Whether both indexes stay below `maxBytes` with another entry. The first entry always fits, otherwise each batch would get a segment of its own. */
   indexHasRoom(maxBytes: number): boolean {
-    const indexes = this.pinned;
-    return (
-      indexes === null ||
-      indexes.offsets.count === 0 ||
-      (indexes.offsets.bytes + 8 <= maxBytes && indexes.times.bytes + 24 <= maxBytes)
-    );
+    const { offsets, times } = this;
+    return offsets.count === 0 || (offsets.bytes + 8 <= maxBytes && times.bytes + 24 <= maxBytes);
   }
 }

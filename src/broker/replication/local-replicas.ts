@@ -148,7 +148,17 @@ export class LocalReplicas {
         (topic, partition) => this.#withoutId.note(directory, topic, partition),
       ),
     );
+    this.world.own(this.#preloadTimestamps([...this.#found.values()]), "loading the timestamps of segments");
     return lost;
+  }
+
+  /** One segment at a time, to leave the disks to clients. */
+  async #preloadTimestamps(logs: readonly PartitionLog[]): Promise<void> {
+    for (const log of logs.filter(({ segments }) => segments.length > 1))
+      await this.parts.directories.attend(
+        log,
+        log.parts.checks.preload(() => !this.#closed),
+      );
   }
 
   /** A directory that was offline, or not in `log.dirs`, may have an older copy of a log. Neither copy is relied on then. @returns whether there are two */
@@ -297,7 +307,9 @@ export class LocalReplicas {
   }
 
   async #maintain(): Promise<void> {
+    const slice = this.world.slices.task("retention");
     for (const [key, replica] of [...this.#held]) {
+      if (slice.isOver(replica.log.segments.length)) await slice.next();
       if (this.#closed) return;
       if (this.#held.get(key) === replica && !this.lanes.has(key))
         await this.parts.directories.attend(

@@ -8,6 +8,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
 import type { World } from "../../platform/world/world.js";
+import { nodeCaches } from "../log/directory/directory-services.js";
 import { LogDirectoryRefused } from "../log/directory/folder-owner.js";
 import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
@@ -25,7 +26,7 @@ const NO_LOGS: ReadonlySet<string> = new Set(["lost+found", "quorum"]);
 
 /** @throws LogDirectoryRefused if one is in use, or belongs to another node or cluster */
 export async function openLogDirectories(world: World, options: SlotOptions): Promise<LogDirectories> {
-  const directories = new LogDirectories(world, options);
+  const directories = new LogDirectories(world, { ...options, caches: nodeCaches(world) });
   await directories.open();
   return directories;
 }

@@ -126,7 +126,7 @@ export class LogAppender {
   #accept(header: BatchHeader, bytes: Uint8Array, nowMs: number, knownMarker: Marker | null, isHistory = false): void {
     if (this.state.needsRoll(header)) this.roll();
     const segment = this.state.active;
-    this.services.indexes.pin(segment, this.state.indexIntervalBytes);
+    this.state.recent.onAppend(header.baseOffset, header.bytes);
     const position = segment.bytes;
     segment.firstAppendMs ??= nowMs;
     segment.lastAppendMs = nowMs;
@@ -163,7 +163,6 @@ export class LogAppender {
   /** Closes the active segment. The files change when the write queue reaches this point. */
   roll(): void {
     const sealed = this.state.active;
-    this.services.indexes.pin(sealed, this.state.indexIntervalBytes);
     sealed.seal();
     const segment = new Segment(
       this.state.end,

@@ -209,6 +209,7 @@ export class LogWriter implements SyncTarget, JournalMember {
       if (write === null) return;
       assert(write.segment === this.#writing, "the queue writes to one segment at a time");
       this.#attempt(write, () => {
+        this.services.indexes.spill(write.segment);
         if (holds) return this.#behind.hold(write);
         this.files.compacted.write(); // before batches that were copied from a compacted log
         file.writeAt(write.position, write.parts);
@@ -282,8 +283,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (this.#syncing || this.#inPlace !== null || this.state.closed || this.#isSynced()) return null;
     const folder = this.#folderDirty || this.lostMarker;
     this.#folderDirty = false;
-    const target = this.#beginSync();
-    return (this.#inFlight = this.#inPlace = this.#syncInPlace(folder, target));
+    return (this.#inFlight = this.#inPlace = this.#syncInPlace(folder, this.#beginSync()));
   }
 
   /** Whether the next sync concerns nothing but new bytes of the segment. */

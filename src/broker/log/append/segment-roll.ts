@@ -29,6 +29,5 @@ export async function finishRoll({ services, state, files, log }: Parts, roll: Q
     if (files.hasSnapshot(segment.base)) await syncFile(services.disk, files.path(name));
   await services.disk.syncDirectory(files.folder);
   sealed.indexed = true;
-  sealed.pinned = null;
   services.checkpoints.changed(log);
 }

@@ -30,6 +30,8 @@ export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
 export class CleanedSegment {
   /** Has the indexes. The log gets a Segment of its own, for the file's final name. */
   readonly segment: Segment;
+  /** The suffixes of the index files that `finish` has written. */
+  readonly indexKinds: string[] = [];
   readonly #file: DiskFile;
   #unsynced = 0;
   #closed = false;
@@ -91,6 +93,7 @@ export class CleanedSegment {
 
   async #writeSynced(kind: string, bytes: Uint8Array): Promise<void> {
     const { disk } = this.services;
+    this.indexKinds.push(kind);
     writeSmallFile(disk, this.#path(kind), bytes);
     const file = disk.open(this.#path(kind)); // it may be missing, if the folder was just moved away: that is no failed sync
     const synced = file.sync();

@@ -187,9 +187,8 @@ export class CompactionPass {
     );
     cleaned.close();
     await alone(async () => {
-      if (!this.#isUnchanged() || old.some((one) => !state.segments.includes(one)))
+      if (!this.#isUnchanged() || old.some((one) => one.offsets.isReleased))
         throw new PassEnded("changed", "the log was truncated, or its oldest segments were deleted");
-      for (const segment of old) services.indexes.pin(segment, state.indexIntervalBytes);
       try {
         await swapIn(this.parts, old, cleaned, goneMarkers);
       } catch (cause) {

@@ -9,7 +9,9 @@
  */
 import { expiryOf } from "../../../platform/world/expiry.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
+import { firstTimestamp } from "../recover/resume.js";
 import { LogError } from "../types.js";
+import type { RunSearch } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { CompactionPass } from "./compaction-pass.js";
 import type { PassReport, CompactionLimits, CompactionTools, CompactionParts } from "./types.js";
@@ -40,6 +42,30 @@ export class LogCompaction {
 
   constructor(readonly parts: CompactionParts) {}
 
+  /**
+   * Reads the timestamps that the compaction lags depend on. Until then `backlog` takes segments from before the last
+   * start as young. @returns false if the log was truncated meanwhile
+   */
+  async loadTimes(): Promise<boolean> {
+    const { state, checks } = this.parts;
+    const { cuts } = state;
+    const { minCompactionLagMs, maxCompactionLagMs } = state.settings;
+    const dirtyFrom = this.#dirtyFrom();
+    const isDirty = ({ next, sealed }: Segment) => sealed && next > dirtyFrom;
+    if (minCompactionLagMs > 0)
+      for (const segment of state.segments.filter((one) => isDirty(one) && one.max === undefined))
+        await checks.loadMax(segment);
+    const loadFirst = async (run: RunSearch) => {
+      const first = state.segments.find(isDirty);
+      if (first !== undefined && first.firstTimestampMs < 0) first.firstTimestampMs = await run(firstTimestamp(first));
+    };
+    if (maxCompactionLagMs < Number.MAX_SAFE_INTEGER)
+      await state.search(loadFirst).catch((error: unknown) => {
+        if (!(error instanceof LogError && error.code === "closed")) throw error;
+      });
+    return state.cuts === cuts;
+  }
+
   /** How much of the log could be compacted now; null where its policy does not ask for that. */
   backlog(limits: CompactionLimits): CompactionBacklog | null {
     const { state } = this.parts;
@@ -57,6 +83,7 @@ export class LogCompaction {
   /** Compacts once; null if there is nothing to do. Crash-safe: the next start finishes or undoes an interrupted pass. One at a time. */
   async run(limits: CompactionLimits, tools: CompactionTools): Promise<PassReport | null> {
     const { state, services } = this.parts;
+    if (state.settings.minCompactionLagMs > 0 && !(await this.loadTimes())) return null;
     if (!state.settings.cleanupCompact || state.closed) return null;
     const dirtyFrom = this.#dirtyFrom();
     const { segments } = this.#compactable(limits, dirtyFrom);
@@ -86,12 +113,12 @@ export class LogCompaction {
     const views = state.segments.map((segment): View => {
       const { base, next, bytes, sealed, indexed, written } = segment;
       const isYoungest = next > dirtyFrom && minCompactionLagMs > 0; // otherwise its time does not matter
-      const max = isYoungest && sealed ? services.indexes.maxOf(segment, state.indexIntervalBytes) : null;
+      const max = isYoungest && sealed ? segment.max : null;
       return {
         segment,
         ...{ base, next, bytes },
         closed: sealed && indexed && written === bytes && next <= state.durableEnd && segment !== writer.writing,
-        maxTimestampMs: segment.timeMs(max, expiry),
+        maxTimestampMs: max === undefined ? Infinity : segment.timeMs(max, expiry),
       };
     });
     const damagedFrom = state.damaged.find((place) => place.next > (state.segments[0]?.base ?? 0))?.base ?? Infinity;
@@ -100,18 +127,9 @@ export class LogCompaction {
 
   /** Measured from the first dirty batch, as in Kafka. */
   #overdueMs(segments: readonly View[], dirtyFrom: number, nowMs: number): number {
-    const { state, services } = this.parts;
-    const { maxCompactionLagMs } = state.settings;
+    const { maxCompactionLagMs } = this.parts.state.settings;
     const first = segments.find(({ next }) => next > dirtyFrom)?.segment;
     if (first === undefined || maxCompactionLagMs >= Number.MAX_SAFE_INTEGER) return 0;
-    if (first.firstTimestampMs < 0) {
-      try {
-        if (services.walk.begin(first.file, 0, first.written))
-          first.firstTimestampMs = services.walk.header.maxTimestamp;
-      } catch (error) {
-        if (!(error instanceof LogError)) throw error; // a damaged batch: the pass reports it
-      }
-    }
     return first.firstTimestampMs < 0 ? 0 : Math.max(0, nowMs - first.firstTimestampMs - maxCompactionLagMs);
   }
 }

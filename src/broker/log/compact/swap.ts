@@ -16,7 +16,7 @@ import type { CompactionParts } from "./types.js";
 /**
  * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.
  *
- * @param old consecutive segments of the log, with their indexes pinned, for reads in progress
+ * @param old consecutive segments of the log
  * @param goneMarkers offsets of markers that the new segment lacks
  */
 export async function swapIn(
@@ -39,13 +39,13 @@ export async function swapIn(
   const at = state.segments.indexOf(old[0] as Segment);
   assert(at >= 0 && state.segments[at + old.length - 1] === old.at(-1), "the replaced segments are in the log");
   state.segments.splice(at, old.length, fresh);
+  state.layout++;
+  for (const segment of old) services.indexes.forget(segment);
   state.aborted = state.aborted.filter((entry) => !goneMarkers.has(entry.lastOffset));
   state.tail.clear(); // it may have positions in the old ones
   state.touched = true;
 
-  const found = new Set((await disk.list(files.folder)).map((entry) => entry.name));
-  const has = (kind: string, suffix: string) => found.has(`${segmentName(base, kind)}${suffix}`);
-  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".cleaned"), path(kind, ".swap"));
+  for (const kind of cleaned.indexKinds) await rename(path(kind, ".cleaned"), path(kind, ".swap"));
   for (const segment of [...old].reverse()) {
     await move(segment, files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`));
     for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
@@ -53,8 +53,8 @@ export async function swapIn(
   await disk.syncDirectory(files.folder);
   await move(fresh, path("log"));
   await disk.syncDirectory(files.folder);
-  for (const kind of INDEX_KINDS) if (has(kind, ".cleaned")) await rename(path(kind, ".swap"), path(kind));
-  fresh.pinned = null;
+  for (const kind of cleaned.indexKinds) await rename(path(kind, ".swap"), path(kind));
+  for (const index of [fresh.offsets, fresh.times]) index.markSaved(services.indexes.cache);
 
   for (const { file } of old) state.leaving.add(file);
   const remove = async () => {
@@ -71,10 +71,9 @@ export async function swapIn(
 function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {
   const next = old.at(-1)?.next ?? segment.next;
   const fresh = new Segment(base, file, { next, bytes: segment.bytes });
-  fresh.max = segment.max ?? null;
+  fresh.setIndexes(segment, segment.max ?? null); // in memory until their files have the final names
   fresh.firstTimestampMs = segment.firstTimestampMs;
-  fresh.lastAppendMs = Math.max(...old.map((one) => one.lastAppendMs));
-  fresh.pinned = segment.pinned;
+  fresh.lastAppendMs = old.reduce((latest, one) => Math.max(latest, one.lastAppendMs), -1);
   fresh.sealed = true;
   return fresh;
 }

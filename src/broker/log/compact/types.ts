@@ -4,6 +4,7 @@ import type { DirectoryServices } from "../directory/directory-services.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
+import type { IndexChecks } from "../read/index-checks.js";
 
 export interface CompactionLimits {
   /** The wall-clock time. */
@@ -29,6 +30,7 @@ export interface CompactionParts {
   /** Runs one change of the log's shape at a time. */
   readonly alone: (work: () => Promise<void>) => Promise<void>;
   readonly lane: LogLane;
+  readonly checks: IndexChecks;
 }
 
 /**

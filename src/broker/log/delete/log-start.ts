@@ -16,6 +16,7 @@ import type { LogState } from "../log-state.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import { deletions, expiredSegments } from "./retention.js";
+import type { IndexChecks } from "../read/index-checks.js";
 
 export class LogStart {
   /** Segments that left the log and are still on the disk. */
@@ -78,6 +79,7 @@ export class LogStart {
       segment === this.writer.writing;
     const gone = segments.splice(0, segments.findIndex(stays)); // the newest always stays
     if (gone.length === 0) return;
+    this.state.layout++;
     for (const segment of gone) {
       this.services.indexes.forget(segment);
       this.#dropped.add(segment);
@@ -130,12 +132,33 @@ export class LogStart {
     });
   }
 
+  /**
+   * Verifies the timestamps of the oldest segments, up to the first that has not expired: `applyRetention` ignores
+   * unverified ones. This may read whole segments, so it runs outside the log's serial queue.
+   * @returns false if the log was truncated meanwhile, which makes the caller's high watermark stale
+   */
+  async verifyExpired(checks: IndexChecks, nowMs: number): Promise<boolean> {
+    const { state, services } = this;
+    const { cuts } = state;
+    const { cleanupDelete, retentionMs } = state.settings;
+    if (!cleanupDelete || retentionMs < 0) return true;
+    const slice = services.world.slices.task("retention");
+    for (const segment of [...state.segments]) {
+      if (segment.max === undefined) await checks.loadMax(segment);
+      const ageMs = nowMs - segment.timeMs(segment.max ?? null, expiryOf(services.world));
+      if (ageMs <= retentionMs || !services.mayWait()) break;
+      await checks.verifyMax(segment);
+      if (slice.isOver()) await slice.next();
+    }
+    return state.cuts === cuts;
+  }
+
   /** Deletes segments beyond `retention.ms` and `retention.bytes`. @param roll seals the active segment, which may have expired too */
   async applyRetention(options: { readonly nowMs: number; readonly upTo: number }, roll: () => void): Promise<void> {
-    const { retentionMs, retentionBytes, indexIntervalBytes } = this.state.settings;
-    const { indexes } = this.services;
+    const { retentionMs, retentionBytes } = this.state.settings;
     const expiry = expiryOf(this.services.world);
-    const timeOf = (segment: Segment) => segment.timeMs(indexes.maxOf(segment, indexIntervalBytes), expiry);
+    const timeOf = (segment: Segment) =>
+      segment.max === undefined || segment.maxCheck === "partial" ? -1 : segment.timeMs(segment.max, expiry);
     const facts = this.state.segments.map((segment) => ({
       base: segment.base,
       next: segment.next,
@@ -146,12 +169,6 @@ export class LogStart {
     const expired = expiredSegments(facts, { ...options, retentionMs, retentionBytes, start: before });
     const count = expired.length;
     if (count === 0) return;
-    const doubted = this.state.segments.slice(0, count).filter((segment, i) => {
-      if (expired[i] !== "retention.ms" || !segment.sealed) return false;
-      indexes.confirmMax(segment, indexIntervalBytes);
-      return timeOf(segment) !== facts[i]?.maxTimestampMs;
-    });
-    if (doubted.length > 0) return this.applyRetention(options, roll);
     if (count === this.state.segments.length) await this.closeSegment(roll);
     const start = this.state.segments[count]?.base ?? this.state.end;
     if (start <= this.state.start) return this.dropSegments();

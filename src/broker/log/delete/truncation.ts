@@ -12,7 +12,8 @@ import { replaceByCopy } from "../files/linked-file.js";
 import { markFolder } from "../files/small-files.js";
 import { scanStart, segmentOf } from "../read/place.js";
 import { scanIntact } from "../recover/intact-scan.js";
-import { rebuildProducers, resumeSegment } from "../recover/rebuild.js";
+import { rebuildProducers } from "../recover/rebuild.js";
+import { truncatedSegment } from "../recover/resume.js";
 import type { LogStart } from "./log-start.js";
 import { Segment } from "../segment.js";
 import { quarantine, unusedName } from "../recover/quarantine.js";
@@ -57,10 +58,10 @@ export class Truncation {
     const { segments, start, end, active } = this.state;
     if (to >= end) return { to, segment: active, position: active.written, end };
     if (to <= start) return { to, segment: active, position: 0, end: start };
-    const from = Math.min(to - 1, Math.max(-1, ...this.files.snapshots.filter((at) => at <= to)));
+    const from = Math.min(to - 1, this.files.snapshots.findLast((at) => at <= to) ?? -1);
     for (let i = segmentOf(segments, from); ; i++) {
       const segment = segments[i] as Segment;
-      const begin = scanStart(this.state, segment, from);
+      const begin = await this.services.searches.later(scanStart(this.state, segment, from));
       const stop = await scanIntact(this.state, segment, begin, ({ lastOffset }) => lastOffset < to);
       if (stop.isDamaged && stop.base < to) return this.#cutPoint(Math.max(stop.base, start));
       if (i === segmentOf(segments, to)) return { to, segment, position: stop.position, end: stop.base };
@@ -101,8 +102,10 @@ export class Truncation {
     // Even if none of it is cut: it takes the next batch.
     if (point.segment.file.isLinked) await this.lane.patiently(() => replaceByCopy(this.services, point.segment.file));
     await this.lane.patiently(() => this.services.checkpoints.lowerRecoveryPoint(this.state.key, point.segment.base));
+    const place = { to, size: point.position, indexIntervalBytes: this.state.indexIntervalBytes };
+    const kept = await this.services.searches.later(truncatedSegment(indexes, point.segment, place));
     // In memory within one turn, so that no reader sees a part of the change.
-    const { segment, gone } = this.#cutMemory(point);
+    const { segment, gone } = this.#cutMemory(point, kept);
     // On disk the newest segment first: a crash leaves a shorter log without holes.
     await this.files.removeSnapshots((at) => at > this.state.end);
     segment.file.removePlaceholders(segment.written);
@@ -123,7 +126,6 @@ export class Truncation {
       folder: this.files.folder,
       snapshots: this.files.snapshots,
       segments: this.state.segments,
-      indexIntervalBytes: this.state.indexIntervalBytes,
       producerExpirationMs: this.state.settings.producerExpirationMs,
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
@@ -135,19 +137,16 @@ export class Truncation {
   }
 
   /** Keeps complete batches below `to`. */
-  #cutMemory({ to, segment, position: size }: CutPoint): { readonly segment: Segment; readonly gone: Segment[] } {
-    const { indexes, walk } = this.services;
+  #cutMemory(
+    { segment, position: size }: CutPoint,
+    kept: Segment,
+  ): { readonly segment: Segment; readonly gone: Segment[] } {
+    assert(kept.bytes === size, "the walk ends where the cut is made");
     const keep = this.state.segments.indexOf(segment);
-    const known = indexes.of(segment, this.state.settings.indexIntervalBytes);
-    indexes.forget(segment);
+    this.services.indexes.forget(segment);
+    segment.resume(kept);
     segment.sealed = false;
     segment.indexed = true;
-    const from = resumeSegment(segment, known, walk, { from: to, size });
-    segment.saved = { offsets: 0, times: 0 }; // what was in memory may be in no file
-    for (let more = walk.begin(segment.file, from, size); more; more = walk.next())
-      segment.accept(walk.header, this.state.settings.indexIntervalBytes);
-    assert(segment.bytes === size, "the walk ends where the cut is made");
-    segment.written = size;
     const gone = this.state.segments.splice(keep + 1);
     assert(segment.next > this.state.start, "a cut that leaves nothing empties the log instead");
     this.state.cutAt(segment.next);

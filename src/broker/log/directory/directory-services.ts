@@ -5,18 +5,31 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
-import type { HeaderWalk } from "../read/header-walk.js";
+import type { Searches } from "../read/search.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
 import type { RoomWatch } from "./room-watch.js";
 import type { SyncScheduler } from "../append/sync-scheduler.js";
 import type { Reserve } from "./room.js";
+import { PageCache } from "../read/page-cache.js";
+import { CacheTraffic } from "../read/recent-writes.js";
+
+/** What all log directories of a node share. */
+export function nodeCaches({ memoryBudget }: World) {
+  return {
+    indexPages: new PageCache(memoryBudget.shares["index-cache"]),
+    cacheTraffic: new CacheTraffic(memoryBudget),
+  };
+}
+
+export type NodeCaches = ReturnType<typeof nodeCaches>;
 
 export interface LogDirectoryOptions {
   readonly path: string;
   readonly nodeId: NodeId;
   /** Null until this node knows its cluster: see adoptCluster. */
   readonly clusterId: string | null;
+  readonly caches?: NodeCaches; // left out: its own
   readonly openFilesMax?: number; // of .log files
   readonly checkpointMs?: number; // log.flush.offset.checkpoint.interval.ms
   /** Asked at each measurement. */
@@ -31,7 +44,8 @@ export interface DirectoryServices {
   readonly files: FilePool;
   readonly buffers: BufferPool;
   readonly indexes: IndexFiles;
-  readonly walk: HeaderWalk;
+  readonly cacheTraffic: CacheTraffic;
+  readonly searches: Searches;
   readonly syncs: SyncScheduler;
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;

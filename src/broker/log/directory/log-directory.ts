@@ -33,9 +33,9 @@ import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
 import type { LogSettings } from "../types.js";
 import { recoverLog } from "../recover/recovery.js";
-import { HeaderWalk } from "../read/header-walk.js";
+import { Searches } from "../read/search.js";
 import { partitionOf, type Unrecovered } from "./unrecovered.js";
-import type { DirectoryServices, LogDirectoryOptions } from "./directory-services.js";
+import { nodeCaches, type DirectoryServices, type LogDirectoryOptions } from "./directory-services.js";
 import type { Room } from "./room.js";
 import { leavingFor, setAside } from "./set-aside.js";
 import { SyncScheduler } from "../append/sync-scheduler.js";
@@ -96,11 +96,10 @@ export class LogDirectory {
     this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
     this.#removals = new DelayedRemovals(world, state.room);
     this.#folders = new FolderNames(disk);
-    const walk = new HeaderWalk();
     const cache = world.memoryBudget.shares["record-cache"];
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX);
-    const { journalBytes = () => 0, journalHasHalves = () => true } = options;
+    const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
     const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
       ...base,
@@ -109,8 +108,9 @@ export class LogDirectory {
         largestBytes: READ_MAX_BYTES,
         share: cache,
       }),
-      walk,
-      indexes: new IndexFiles(disk, walk),
+      searches: new Searches(disk),
+      indexes: new IndexFiles(disk, caches.indexPages),
+      cacheTraffic: caches.cacheTraffic,
       checkpoints: this.#checkpoints,
       journal: new Journal(base, { bytes: journalBytes, hasHalves: journalHasHalves }),
       inTurn: (write) => this.#writes.run(write),
@@ -293,6 +293,7 @@ export class LogDirectory {
   > {
     const { disk } = this;
     const found: { topic: string; partition: number; topicId: Uuid | null }[] = [];
+    const slice = this.#world.slices.task("log recovery");
     for (const entry of await disk.list(this.path)) {
       if (entry.kind !== "directory") continue;
       if (isDeleted(entry.name)) {
@@ -306,7 +307,7 @@ export class LogDirectory {
       if (isLeaving && (await ifRoom(() => this.moveAside(entry.name, "stray")))) continue; // as what it was meant to be
       found.push({ ...name, topicId: id === null ? null : uuid(id) });
       if (id === null) await this.#unrecovered.settled(entry.name);
-      if (found.length % 64 === 0) await this.#world.clock.yield();
+      if (slice.isOver(100)) await slice.next();
     }
     this.#foundCount = found.filter((one) => one.topicId !== null).length;
     return found;

@@ -59,6 +59,10 @@ export class FilePool {
     return handle;
   }
 
+  has(file: PooledFile): boolean {
+    return this.#open.has(file);
+  }
+
   drop(file: PooledFile): void {
     const handle = this.#open.get(file);
     if (handle === undefined) return;
@@ -114,6 +118,10 @@ export class PooledFile implements DiskFile {
 
   size(): number {
     return this.#bytes;
+  }
+
+  get isOpen(): boolean {
+    return this.#pool.has(this);
   }
 
   get heldBytes(): number {

@@ -26,7 +26,7 @@ export class LogSaver {
     const unindexed = segments.find((segment) => segment.sealed && !segment.indexed);
     const point = Math.min(durableEnd, Math.max(unindexed?.base ?? Infinity, checkpoints.recoveryPoint(key) ?? 0));
     if (this.state.unsavedBytes >= SAVE_EVERY_BYTES) {
-      if (active.pinned !== null) indexes.write(active);
+      indexes.write(active);
       if (!this.files.hasSnapshot(end)) this.#writeSnapshot();
       this.state.unsavedBytes = 0;
     }
@@ -41,11 +41,10 @@ export class LogSaver {
    */
   async saveAll(): Promise<void> {
     const { indexes, room } = this.services;
-    const { active, end, indexIntervalBytes, segments } = this.state;
+    const { active, end, segments } = this.state;
     await this.files.saveAborted(this.state);
     await this.files.saveEpochs(this.state);
     if (room.isFull) return; // the next start needs the ballast more
-    indexes.pin(active, indexIntervalBytes);
     active.noteMaxTimestamp();
     await ifRoom(() => {
       indexes.write(active);
@@ -53,12 +52,10 @@ export class LogSaver {
     });
   }
 
-  /** Frees the memory of the newest segment's indexes if nothing was appended since the last checkpoint. @throws DiskFault "full" */
-  unpinIdle(): void {
-    const { active, unsavedBytes } = this.state;
-    if (active.pinned === null || active.pinned.offsets.count === 0 || unsavedBytes > 0) return;
-    this.services.indexes.write(active);
-    active.pinned = null;
+  /** Frees the memory of the active segment's unsaved index entries. @throws DiskFault "full" */
+  saveIndexes(): void {
+    const { active } = this.state;
+    if (active.offsets.unsavedBytes > 0) this.services.indexes.write(active);
   }
 
   /** Replaces the snapshot once most of its producers have expired: the next start would load them all again. */

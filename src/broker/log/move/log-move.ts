@@ -215,10 +215,9 @@ export class LogMove {
     files.compacted = new CompactedMark(target.services.disk, files.folder);
     files.compacted.raise(state.compactedTo); // queued batches may have raised it
     state.durableStart = state.start;
-    for (const segment of state.segments) {
-      source.services.indexes.forget(segment);
+    state.layout++;
+    for (const segment of state.segments)
       segment.file.relocate(target.services.files, files.path(segmentName(segment.base, "log")));
-    }
     state.leaving.clear();
     appender.stop();
     source.services.room.written(writer.queuedBytes);

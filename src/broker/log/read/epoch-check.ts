@@ -37,7 +37,8 @@ export class EpochCheck {
   #isWitness(offset: number, epoch: number, below = Infinity): boolean {
     const { log } = this;
     if (offset < log.start || offset >= log.writtenEnd) return false;
-    const other = unlessDamaged(() => placeIn(log, log.segments[segmentOf(log.segments, offset)] as Segment, offset));
+    const segment = log.segments[segmentOf(log.segments, offset)] as Segment;
+    const other = unlessDamaged(() => log.services.searches.now(placeIn(log, segment, offset)));
     return other?.epoch === epoch && other.last < below && this.#contradicts(other.base, epoch);
   }
 }

@@ -1,7 +1,4 @@
-/**
- * Steps from batch header to batch header in the page cache, with one pread per chunk, so that a read can be planned synchronously. It only checks the
- * framing: ordered-walk.ts verifies the offsets.
- */
+/** Steps from batch header to batch header. It only checks the framing: ordered-walk.ts verifies the offsets. */
 import {
   HEADER_BYTES,
   LOG_OVERHEAD_BYTES,
@@ -15,31 +12,41 @@ import {
   sizeAt,
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
-import type { DiskFile } from "../../../platform/world/disk.js";
+import type { PooledFile } from "../files/file-pool.js";
 import { LogError } from "../types.js";
+import type { Search } from "./search.js";
 
-const CHUNK_BYTES = 16 * 1024;
+/** Most walks cover one index interval. Reads grow with the number of steps. */
+const CHUNK_BYTES = { least: 8 * 1024, most: 256 * 1024 } as const;
+const NO_BYTES: Buffer = Buffer.alloc(0);
 
 export class HeaderWalk {
-  readonly #scratch = Buffer.allocUnsafeSlow(CHUNK_BYTES);
-  #file: DiskFile | null = null;
+  #scratch = NO_BYTES;
   #chunkAt = 0;
-  #chunkBytes = 0;
   #end = 0;
+  #beganAt = 0;
   position = 0;
+  /** Batches passed since `begin`. */
+  steps = 0;
+
+  constructor(readonly file: PooledFile) {}
+
+  get walkedBytes(): number {
+    return this.position - this.#beganAt;
+  }
 
   /** Moves to a batch's start. `end` is the end of the written batches. @returns false at the end */
-  begin(file: DiskFile, position: number, end: number): boolean {
-    this.#file = file;
-    this.#chunkBytes = 0;
+  begin(position: number, end: number): Search<boolean> {
     this.#end = end;
-    this.position = position;
+    this.position = this.#beganAt = position;
+    this.steps = 0;
     return this.#load();
   }
 
   /** @returns false at the end */
-  next(): boolean {
+  next(): Search<boolean> {
     this.position += this.bytes;
+    this.steps++;
     return this.#load();
   }
 
@@ -64,32 +71,32 @@ export class HeaderWalk {
   }
 
   /** The base offset of the batch after this one, unchecked; Infinity at the end. */
-  get nextBase(): number {
+  *nextBase(): Search<number> {
     const position = this.position + this.bytes;
     if (position >= this.#end) return Infinity;
-    if (position + LOG_OVERHEAD_BYTES <= this.#chunkAt + this.#chunkBytes)
+    if (position + LOG_OVERHEAD_BYTES <= this.#chunkAt + this.#scratch.length)
       return baseOffsetAt(this.#scratch, position - this.#chunkAt);
-    const bytes = Buffer.alloc(LOG_OVERHEAD_BYTES);
-    this.#file?.readAt(position, bytes);
-    return baseOffsetAt(bytes);
+    const bytes = yield { file: this.file, position, bytes: LOG_OVERHEAD_BYTES };
+    return bytes.length < LOG_OVERHEAD_BYTES ? 0 : baseOffsetAt(bytes);
   }
 
   get header(): BatchHeader {
     return readBatchHeader(this.#scratch, this.position - this.#chunkAt);
   }
 
-  #load(): boolean {
+  *#load(): Search<boolean> {
     const left = this.#end - this.position;
-    if (left <= 0 || this.#file === null) return false;
-    if (this.position < this.#chunkAt || this.position + HEADER_BYTES > this.#chunkAt + this.#chunkBytes) {
+    if (left <= 0) return false;
+    if (this.position < this.#chunkAt || this.position + HEADER_BYTES > this.#chunkAt + this.#scratch.length) {
       this.#chunkAt = this.position;
-      this.#chunkBytes = this.#file.readAt(this.position, this.#scratch.subarray(0, Math.min(CHUNK_BYTES, left)));
+      const bytes = Math.min(left, CHUNK_BYTES.most, CHUNK_BYTES.least + this.steps * HEADER_BYTES);
+      this.#scratch = yield { file: this.file, position: this.position, bytes };
     }
     const at = this.position - this.#chunkAt;
-    const readable = this.#chunkBytes - at >= HEADER_BYTES && magicAt(this.#scratch, at) === MAGIC;
+    const readable = this.#scratch.length - at >= HEADER_BYTES && magicAt(this.#scratch, at) === MAGIC;
     const size = readable ? sizeAt(this.#scratch, at) : 0;
     if (size < HEADER_BYTES || size > left) {
-      throw new LogError("corrupt-batch", `${this.#file.path} has no batch at ${this.position}`);
+      throw new LogError("corrupt-batch", `${this.file.path} has no batch at ${this.position}`);
     }
     return true;
   }

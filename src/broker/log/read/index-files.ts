@@ -1,113 +1,44 @@
-/** Loads and saves the indexes of segments, with a bounded cache for those of sealed segments. */
+/** Searches and saves the offset and time indexes of a log directory's segments. */
+import { Semaphore } from "../../../platform/base/semaphore.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
-import { isFull, type Disk } from "../../../platform/world/disk.js";
+import { DiskFault, isFull, type Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
-import { readSmallFile, syncFile, writeTail } from "../files/small-files.js";
-import { OFFSET_ENTRY_BYTES, OffsetIndex } from "./offset-index.js";
-import type { HeaderWalk } from "./header-walk.js";
-import { OrderedWalk } from "./ordered-walk.js";
-import { Segment, type Indexes } from "../segment.js";
-import { LogError } from "../types.js";
-import { TIME_ENTRY_BYTES, TimeIndex, type TimeEntry } from "./time-index.js";
+import { syncFile, writeTail } from "../files/small-files.js";
+import type { Segment } from "../segment.js";
+import type { PageCache } from "./page-cache.js";
+import type { IndexSource, PagedIndex } from "./paged-index.js";
 
-const CACHE_MAX_BYTES = 16 * 1024 * 1024;
+/** A segment's unsaved entries are written at this size; at the smaller one while the node's share is tight. */
+const UNSAVED_MAX_BYTES = { usual: 32 * 1024, tight: 128 } as const;
 
 export class IndexFiles {
-  readonly #cache = new Map<Segment, Indexes>(); // the longest unused first
-  #cachedBytes = 0;
-  readonly #confirmed = new WeakSet<TimeEntry>();
+  /** A rebuild holds the whole indexes of a segment in memory. */
+  readonly rebuilds = new Semaphore(1);
+  /** A search by timestamp holds a scan buffer and a decompressed batch. */
+  readonly timeSearches = new Semaphore(4);
 
   constructor(
     readonly disk: Disk,
-    readonly walk: HeaderWalk,
+    readonly cache: PageCache,
   ) {}
 
-  /** Of any segment, synchronously. A missing or corrupt file is rebuilt from the batch headers. */
-  of(segment: Segment, indexIntervalBytes: number): Indexes {
-    if (segment.pinned !== null) return segment.pinned;
-    const cached = this.#cache.get(segment);
-    if (cached !== undefined) {
-      this.#cache.delete(segment);
-      this.#cache.set(segment, cached);
-      return cached;
-    }
-    const indexes = this.load(segment) ?? this.#rebuild(segment, indexIntervalBytes);
-    this.#cache.set(segment, indexes);
-    this.#cachedBytes += sizeOf(indexes);
-    for (const [oldest, its] of this.#cache) {
-      if (this.#cachedBytes <= CACHE_MAX_BYTES || oldest === segment) break;
-      this.#cache.delete(oldest);
-      this.#cachedBytes -= sizeOf(its);
-    }
-    return indexes;
+  source(segment: Pick<Segment, "file">, index: PagedIndex<unknown>): IndexSource {
+    return { cache: this.cache, path: () => pathOf(segment, index) };
   }
 
-  /** Moves the indexes from the cache to their segment, which will take batches. */
-  pin(segment: Segment, indexIntervalBytes: number): void {
-    if (segment.pinned !== null) return;
-    const indexes = this.of(segment, indexIntervalBytes);
-    this.forget(segment);
-    segment.pinned = indexes;
-    segment.saved = { offsets: 0, times: 0 }; // they may have been rebuilt, and not saved
-  }
-
-  forget(segment: Segment): void {
-    const cached = this.#cache.get(segment);
-    if (cached === undefined) return;
-    this.#cache.delete(segment);
-    this.#cachedBytes -= sizeOf(cached);
-  }
-
-  /** Largest timestamp of a segment: the last entry of a sealed segment's time index. */
-  maxOf(segment: Segment, indexIntervalBytes: number): TimeEntry | null {
-    if (segment.max === undefined) segment.max = this.of(segment, indexIntervalBytes).times.last;
-    return segment.max ?? null;
-  }
-
-  /**
-   * Verifies the largest timestamp with the batch that has it, and rebuilds the indexes if that disagrees: index files have no checksum, and retention must not delete by a
-   * flipped bit, nor a search skip a segment.
-   */
-  confirmMax(segment: Segment, indexIntervalBytes: number): void {
-    const max = this.maxOf(segment, indexIntervalBytes);
-    try {
-      if (max === null || segment.pinned !== null || this.#confirmed.has(max)) return;
-      const { offsets } = this.of(segment, indexIntervalBytes);
-      if (new OrderedWalk(this.walk, segment).hasTime(offsets, max)) return void this.#confirmed.add(max);
-      this.forget(segment);
-      segment.pinned = this.#rebuild(segment, indexIntervalBytes);
-    } catch (error) {
-      if (error instanceof LogError) return; // a damaged batch cannot confirm it
-      throw error;
-    }
-    segment.saved = { offsets: 0, times: 0 };
-    segment.max = segment.pinned.times.last;
-    if (this.writeIfRoom(segment)) segment.pinned = null;
-  }
-
-  /** Null if a file is missing or inconsistent. */
-  load(segment: Segment): Indexes | null {
-    const offsetBytes = readSmallFile(this.disk, pathOf(segment, "index"));
-    const timeBytes = readSmallFile(this.disk, pathOf(segment, "timeindex"));
-    if (offsetBytes === null || timeBytes === null) return null;
-    const offsets = OffsetIndex.decode(segment.base, offsetBytes);
-    const times = TimeIndex.decode(segment.base, timeBytes);
-    if (offsets.bytes !== offsetBytes.length || times.bytes !== timeBytes.length) return null;
-    if (offsets.count > 0 && offsets.entry(offsets.count - 1).position >= segment.bytes) return null;
-    return { offsets, times };
+  /** Frees the memory of indexes that are no longer used. */
+  forget({ offsets, times }: Segment): void {
+    offsets.release(this.cache);
+    times.release(this.cache);
   }
 
   /** Appends new entries to the files, in the page cache, and truncates surplus ones. */
   write(segment: Segment): void {
-    const indexes = segment.pinned;
-    if (indexes === null) return;
-    const offsetsFrom = Math.min(segment.saved.offsets, indexes.offsets.count);
-    const timesFrom = Math.min(segment.saved.times, indexes.times.count);
-    const { disk } = this;
     // Times first: if the disk fills up in between they must not lag behind, since a start takes the largest from them.
-    writeTail(disk, pathOf(segment, "timeindex"), timesFrom * TIME_ENTRY_BYTES, indexes.times.encode(timesFrom));
-    writeTail(disk, pathOf(segment, "index"), offsetsFrom * OFFSET_ENTRY_BYTES, indexes.offsets.encode(offsetsFrom));
-    segment.saved = { offsets: indexes.offsets.count, times: indexes.times.count };
+    for (const index of [segment.times, segment.offsets]) {
+      writeTail(this.disk, pathOf(segment, index), index.bytes - index.unsavedBytes, index.encode());
+      index.markSaved(this.cache);
+    }
   }
 
   /** As `write`. @returns false if the disk is full: the files then have fewer entries, or are rebuilt */
@@ -121,35 +52,41 @@ export class IndexFiles {
     }
   }
 
-  async sync(segment: Segment): Promise<void> {
-    await syncFile(this.disk, pathOf(segment, "index"));
-    await syncFile(this.disk, pathOf(segment, "timeindex"));
-  }
-
-  /** By the batch headers, as a segment that takes them now would index them. A damaged one ends it: reads find that, and the rest may be as young as the file. */
-  #rebuild(segment: Segment, indexIntervalBytes: number): Indexes {
-    const rebuilt = new Segment(segment.base, segment.file, { next: segment.base, bytes: 0 });
-    const walk = new OrderedWalk(this.walk, segment);
-    try {
-      for (let more = walk.begin(null); more; more = walk.next()) {
-        walk.confirm();
-        rebuilt.accept(this.walk.header, indexIntervalBytes);
+  /** Called after appends, to bound the unsaved entries. Truncates nothing, because a recovery may be interrupted. */
+  spill(segment: Segment): void {
+    const { offsets, times } = segment;
+    if (offsets.unsavedBytes + times.unsavedBytes >= UNSAVED_MAX_BYTES[this.cache.isTight ? "tight" : "usual"]) {
+      try {
+        for (const index of [times, offsets]) this.#append(segment, index);
+      } catch (error) {
+        const isTemporary = error instanceof DiskFault && (error.code === "full" || error.code === "crowded");
+        if (!isTemporary) throw error;
       }
-    } catch (error) {
-      if (!(error instanceof LogError)) throw error;
-      rebuilt.max = {
-        timestampMs: Math.max(rebuilt.max?.timestampMs ?? 0, segment.lastAppendMs),
-        offset: rebuilt.next,
-      };
     }
-    return rebuilt.seal();
+    this.account(segment);
+  }
+
+  account({ offsets, times }: Segment): void {
+    offsets.account(this.cache);
+    times.account(this.cache);
+  }
+
+  async sync(segment: Segment): Promise<void> {
+    await syncFile(this.disk, pathOf(segment, segment.offsets));
+    await syncFile(this.disk, pathOf(segment, segment.times));
+  }
+
+  #append(segment: Segment, index: PagedIndex<unknown>): void {
+    const file = this.disk.open(pathOf(segment, index), { create: true });
+    try {
+      if (index.unsavedBytes > 0) file.writeAt(index.bytes - index.unsavedBytes, [index.encode()]);
+    } finally {
+      file.close();
+    }
+    index.markSaved(this.cache);
   }
 }
 
-function sizeOf(indexes: Indexes): number {
-  return indexes.offsets.bytes + indexes.times.bytes + 256;
-}
-
-function pathOf({ base, file }: Segment, kind: "index" | "timeindex"): string {
-  return `${parentFolder(file.path)}/${segmentName(base, kind)}`;
+function pathOf({ file }: Pick<Segment, "file">, { base, format }: PagedIndex<unknown>): string {
+  return `${parentFolder(file.path)}/${segmentName(base, format.suffix)}`;
 }

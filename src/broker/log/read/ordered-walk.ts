@@ -2,96 +2,112 @@
  * Walks over the headers of a segment, and verifies what no checksum covers by the order of the batches. One that begins where its predecessor ends has the right base offset.
  * One behind a gap, which compaction may have left, is right if it ends before its successor begins. An index entry is only a hint: it counts if its batch agrees.
  */
-import { isIntact } from "../../../protocol/records/batch.js";
-import type { DiskFile } from "../../../platform/world/disk.js";
-import { unlessDamaged } from "../recover/damaged-range.js";
+import { crc32c } from "../../../platform/base/crc32c.js";
+import { CHECKSUM_FROM, FIELD_AT } from "../../../protocol/records/batch.js";
+import type { Segment } from "../segment.js";
 import { LogError } from "../types.js";
-import type { HeaderWalk } from "./header-walk.js";
-import type { OffsetIndex } from "./offset-index.js";
+import { HeaderWalk } from "./header-walk.js";
+import type { IndexFiles } from "./index-files.js";
+import type { OffsetEntry } from "./paged-index.js";
+import { unlessCorrupt, type Search } from "./search.js";
 import type { TimeEntry } from "./time-index.js";
 
-export interface WalkedSegment {
-  readonly base: number;
-  /** All its offsets lie below. */
-  readonly next: number;
-  readonly file: DiskFile;
-  readonly written: number;
-}
+export type WalkedSegment = Readonly<Pick<Segment, "base" | "next" | "file" | "written" | "offsets">>;
 
-/** The last offset of a batch, and where it begins. */
-type Entry = ReturnType<OffsetIndex["entry"]>;
+/** A corrupt length may claim a gigabyte, so a batch is verified in pieces. */
+const PIECE_BYTES = 256 * 1024;
 
 /** All steps throw LogError "corrupt-batch", with the first offset that is in doubt. */
 export class OrderedWalk {
+  /** The current header. */
+  readonly batch: HeaderWalk;
   /** The offset after the batch before the current one. */
   #from = 0;
 
-  /** @param batch has the current header, until another walk uses it */
   constructor(
-    readonly batch: HeaderWalk,
+    readonly indexes: IndexFiles,
     readonly segment: WalkedSegment,
-  ) {}
+  ) {
+    this.batch = new HeaderWalk(segment.file);
+  }
 
-  /** Moves to an indexed batch at or before `position`, or to the first. @returns false without batches */
-  begin(offsets: OffsetIndex | null, position = 0): boolean {
-    const { base, file, written } = this.segment;
-    let entry = offsets?.batchBefore(position);
-    for (; entry !== undefined && entry.position > 0; entry = offsets?.batchBefore(entry.position - 1))
-      if (this.beginAt(entry)) return true;
+  /** Moves to an indexed batch that ends at or before `offset`, or to the first. @returns false without batches */
+  *begin(offset = -1): Search<boolean> {
+    if (yield* this.beginIndexed(offset)) return true;
+    const { base, written } = this.segment;
     this.#from = base;
     if (written === 0) return false;
-    if (unlessDamaged(() => this.batch.begin(file, 0, written)) === null || !this.#isInOrder())
-      throw this.#damaged(base);
+    if ((yield* unlessCorrupt(this.batch.begin(0, written))) === null || !this.#isInOrder()) throw this.#damaged(base);
     return true;
   }
 
+  /** @returns false if no indexed batch ends at or before `offset` */
+  *beginIndexed(offset: number): Search<boolean> {
+    const { base, offsets } = this.segment;
+    if (offset <= base) return false;
+    const source = this.indexes.source(this.segment, offsets);
+    for (let limit = Infinity, skipped = 0; ; skipped = 2 * skipped + 1) {
+      const hit = yield* offsets.findLast(source, (entry) => entry.offset <= offset, limit);
+      if (hit === null) return false;
+      if (yield* this.beginAt(hit.entry)) return true;
+      limit = hit.rank - skipped;
+    }
+  }
+
   /** @returns false if that batch is not there */
-  beginAt({ offset, position }: Entry): boolean {
-    if (unlessDamaged(() => this.batch.begin(this.segment.file, position, this.segment.written)) !== true) return false;
+  *beginAt({ offset, position }: OffsetEntry): Search<boolean> {
+    if ((yield* unlessCorrupt(this.batch.begin(position, this.segment.written))) !== true) return false;
     this.#from = this.batch.base;
     return this.batch.last === offset;
   }
 
   /** @returns false at the end */
-  next(): boolean {
+  *next(): Search<boolean> {
     const { position, bytes, base, last } = this.batch;
     const from = this.#from;
     this.#from = last + 1;
     try {
-      if (!this.batch.next()) return false;
+      if (!(yield* this.batch.next())) return false;
       if (this.#isInOrder()) return true;
     } catch (error) {
       if (!(error instanceof LogError)) throw error;
     }
     // The batch before may be the wrong one: in its offset, or in the length that led here.
-    throw this.#damaged(base === from && this.#isIntact(position, bytes) ? last + 1 : from);
+    throw this.#damaged(base === from && (yield* this.#isIntact(position, bytes)) ? last + 1 : from);
   }
 
   /** Before the current batch is relied on without a step to the next. */
-  confirm(): void {
-    if (this.batch.base > this.#from && this.batch.last >= this.batch.nextBase) throw this.#damaged(this.#from);
+  *confirm(): Search<void> {
+    if (this.batch.base > this.#from && this.batch.last >= (yield* this.batch.nextBase()))
+      throw this.#damaged(this.#from);
+  }
+
+  /** Verifies the checksum of the current batch. */
+  *verify(): Search<void> {
+    if (!(yield* this.#isIntact(this.batch.position, this.batch.bytes))) throw this.#damaged(this.#from);
   }
 
   /**
    * Moves on to the first batch that ends at or after `offset`. If that lies in a gap, the batch before is verified: with a wrong length or count it would hide records.
    * @returns false at the end
    */
-  seek(offset: number): boolean {
+  *seek(offset: number): Search<boolean> {
     const { batch, segment } = this;
     while (batch.last < offset) {
       const { position, bytes } = batch;
       const from = this.#from;
-      const more = this.next();
-      if ((more ? batch.base : segment.next) > offset && !this.#isIntact(position, bytes)) throw this.#damaged(from);
+      const more = yield* this.next();
+      if ((more ? batch.base : segment.next) > offset && !(yield* this.#isIntact(position, bytes)))
+        throw this.#damaged(from);
       if (!more) return false;
     }
     return true;
   }
 
-  /** Whether the batch that this entry names has its timestamp. */
-  hasTime(offsets: OffsetIndex, { timestampMs, offset }: TimeEntry): boolean {
-    if (!this.begin(offsets, offsets.positionBefore(offset)) || !this.seek(offset)) return false;
-    this.confirm();
+  /** Moves to the batch that this entry names. @returns whether it has the entry's timestamp */
+  *hasTime({ timestampMs, offset }: TimeEntry): Search<boolean> {
+    if (!(yield* this.begin(offset)) || !(yield* this.seek(offset))) return false;
+    yield* this.confirm();
     return this.batch.last === offset && this.batch.header.maxTimestamp === timestampMs;
   }
 
@@ -100,9 +116,14 @@ export class OrderedWalk {
     return base >= this.#from && last >= base && last < this.segment.next;
   }
 
-  #isIntact(position: number, bytes: number): boolean {
-    const batch = Buffer.allocUnsafe(bytes);
-    return this.segment.file.readAt(position, batch) === bytes && isIntact(batch, 0, bytes);
+  *#isIntact(position: number, bytes: number): Search<boolean> {
+    const { file } = this.segment;
+    const first = yield { file, position, bytes: Math.min(PIECE_BYTES, bytes) };
+    if (first.length < CHECKSUM_FROM) return false;
+    let sum = crc32c(first.subarray(CHECKSUM_FROM));
+    for (let at = PIECE_BYTES; at < bytes; at += PIECE_BYTES)
+      sum = crc32c(yield { file, position: position + at, bytes: Math.min(PIECE_BYTES, bytes - at) }, sum);
+    return sum === first.readUInt32BE(FIELD_AT.crc);
   }
 
   #damaged(at: number): LogError {

@@ -2,6 +2,10 @@
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { OrderedWalk } from "./ordered-walk.js";
+import type { Search } from "./search.js";
+
+/** A walk that exceeds the index interval by this much shows that entries are missing or wrong. */
+const LONG_WALK = { bytes: 4 * 1024 * 1024, steps: 64 } as const;
 
 export interface Place {
   readonly position: number;
@@ -15,30 +19,26 @@ export interface Place {
  * The first written batch of a segment that ends at or after `from`; with `skipsEmpty` the first of those that has records.
  * @throws LogError "corrupt-batch" for a damaged header on the way, which may lie below `from`
  */
-export function placeIn(log: LogState, segment: Segment, from: number, skipsEmpty = false): Place | null {
-  if (segment.written === 0) return null;
-  const { indexes, walk: batch } = log.services;
-  const offsets = from <= segment.base ? null : indexes.of(segment, log.indexIntervalBytes).offsets;
-  const walk = new OrderedWalk(batch, segment);
-  if (!walk.begin(offsets, offsets?.positionBefore(from)) || !walk.seek(from)) return null;
-  while (skipsEmpty && batch.isEmpty) if (!walk.seek(batch.last + 1)) return null;
-  walk.confirm();
+export function* placeIn(log: LogState, segment: Segment, from: number, skipsEmpty = false): Search<Place | null> {
+  const walk = new OrderedWalk(log.services.indexes, segment);
+  const { batch } = walk;
+  if (!(yield* walk.begin(from)) || !(yield* walk.seek(from))) return null;
+  const isLong = batch.steps > LONG_WALK.steps && batch.walkedBytes > log.indexIntervalBytes + LONG_WALK.bytes;
+  if (isLong && !segment.wasReindexed) segment.offsets.needsRebuild = true;
+  while (skipsEmpty && batch.isEmpty) if (!(yield* walk.seek(batch.last + 1))) return null;
+  yield* walk.confirm();
   return { position: batch.position, bytes: batch.bytes, base: batch.base, last: batch.last, epoch: batch.epoch };
 }
 
 /** Where a scan for `from` can begin: at an indexed batch that ends at or before it, or at the first. */
-export function scanStart(
-  { services, indexIntervalBytes }: Pick<LogState, "services" | "indexIntervalBytes">,
+export function* scanStart(
+  { services }: Pick<LogState, "services">,
   segment: Segment,
   from: number,
-): { readonly position: number; readonly base: number } {
-  const first = { position: 0, base: segment.base };
-  if (from <= segment.base) return first;
-  const { offsets } = services.indexes.of(segment, indexIntervalBytes);
-  const walk = new OrderedWalk(services.walk, segment);
-  let entry = offsets.batchBefore(offsets.positionBefore(from));
-  while (entry.position > 0 && !walk.beginAt(entry)) entry = offsets.batchBefore(entry.position - 1);
-  return entry.position === 0 ? first : { position: entry.position, base: walk.batch.base };
+): Search<{ readonly position: number; readonly base: number }> {
+  const walk = new OrderedWalk(services.indexes, segment);
+  if (!(yield* walk.beginIndexed(from))) return { position: 0, base: segment.base };
+  return { position: walk.batch.position, base: walk.batch.base };
 }
 
 /** Index of the last segment that begins at or before `from`; 0 when all begin later. */

@@ -7,6 +7,8 @@ import type { Segment } from "../segment.js";
 import { EpochCheck } from "./epoch-check.js";
 import { OrderedWalk } from "./ordered-walk.js";
 import { placeIn, segmentOf, type Place } from "./place.js";
+import type { Search } from "./search.js";
+import type { OffsetEntry } from "./paged-index.js";
 
 export interface PlanOptions {
   readonly maxBytes: number;
@@ -24,36 +26,43 @@ export interface PlanOptions {
 /** A response may be shorter by so much to save reading that header. */
 const ROUGH_BYTES = 128 * 1024;
 
-/** The page cache is assumed to have so much of the log's end. */
-const HOT_BYTES = 64 * 1024 * 1024;
+/** A read holds a file descriptor for each segment. */
+const SEGMENTS_MAX = 64;
 
-/** @throws LogError "offset-out-of-range" outside [start, end], "corrupt-batch" in a damaged range and for an invalid header */
-export function planRead(log: LogState, from: number, options: PlanOptions): ReadPlan {
-  if (!(from >= log.start && from <= log.end))
-    throw new LogError("offset-out-of-range", `${from} is outside [${log.start}, ${log.end}]`, from);
+/** The plan for one of the newest batches, which needs no I/O; null for other reads. */
+export function planNewest(log: LogState, from: number, options: PlanOptions): ReadPlan | null {
+  const upTo = Math.min(options.upTo, log.writtenEnd);
+  const inTail = from < upTo && log.damaged.length === 0 ? log.tail.find(from) : -1;
+  return inTail < 0 ? null : planTail(log, inTail, from, upTo, options);
+}
+
+/** @param from within [start, end]. @throws LogError "corrupt-batch" in a damaged range and for an invalid header */
+export function* planRead(log: LogState, from: number, options: PlanOptions): Search<ReadPlan> {
   const place = log.damaged.find((one) => one.next > from);
   const upTo = Math.min(options.upTo, log.writtenEnd, place?.base ?? Infinity);
   if (place !== undefined && place.base <= from && from < options.upTo) throw damagedError("the log", place);
-  const plan = from >= upTo ? null : planBatches(log, from, upTo, options);
+  const plan = from >= upTo ? null : yield* planBatches(log, from, upTo, options);
   if (plan !== null) return plan;
   if (place !== undefined && Math.max(from, place.base) < options.upTo) throw damagedError("the log", place);
   const empty =
-    from < upTo && options.skipsEmpty === true ? planBatches(log, from, upTo, { ...options, skipsEmpty: false }) : null;
+    from < upTo && options.skipsEmpty === true
+      ? yield* planBatches(log, from, upTo, { ...options, skipsEmpty: false })
+      : null;
   if (empty !== null) return { ...empty, full: false, isEmpty: true };
   const at = offset(from);
   return { ranges: [], bytes: 0, begin: at, next: at, full: false, isEmpty: true, fromDisk: false, stamps: null };
 }
 
 /** Null if no wanted batch begins below `upTo`. */
-function planBatches(log: LogState, from: number, upTo: number, options: PlanOptions): ReadPlan | null {
+function* planBatches(log: LogState, from: number, upTo: number, options: PlanOptions): Search<ReadPlan | null> {
   const inTail = log.tail.find(from);
   if (inTail >= 0) return planTail(log, inTail, from, upTo, options);
   try {
-    return planSegments(log, from, upTo, options);
+    return yield* planSegments(log, from, upTo, options);
   } catch (error) {
     // The batches before a damaged header are served first.
     const at = error instanceof LogError ? (error.at ?? from) : from;
-    const before = at > from && at < upTo ? planBatches(log, from, at, options) : null;
+    const before = at > from && at < upTo ? yield* planBatches(log, from, at, options) : null;
     if (before === null) throw error;
     return before;
   }
@@ -65,6 +74,7 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
   const begin = log.tail.at(first)?.base ?? Infinity;
   if (begin >= upTo) return null;
   const ranges: FileRange[] = [];
+  const hot = log.isHot(from);
   let segment: Segment | null = null;
   let position = 0;
   let run = 0;
@@ -75,7 +85,7 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
     if (batch === undefined || batch.base >= upTo) break;
     if (total + batch.bytes > options.maxBytes && !(total === 0 && options.wholeFirstBatch)) break;
     if (batch.segment !== segment) {
-      if (segment !== null) ranges.push({ file: segment.file, position, bytes: run, hot: true });
+      if (segment !== null) ranges.push({ file: segment.file, position, bytes: run, hot });
       segment = batch.segment;
       position = batch.position;
       run = 0;
@@ -84,7 +94,7 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
     total += batch.bytes;
     next = batch.last + 1;
   }
-  if (segment !== null) ranges.push({ file: segment.file, position, bytes: run, hot: true });
+  if (segment !== null) ranges.push({ file: segment.file, position, bytes: run, hot });
   return {
     ranges,
     bytes: total,
@@ -92,36 +102,37 @@ function planTail(log: LogState, found: number, from: number, upTo: number, opti
     next: offset(next),
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
-    fromDisk: from < log.checkedFrom,
+    fromDisk: !hot,
     stamps: { first: begin, isRough: false, epochs: new EpochCheck(log) },
   };
 }
 
-function planSegments(log: LogState, from: number, upTo: number, options: PlanOptions): ReadPlan | null {
+function* planSegments(log: LogState, from: number, upTo: number, options: PlanOptions): Search<ReadPlan | null> {
   const ranges: FileRange[] = [];
   let begin = -1; // of the first batch that is wanted
   let total = 0;
   let next = from;
   let isRough = false;
   let i = segmentOf(log.segments, from);
-  const hotFrom = hotSegment(log.segments);
-  for (; i < log.segments.length; i++) {
+  const hot = log.isHot(from);
+  for (; i < log.segments.length && ranges.length < SEGMENTS_MAX; i++) {
     const segment = log.segments[i] as Segment;
     if (segment.base >= upTo) break;
+    if (hot) segment.offsets.seekEnd();
     const skipsEmpty = begin < 0 && options.skipsEmpty === true;
-    const place = placeIn(log, segment, Math.max(next, segment.base), skipsEmpty);
+    const place = yield* placeIn(log, segment, Math.max(next, segment.base), skipsEmpty);
     if (place === null) continue;
     if (place.base >= upTo) break;
     if (begin < 0) begin = place.base;
     const room = options.maxBytes - total;
-    const stop = stopIn(log, segment, place, { room, upTo, roughNext: options.roughNext === true });
+    const stop = yield* stopIn(log, segment, place, { room, upTo, roughNext: options.roughNext === true });
     let { position: end, next: after } = stop;
     if (end === place.position) {
       if (total > 0 || !options.wholeFirstBatch) break;
       end = place.position + place.bytes;
       after = place.last + 1;
     }
-    ranges.push({ file: segment.file, position: place.position, bytes: end - place.position, hot: i >= hotFrom });
+    ranges.push({ file: segment.file, position: place.position, bytes: end - place.position, hot });
     total += end - place.position;
     next = after;
     isRough = stop.isRough === true;
@@ -137,7 +148,7 @@ function planSegments(log: LogState, from: number, upTo: number, options: PlanOp
     next: offset(next),
     full: isFull(log, ranges, { bytes: total, next }, options),
     isEmpty: false,
-    fromDisk: from < log.checkedFrom || ranges.some((range) => !range.hot),
+    fromDisk: !hot,
     stamps: { first: begin, isRough, epochs: new EpochCheck(log) },
   };
 }
@@ -157,39 +168,38 @@ function isFull(
  * With `roughNext` it does not read the header there: for a consumer that reads old records in sequence, touching a page ahead breaks the kernel's read-ahead, which halves the
  * throughput of the disk.
  */
-function stopIn(
+function* stopIn(
   log: LogState,
   segment: Segment,
   place: Place,
   { room, upTo, roughNext }: { readonly room: number; readonly upTo: number; readonly roughNext: boolean },
-): { readonly position: number; readonly next: number; readonly isRough?: true } {
+): Search<{ readonly position: number; readonly next: number; readonly isRough?: true }> {
   const limit = Math.min(segment.written, place.position + Math.max(0, room));
   const end = Math.min(segment.next, log.writtenEnd);
   if (limit === segment.written && end <= upTo) return { position: limit, next: end };
-  const { indexes, walk: batch } = log.services;
-  const { offsets } = indexes.of(segment, log.indexIntervalBytes);
-  const last = offsets.batchBefore(limit);
-  const isBehind = last.position >= place.position + place.bytes && last.offset > place.last;
-  if (roughNext && isBehind && last.offset < Math.min(upTo, end) && limit - last.position <= ROUGH_BYTES)
-    return { position: last.position, next: last.offset, isRough: true };
-  const walk = new OrderedWalk(batch, segment);
-  const entry = offsets.batchBefore(Math.min(last.position, offsets.positionBefore(upTo - 1)));
-  if (entry.position <= place.position || !walk.beginAt(entry))
-    walk.beginAt({ position: place.position, offset: place.last });
+  const { indexes } = log.services;
+  const { offsets } = segment;
+  const isWithin = (entry: OffsetEntry) => entry.position <= limit && entry.offset < Math.min(upTo, end);
+  const last = (yield* offsets.findLast(indexes.source(segment, offsets), isWithin))?.entry;
+  const isBehind = last !== undefined && last.position >= place.position + place.bytes && last.offset > place.last;
+  if (roughNext && isBehind && limit - last.position <= ROUGH_BYTES) {
+    const atLimit = yield* offsets.findLast(indexes.source(segment, offsets), (entry) => entry.position <= limit);
+    if (atLimit?.entry.position === last.position) return { position: last.position, next: last.offset, isRough: true };
+  }
+  const walk = new OrderedWalk(indexes, segment);
+  const { batch } = walk;
+  if (
+    !(isBehind && (yield* walk.beginAt(last))) &&
+    !(yield* walk.beginAt({ position: place.position, offset: place.last }))
+  )
+    throw new LogError("corrupt-batch", `${segment.file.path} has no batch at ${place.position}`, place.base);
   let next = -1;
   do {
     if (batch.base >= upTo || batch.position + batch.bytes > limit)
       return { position: batch.position, next: next < 0 ? batch.base : next };
     next = batch.last + 1;
-  } while (next < upTo && walk.next());
-  if (next < upTo) return { position: segment.written, next };
-  walk.confirm();
+  } while (next < upTo && (yield* walk.next()));
+  if (next < upTo) return { position: batch.position, next };
+  yield* walk.confirm();
   return { position: batch.position + batch.bytes, next };
-}
-
-function hotSegment(segments: readonly Segment[]): number {
-  let bytes = 0;
-  let i = segments.length - 1;
-  while (i > 0 && bytes < HOT_BYTES) bytes += (segments[i--] as Segment).written;
-  return bytes < HOT_BYTES ? 0 : i + 1;
 }

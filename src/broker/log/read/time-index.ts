@@ -23,15 +23,18 @@ export class TimeIndex {
     this.#relatives = new Int32Array(room);
   }
 
-  /** Stops at the first entry that does not rise, as the offset index does. */
-  static decode(base: number, bytes: Uint8Array): TimeIndex {
+  /**
+   * Stops at the first entry that does not rise, as the offset index does.
+   * @param allowsZero a first entry of zeros stands for a record with timestamp 0, and not for preallocated space
+   */
+  static decode(base: number, bytes: Uint8Array, allowsZero = false): TimeIndex {
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const index = new TimeIndex(base, Math.floor(bytes.length / TIME_ENTRY_BYTES));
     for (let at = 0; at + TIME_ENTRY_BYTES <= view.length; at += TIME_ENTRY_BYTES) {
       const timestampMs = readTime(view, at);
       const relative = view.readInt32BE(at + 8);
       const last = index.last;
-      if (relative < 0 || timestampMs < 0 || (timestampMs === 0 && relative === 0)) break;
+      if (relative < 0 || timestampMs < 0 || (timestampMs === 0 && relative === 0 && !allowsZero)) break;
       if (last !== null && (timestampMs <= last.timestampMs || base + relative < last.offset)) break;
       index.append(timestampMs, base + relative);
     }

@@ -1,48 +1,70 @@
 /** Finds records by time: the time index gives the start, batch headers the batch, and only that batch is read. */
 import { epoch, offset } from "../../../platform/base/ids.js";
 import { isIntact } from "../../../protocol/records/batch.js";
-import { readRecords } from "../../../protocol/records/record.js";
-import type { LogState } from "../log-state.js";
+import { findTimestamp as findRecord } from "../../../protocol/records/find-timestamp.js";
+import type { Slice } from "../../../platform/world/slices.js";
+import type { LogState, RunSearch } from "../log-state.js";
 import type { FoundBatch } from "../recover/batch-scan.js";
-import { damagedError, isPlaceholder, unlessDamaged } from "../recover/damaged-range.js";
+import { damagedError, isPlaceholder } from "../recover/damaged-range.js";
 import { scanIntact, type ScanPoint } from "../recover/intact-scan.js";
 import type { Segment } from "../segment.js";
 import { LogError, type TimestampHit } from "../types.js";
 import { OrderedWalk } from "./ordered-walk.js";
 import { scanStart } from "./place.js";
+import type { IndexChecks } from "./index-checks.js";
+import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
+import type { TimeEntry } from "./time-index.js";
 
 /** First record at or after the log's start and below `upTo` that is not earlier than `timestampMs`. */
-export async function findTimestamp(log: LogState, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
-  for (const segment of [...log.segments]) {
-    if (segment.base >= upTo) return null;
-    if (maxOf(log, segment) < Math.max(0, timestampMs)) continue;
-    const hit = await findInSegment(log, segment, timestampMs, upTo);
-    if (hit !== null) return hit;
-  }
-  return null;
+export function findTimestamp(checks: IndexChecks, timestampMs: number, upTo: number): Promise<TimestampHit | null> {
+  const log = checks.state;
+  return searchByTime(log, upTo, async (run, end, slice) => {
+    for (const segment of [...log.segments]) {
+      if (segment.base >= end) return null;
+      if (slice.isOver()) await slice.next();
+      if (segment.max === undefined) await checks.loadMax(segment);
+      if (maxOf(segment) < Math.max(0, timestampMs)) continue;
+      const hit = await findInSegment(checks, run, segment, timestampMs, end);
+      if (hit !== null) return hit;
+    }
+    return null;
+  });
 }
 
 /** First record that has the largest timestamp of all below `upTo`. */
-export async function findMaxTimestamp(log: LogState, upTo: number): Promise<TimestampHit | null> {
-  let best: { readonly segment: Segment; readonly timestampMs: number } | null = null;
-  for (const segment of [...log.segments]) {
-    if (segment.base >= upTo) break;
-    let timestampMs = maxOf(log, segment);
-    if (segment.next > upTo || segment.base < log.start) timestampMs = await maxBetween(log, segment, upTo);
-    if (timestampMs >= 0 && timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs };
-  }
-  return best === null ? null : findInSegment(log, best.segment, best.timestampMs, upTo);
+export function findMaxTimestamp(checks: IndexChecks, upTo: number): Promise<TimestampHit | null> {
+  const log = checks.state;
+  return searchByTime(log, upTo, async (run, end, slice) => {
+    let best: { readonly segment: Segment; readonly timestampMs: number } | null = null;
+    for (const segment of [...log.segments]) {
+      if (segment.base >= end) break;
+      if (slice.isOver()) await slice.next();
+      if (segment.max === undefined) await checks.loadMax(segment);
+      let timestampMs = maxOf(segment);
+      const at = segment.max?.offset ?? -1;
+      if (at >= end || at < log.start) timestampMs = timestampMs < 0 ? -1 : await maxBetween(log, run, segment, end);
+      if (timestampMs >= 0 && timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs };
+    }
+    return best === null ? null : findInSegment(checks, run, best.segment, best.timestampMs, end);
+  });
+}
+
+function searchByTime<T>(log: LogState, upTo: number, find: (run: RunSearch, end: number, slice: Slice) => Promise<T>) {
+  const { indexes, world } = log.services;
+  const slice = world.slices.task("search by timestamp");
+  return indexes.timeSearches.run(() => log.search((run) => find(run, Math.min(upTo, log.writtenEnd), slice)));
 }
 
 /** -1 without any. */
-function maxOf({ services: { indexes }, indexIntervalBytes }: LogState, segment: Segment): number {
-  indexes.confirmMax(segment, indexIntervalBytes);
-  return indexes.maxOf(segment, indexIntervalBytes)?.timestampMs ?? -1;
+function maxOf({ max }: Segment): number {
+  if (max === undefined) throw new StaleSearch("the segment has left the log");
+  return max?.timestampMs ?? -1;
 }
 
-async function maxBetween(log: LogState, segment: Segment, upTo: number): Promise<number> {
+async function maxBetween(log: LogState, run: RunSearch, segment: Segment, upTo: number): Promise<number> {
+  const known = await run(lastTimeEntry(log, segment, ({ offset }) => offset < upTo));
   let max = -1;
-  await scan(log, segment, scanStart(log, segment, log.start), (header) => {
+  await scan(log, segment, await run(scanStart(log, segment, Math.max(known, log.start))), (header) => {
     if (header.baseOffset >= upTo) return false;
     if (header.lastOffset >= log.start) max = Math.max(max, header.maxTimestamp);
     return true;
@@ -51,13 +73,16 @@ async function maxBetween(log: LogState, segment: Segment, upTo: number): Promis
 }
 
 async function findInSegment(
-  log: LogState,
+  checks: IndexChecks,
+  run: RunSearch,
   segment: Segment,
   timestampMs: number,
   upTo: number,
 ): Promise<TimestampHit | null> {
-  const earlier = earlierThan(log, segment, timestampMs);
-  for (let from = scanStart(log, segment, Math.max(earlier, log.start)); ;) {
+  const log = checks.state;
+  await checks.repair(segment);
+  const earlier = await run(lastTimeEntry(log, segment, (entry) => entry.timestampMs < timestampMs));
+  for (let from = await run(scanStart(log, segment, Math.max(earlier, log.start))); ;) {
     const found: FoundBatch[] = [];
     await scan(log, segment, from, (header, position) => {
       if (header.baseOffset >= upTo) return false;
@@ -74,12 +99,16 @@ async function findInSegment(
   }
 }
 
-/** An offset up to which all records of the segment are earlier. The time index has no checksum, so its entry counts only if the batch agrees. */
-function earlierThan(log: LogState, segment: Segment, timestampMs: number): number {
-  const { offsets, times } = log.services.indexes.of(segment, log.indexIntervalBytes);
-  const entry = times.entryBefore(timestampMs);
-  const walk = new OrderedWalk(log.services.walk, segment);
-  return entry !== null && unlessDamaged(() => walk.hasTime(offsets, entry)) === true ? entry.offset : -1;
+/** The offset of the last matching entry, or -1. The time index has no checksum, so the batch has to agree. */
+function* lastTimeEntry(log: LogState, segment: Segment, matches: (entry: TimeEntry) => boolean): Search<number> {
+  const { indexes } = log.services;
+  const { times } = segment;
+  const isWanted = (entry: TimeEntry) => entry.offset < log.writtenEnd && matches(entry);
+  const entry = (yield* times.findLast(indexes.source(segment, times), isWanted))?.entry;
+  if (entry === undefined) return -1;
+  const agrees = yield* unlessCorrupt(new OrderedWalk(indexes, segment).hasTime(entry));
+  if (agrees === false && !segment.wasReindexed) times.needsRebuild = true;
+  return agrees === true ? entry.offset : -1;
 }
 
 /** @throws LogError "corrupt-batch": the answer may lie in the damaged batch */
@@ -106,11 +135,7 @@ async function findInBatch(
   }
   const batch = Buffer.allocUnsafe(header.bytes);
   if ((await segment.file.read(position, batch)) < batch.length || !isIntact(batch, 0, batch.length)) return null; // truncated since the scan
-  for (const record of readRecords(batch)) {
-    if (record.timestamp < timestampMs || record.offset < log.start) continue;
-    return record.offset < upTo
-      ? { timestampMs: record.timestamp, offset: offset(record.offset), epoch: leader }
-      : null;
-  }
-  return null;
+  const record = await findRecord(log.services.world, batch, { timestamp: timestampMs, offset: log.start });
+  if (record === null || record.offset >= upTo) return null;
+  return { timestampMs: record.timestamp, offset: offset(record.offset), epoch: leader };
 }

@@ -15,6 +15,9 @@ import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
 import type { Segment } from "../segment.js";
 
+/** Many scans end after a few batches, so reads start small and grow. */
+const FIRST_READ_BYTES = 64 * 1024;
+
 export type ScanReason =
   "end" | "stopped" | "incomplete" | "bad-length" | "bad-magic" | "bad-checksum" | "bad-offset" | "bad-header";
 
@@ -70,7 +73,8 @@ export async function scanBatches(
   const hold = async (bytes: number): Promise<boolean> => {
     if (position >= windowAt && position + bytes <= windowAt + windowBytes) return true;
     windowAt = position;
-    windowBytes = await file.read(position, window.subarray(0, Math.min(window.length, options.to - position)));
+    const wanted = Math.max(bytes, FIRST_READ_BYTES + 2 * (position - options.from));
+    windowBytes = await file.read(position, window.subarray(0, Math.min(wanted, options.to - position)));
     return bytes <= windowBytes;
   };
   try {

@@ -40,7 +40,8 @@ export class LogRepair {
     state.epochs.truncateFromEnd(wrong.start);
     state.epochsDirty = state.touched = true;
     if (wrong.start >= state.writtenEnd) return null;
-    const place = unlessDamaged(() => placeIn(state, this.#segmentAt(wrong.start), wrong.start));
+    const search = placeIn(state, this.#segmentAt(wrong.start), wrong.start);
+    const place = unlessDamaged(() => state.services.searches.now(search));
     if (place === null || place.epoch > newest || place.epoch < Math.max(0, state.epochs.last))
       return offset(wrong.start);
     state.epochs.assign(place.epoch, wrong.start);

@@ -1,5 +1,5 @@
 /**
- * Reads the batches of a log during recovery: finds its end, leader epochs, producers and damaged ranges. Changes nothing on the disk.
+ * Reads the batches of a log during recovery: finds its end, leader epochs, producers and damaged ranges. Writes nothing but index entries.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -7,7 +7,7 @@ import { classifyBadBatch } from "./bad-batch.js";
 import { placeholderFor, type DamagedRange } from "./damaged-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
-import { resumeSegment } from "./rebuild.js";
+import { indexedPrefix } from "./resume.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
@@ -84,8 +84,7 @@ export class LogScan {
       const following = await followingOf(segments[i + 1], this.services.buffers);
       const size = segment.bytes;
       const begin = i === first ? from : segment.base;
-      const found = begin > segment.base && size > 0 ? this.services.indexes.load(segment) : null;
-      resumeSegment(segment, found, this.services.walk, { from: begin, size });
+      await this.#resume(segment, begin);
       const end = await this.#scan(segment, size, following);
       segment.written = segment.bytes;
       if (end !== "whole") cut = { segment, size, gone: segments.splice(i + 1), doubtful: end === "doubtful" };
@@ -104,15 +103,24 @@ export class LogScan {
     };
   }
 
+  async #resume(segment: Segment, from: number): Promise<void> {
+    const { indexes, searches } = this.services;
+    const depth = this.options.clean || this.range.cacheIsWhole ? "partial" : "complete";
+    const prefix = await searches.later(indexedPrefix(indexes, segment, { from, size: segment.bytes, depth }));
+    indexes.forget(segment);
+    segment.resume(prefix);
+  }
+
   /** Reads one segment's batches, past damaged ranges. @returns whether all of it stays, or what kind of tail is truncated */
   async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
-    const { buffers } = this.services;
+    const { buffers, indexes, room } = this.services;
     const { from, limit, durable, compactedTo } = this.range;
     const contiguousFrom = Math.max(durable, compactedTo);
     const visit = (header: BatchHeader, _position: number, bytes: Buffer, at: number): boolean => {
       if (header.baseOffset >= limit) return false;
       this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
       segment.accept(header, this.options.settings.indexIntervalBytes);
+      if (!room.isFull) indexes.spill(segment);
       if (header.baseOffset >= from) this.#take(header, bytes, at);
       return true;
     };
@@ -202,5 +210,4 @@ async function followingOf(segment: Segment | undefined, buffers: BufferPool): P
 function sealAsFound(segment: Segment, next: number): void {
   segment.next = next;
   segment.sealed = true;
-  segment.pinned = null;
 }

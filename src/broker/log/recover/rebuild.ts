@@ -1,64 +1,17 @@
 /**
- * Restores in-memory state from files: a segment's indexes, the producers at an offset, and the aborted transactions.
+ * Restores in-memory state from files: the producers at an offset and the aborted transactions.
  */
 import { segmentName } from "../files/file-names.js";
-import { OffsetIndex } from "../read/offset-index.js";
 import { readProducers } from "../producers/producer-snapshot.js";
 import { Producers } from "../producers/producer-state.js";
-import type { HeaderWalk } from "../read/header-walk.js";
-import { OrderedWalk } from "../read/ordered-walk.js";
 import { scanStart } from "../read/place.js";
-import { unlessDamaged } from "./damaged-range.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
-import type { Indexes, Segment } from "../segment.js";
+import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { writeAborted } from "../files/derived-files.js";
 import { readSmallFile } from "../files/small-files.js";
-import { TimeIndex } from "../read/time-index.js";
 import { readMarker, abortedChecksum, decodeAborted, type AbortedTransaction } from "../producers/transactions.js";
 import type { LogFolder } from "./log-folder.js";
-
-/**
- * Sets a segment to the last indexed batch at or before `from`, or to its first byte if the index disagrees with the
- * batches.
- * @param indexes from the files, changed in place; null if they are unusable
- * @param size valid bytes of the segment
- * @returns the position from which batches have to be read
- */
-export function resumeSegment(
-  segment: Segment,
-  indexes: Indexes | null,
-  walk: HeaderWalk,
-  place: { readonly from: number; readonly size: number },
-): number {
-  if (indexes !== null && place.from > segment.base && place.size > 0) {
-    const { offsets, times } = indexes;
-    offsets.truncate({ offset: place.from, position: place.size });
-    const last = offsets.count === 0 ? null : offsets.entry(offsets.count - 1);
-    const ordered = new OrderedWalk(walk, {
-      base: segment.base,
-      file: segment.file,
-      next: Infinity,
-      written: place.size,
-    });
-    if (last !== null && ordered.beginAt(last)) {
-      const base = walk.base;
-      times.truncate(last.offset + 1);
-      const max = times.last;
-      // Damaged batches below are found when they are read.
-      if (max === null || (unlessDamaged(() => ordered.hasTime(offsets, max)) ?? true)) {
-        if (unlessDamaged(() => ordered.begin(null)) === true) segment.firstTimestampMs = walk.header.maxTimestamp;
-        segment.resume(indexes, { position: last.position, next: base });
-        return last.position;
-      }
-    }
-  }
-  segment.resume(
-    { offsets: new OffsetIndex(segment.base), times: new TimeIndex(segment.base) },
-    { position: 0, next: segment.base },
-  );
-  return 0;
-}
 
 /**
  * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file,
@@ -87,7 +40,6 @@ export interface ProducersAt {
   readonly folder: string;
   readonly snapshots: readonly number[];
   readonly segments: readonly Segment[];
-  readonly indexIntervalBytes: number;
   readonly producerExpirationMs: number;
   readonly upTo: number;
   readonly nowMs: number;
@@ -114,7 +66,7 @@ export async function rebuildProducers(services: DirectoryServices, at: Producer
 async function replayProducers(services: DirectoryServices, at: ProducersAt, offset: number, producers: Producers) {
   for (const segment of at.segments) {
     if (segment.next <= offset || segment.written === 0) continue;
-    const { position } = scanStart({ services, indexIntervalBytes: at.indexIntervalBytes }, segment, offset);
+    const { position } = await services.searches.later(scanStart({ services }, segment, offset));
     const visit: Visit = (header, _position, bytes, begin) => {
       if (header.baseOffset >= at.upTo) return false;
       if (header.baseOffset < offset || header.producerId < 0n) return true;

@@ -34,6 +34,7 @@ import {
   type RecoveryOptions,
 } from "./plan-recovery.js";
 import type { RecoveredLog } from "../log-state.js";
+import { OFFSETS, PagedIndex, TIMES } from "../read/paged-index.js";
 
 export async function recoverLog(services: DirectoryServices, options: RecoveryOptions): Promise<RecoveredLog> {
   const recovery = new Recovery(services, options);
@@ -110,7 +111,10 @@ class Recovery {
 
   closeFiles(): void {
     this.#producers.release();
-    for (const { file } of this.#segments) file.retire();
+    for (const segment of this.#segments) {
+      segment.file.retire();
+      this.services.indexes.forget(segment);
+    }
   }
 
   async #loadSegments(): Promise<void> {
@@ -122,6 +126,8 @@ class Recovery {
       const file = this.services.files.existing(folder.file(segmentName(base, "log")), bytes);
       file.isLinked = isLinked;
       const segment = new Segment(base, file, { next: base, bytes });
+      segment.offsets = new PagedIndex(OFFSETS, base, folder.files.get(segmentName(base, "index")) ?? null);
+      segment.times = new PagedIndex(TIMES, base, folder.files.get(segmentName(base, "timeindex")) ?? null);
       segment.lastAppendMs = modifiedMs;
       this.#segments.push(segment);
     }
@@ -220,6 +226,7 @@ class Recovery {
   async #remove(segments: readonly Segment[]): Promise<void> {
     for (const segment of [...segments].reverse()) {
       segment.file.retire();
+      this.services.indexes.forget(segment);
       await this.#folder.removeSegment(segment.base);
       await this.services.disk.syncDirectory(this.#folder.path); // removals become durable in any order
     }
@@ -254,7 +261,6 @@ class Recovery {
       await saveRecovered(folder, segment, this.#aborted);
       await indexes.sync(segment);
       segment.indexed = true;
-      segment.pinned = null;
     }
     const active = this.#segments.at(-1);
     if (active === undefined || !all) return;

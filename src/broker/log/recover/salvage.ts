@@ -93,7 +93,6 @@ export async function salvage(parts: CompactionParts, segment: Segment, damage: 
     throw error;
   }
   cleaned.close();
-  services.indexes.pin(segment, state.indexIntervalBytes);
   await swapIn(parts, [segment], cleaned, new Set());
   state.damaged = state.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
 }

@@ -117,14 +117,16 @@ export class ReplicaCompaction {
   async #compactAll(): Promise<void> {
     const seen = new Set<string>();
     while (this.#isOn) {
-      const next = chooseLog(this.#candidates(seen));
-      if (next === null) break;
+      const next = chooseLog(await this.#candidates(seen));
+      if (next === null || this.#closed) break;
       if (!(await this.#compact(next.replica, next.dirt))) seen.add(next.replica.key);
     }
     for (const { rules } of this.held()) if (rules.log.cleanupCompact) return this.#later.ask();
   }
 
-  *#candidates(seen: ReadonlySet<string>) {
+  async #candidates(seen: ReadonlySet<string>) {
+    const slice = this.world.slices.task("compaction planning");
+    const candidates = [];
     const nowMs = this.world.clock.nowMs();
     for (const replica of this.held()) {
       const { key, rules, busy, role, log } = replica;
@@ -132,10 +134,13 @@ export class ReplicaCompaction {
       const failed = this.#failed.get(key);
       const hasRoomNow = log.room.freeBytes >= (failed?.retryAtBytes ?? Infinity);
       if (nowMs - (failed?.atMs ?? -Infinity) < RETRY_MS && !hasRoomNow) continue;
+      if (slice.isOver(log.segments.length)) await slice.next();
+      await this.parts.directories.attend(log, log.compaction.loadTimes());
       const dirt = log.compaction.backlog(this.#limits(replica, 0));
       const leastRatio = leastRatioOf(replica.topic, log.room.level, rules.log.minCleanableDirtyRatio);
-      if (dirt !== null) yield { replica, dirt, leastRatio };
+      if (dirt !== null) candidates.push({ replica, dirt, leastRatio });
     }
+    return candidates.filter(({ replica }) => !replica.busy && replica.role.name !== "offline");
   }
 
   #limits(replica: Replica, forgetBelow: number): CompactionLimits {

@@ -6,8 +6,10 @@ import { openLogDirectory, type LogDirectory } from "../../log/directory/log-dir
 import { markUnsynced } from "../../log/directory/mark-unsynced.js";
 import type { Reserve, RoomLevel } from "../../log/directory/room.js";
 import { DiskGuard } from "./guarded-world.js";
+import type { NodeCaches } from "../../log/directory/directory-services.js";
 
 export interface SlotOptions {
+  readonly caches?: NodeCaches;
   readonly nodeId: NodeId;
   readonly clusterId: string | null;
   readonly reserve?: () => Reserve;

@@ -13,7 +13,7 @@ import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 
 /** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
-export type Read = ReadRecords | CorruptionError;
+export type Read = ReadRecords | CorruptionError | typeof INTERRUPTED;
 export type CorruptionError = "KAFKA_STORAGE_ERROR" | "CORRUPT_MESSAGE";
 
 export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
@@ -31,9 +31,12 @@ export interface ReadOptions {
   readonly admit?: (bytes: number) => boolean;
 }
 
+/** The log was truncated, moved or closed during a cold read. An empty result would pass for a compaction gap. */
+export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
+
 const NONE: readonly never[] = [];
 
-/** Reads hot ranges immediately, and cold ones through the thread pool. A cold read is empty if the log is truncated. */
+/** Reads hot ranges immediately, and cold ones through the thread pool. */
 export function readIntact(world: World, replica: Replica, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
   const { log } = replica;
   const { from } = options;
@@ -67,12 +70,12 @@ function attempt(read: () => Read | Promise<Read>, onCorrupt: (error: LogError) 
   }
 }
 
-function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): ReadRecords | Promise<ReadRecords> {
+function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
   if (plan.deferred !== undefined) {
     const isAdmitted = ({ bytes }: ReadPlan) => bytes <= plan.bytes || options.admit?.(bytes) !== false;
     return plan
-      .deferred((exact) => (isAdmitted(exact) ? readPlan(log, exact, options) : null))
-      .then((read) => read ?? emptyRead(options));
+      .deferred((exact) => (isAdmitted(exact) ? readPlan(log, exact, options) : emptyRead(options)))
+      .then((read) => read ?? INTERRUPTED);
   }
   const { begin, next } = plan;
   // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
@@ -86,11 +89,11 @@ function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Re
     (lent) => {
       if (state.cuts === cuts) return done(lent);
       lent.release();
-      return emptyRead(options);
+      return INTERRUPTED;
     },
     (error: unknown) => {
       if (state.cuts === cuts || !isCorruption(error)) throw error;
-      return emptyRead(options);
+      return INTERRUPTED;
     },
   );
 }

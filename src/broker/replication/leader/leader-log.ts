@@ -17,7 +17,7 @@ import type { Replica } from "../replica.js";
 import type { Outcome } from "../replicas.js";
 import type { Purgatory } from "../purgatory.js";
 import type { TransactionalProducer, TransactionVerifier } from "../transaction-verifier.js";
-import { isCorruption, onCorruption, readIntact } from "./corruption.js";
+import { INTERRUPTED, isCorruption, onCorruption, readIntact } from "./corruption.js";
 import { verifyTransaction } from "./transaction-gate.js";
 
 /** How long a coordinator's batch waits to be committed. It is long, since to give up leadership costs more than a client's timeout. */
@@ -96,6 +96,8 @@ export class LedPartitionLog {
       if (plan.bytes === 0) return { parts: [], release: () => undefined, next: plan.next };
       const read = await readIntact(this.world, this.replica, plan, { from: at, sendsFiles: false });
       if (typeof read !== "string") return read;
+      if (read === INTERRUPTED && !this.leading) return { parts: [], release: () => undefined, next: at };
+      if (read === INTERRUPTED && !log.isClosed) return this.read(from, maxBytes);
     } catch (error) {
       if (this.directories.absorbs(log, error))
         throw new LogError("corrupt-batch", `the disk of ${log.key} has failed`, at);

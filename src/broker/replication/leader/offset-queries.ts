@@ -2,6 +2,7 @@
 import type { Epoch } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { LogError } from "../../log/types.js";
 import type { FoundLeader } from "../local-replicas.js";
 import type { Isolation } from "../replicas.js";
 import { isCorruption, onCorruption } from "./corruption.js";
@@ -64,6 +65,7 @@ export async function listOffset(
   if (timestamp === LATEST_TIERED || timestamp === EARLIEST_PENDING_UPLOAD) return nothing;
   const finding = timestamp === MAX_TIMESTAMP ? log.findMaxTimestamp(end) : log.findTimestamp(Number(timestamp), end);
   const hit = await finding.catch((error: unknown) => {
+    if (error instanceof LogError && error.code === "closed") return "NOT_LEADER_OR_FOLLOWER";
     if (!isCorruption(error)) throw error;
     return replica.epoch === epoch ? onCorruption(world, replica, error, log.start) : "NOT_LEADER_OR_FOLLOWER";
   });

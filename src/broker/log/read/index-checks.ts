@@ -1,0 +1,134 @@
+/**
+ * Loads the largest timestamps of a log's segments, and rebuilds indexes that turn out to be wrong. A rebuild waits for
+ * the log's serial queue, so work in that queue must not await these methods.
+ */
+import type { LogLane } from "../log-lane.js";
+import type { LogState } from "../log-state.js";
+import { Segment } from "../segment.js";
+import { checkMax } from "./max-check.js";
+import { OrderedWalk, type WalkedSegment } from "./ordered-walk.js";
+import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
+
+/** On a full disk a rebuilt index stays in memory, and therefore has at most this many entries. */
+const ENTRIES_IN_MEMORY_MAX = 1024;
+
+export class IndexChecks {
+  constructor(
+    readonly state: LogState,
+    readonly lane: LogLane,
+  ) {}
+
+  /** Afterwards `segment.max` is known, unless the segment has left the log. */
+  async loadMax(segment: Segment): Promise<void> {
+    const wasOpen = segment.file.isOpen;
+    while (segment.max === undefined && this.#holds(segment)) await this.#check(segment, "partial");
+    if (!wasOpen && segment.sealed && !segment.file.dirty) segment.file.close();
+  }
+
+  /** Precedes a deletion by time. */
+  async verifyMax(segment: Segment): Promise<void> {
+    if (segment.maxCheck === "partial" && segment.written === segment.bytes) await this.#check(segment, "complete");
+  }
+
+  /** Loads the largest timestamps ahead of the first search by time, until `isWanted` returns false. */
+  async preload(isWanted: () => boolean): Promise<void> {
+    for (const segment of this.state.segments.filter((one) => one.max === undefined && !needsRebuild(one)))
+      if (isWanted()) await this.loadMax(segment);
+  }
+
+  async repair(segment: Segment): Promise<void> {
+    if (!needsRebuild(segment)) return;
+    await this.state.services.indexes.rebuilds.run(async () => {
+      if (needsRebuild(segment)) await this.#rebuild(segment).catch(ignoreStale);
+    });
+  }
+
+  async #check(segment: Segment, depth: "complete" | "partial"): Promise<void> {
+    const { indexes, searches } = this.state.services;
+    const { times, max: known } = segment;
+    function* check(): Search<void> {
+      const max = known === undefined ? yield* times.lastSaved(indexes.source(segment, times)) : known;
+      if (needsRebuild(segment)) return;
+      const verdict = yield* checkMax(new OrderedWalk(indexes, asWritten(segment)), max, depth);
+      if (verdict === "wrong") times.needsRebuild = true;
+      else {
+        if (segment.max === undefined) segment.max = max;
+        segment.maxCheck = verdict;
+      }
+    }
+    await searches.later(check(), this.#guard(segment)).catch(ignoreStale);
+    await this.repair(segment);
+  }
+
+  /** Batches that are appended meanwhile get no entries, which only makes a search among them longer. */
+  async #rebuild(segment: Segment): Promise<void> {
+    const { services, indexIntervalBytes, key } = this.state;
+    const isCurrent = this.#guard(segment);
+    const rebuilt = new Segment(segment.base, segment.file, { next: segment.base, bytes: 0 });
+    const intervalBytes = Math.max(
+      indexIntervalBytes,
+      services.room.isFull ? segment.written / ENTRIES_IN_MEMORY_MAX : 0,
+    );
+    const walk = new OrderedWalk(services.indexes, asWritten(segment));
+    const isWhole =
+      (await services.searches.later(unlessCorrupt(indexAll(walk, rebuilt, intervalBytes)), isCurrent)) !== null;
+    if (!isCurrent()) return;
+    // The records behind a corrupt header may be as young as the file.
+    if (!isWhole && segment.max === undefined)
+      rebuilt.max = {
+        timestampMs: Math.max(rebuilt.max?.timestampMs ?? 0, segment.lastAppendMs),
+        offset: rebuilt.next,
+      };
+    const last = rebuilt.max ?? null;
+    rebuilt.seal();
+    if ((last?.timestampMs ?? -1) >= (segment.max?.timestampMs ?? -1)) segment.max = last;
+    segment.maxCheck = isWhole ? "complete" : "unreadable";
+    // Only the old offset index leads to the batches behind a corrupt header.
+    const keepsOffsets = !isWhole && !segment.offsets.needsRebuild;
+    await this.lane.unlessWaiting(async () => {
+      if (!isCurrent()) return;
+      const { indexes, room, world } = services;
+      const { max = null, offsets } = segment;
+      if (keepsOffsets) rebuilt.offsets = offsets.prefix(offsets.count);
+      indexes.forget(segment);
+      segment.setIndexes(rebuilt, last);
+      segment.max = max;
+      segment.noteMaxTimestamp();
+      segment.wasReindexed = true;
+      world.logger.info({ log: key, segment: segment.base }, "rebuilt the missing or corrupt indexes of a segment");
+      if (!room.isFull && indexes.writeIfRoom(segment)) await indexes.sync(segment);
+      else indexes.account(segment);
+    });
+  }
+
+  #holds(segment: Segment): boolean {
+    return !this.state.closed && !segment.times.isReleased;
+  }
+
+  #guard({ times }: Segment): () => boolean {
+    const { state } = this;
+    const { cuts } = state;
+    return () => !state.closed && state.cuts === cuts && !times.isReleased;
+  }
+}
+
+function needsRebuild({ offsets, times }: Segment): boolean {
+  return offsets.needsRebuild || times.needsRebuild;
+}
+
+/** A view that later appends do not change. */
+function asWritten({ base, next, file, written, offsets }: Segment): WalkedSegment {
+  return { base, next, file, written, offsets };
+}
+
+function* indexAll(walk: OrderedWalk, into: Segment, intervalBytes: number): Search<true> {
+  for (let more = yield* walk.begin(); more; more = yield* walk.next()) {
+    yield* walk.confirm();
+    into.accept(walk.batch.header, intervalBytes);
+  }
+  return true;
+}
+
+function ignoreStale(error: unknown): void {
+  if (!(error instanceof StaleSearch)) throw error;
+}

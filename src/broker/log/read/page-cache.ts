@@ -1,0 +1,79 @@
+/** The index pages that a node keeps in memory, for all of its log directories. The least recently used go first. */
+import type { MemoryShare } from "../../../platform/world/memory.js";
+
+/** The objects around a page's entries. */
+const OVERHEAD_BYTES = 640;
+/** 4 KiB of an offset index. */
+const PAGE_ENTRIES_MAX = 512;
+
+/** The cached pages of one index, by page number. Only the cache changes it. */
+export type PageTable<Page> = Map<number, Page>;
+
+interface Slot {
+  readonly table: PageTable<object>;
+  readonly number: number;
+  readonly bytes: number;
+}
+
+export class PageCache {
+  /** Pages shrink with the cache, so that the short logs of a simulation span many. */
+  readonly pageEntries: number;
+  readonly #slots = new Map<object, Slot>();
+  #unsavedBytes = 0;
+
+  constructor(readonly share: MemoryShare) {
+    this.pageEntries = Math.max(2, Math.min(PAGE_ENTRIES_MAX, Math.floor(share.limitBytes / 4096)));
+  }
+
+  /** Entries that cannot be evicted take more than half of the share. */
+  get isTight(): boolean {
+    return this.#unsavedBytes > this.share.limitBytes / 2;
+  }
+
+  get<Page extends object>(table: PageTable<Page>, number: number): Page | undefined {
+    const page = table.get(number);
+    if (page === undefined) return undefined;
+    const slot = this.#slots.get(page) as Slot;
+    this.#slots.delete(page);
+    this.#slots.set(page, slot);
+    return page;
+  }
+
+  /** Does nothing if the page does not fit: a search holds on to the page that it uses. */
+  put<Page extends object>(table: PageTable<Page>, number: number, page: Page, entryBytes: number): void {
+    const replaced = table.get(number);
+    if (replaced !== undefined) this.#evict(replaced);
+    const bytes = entryBytes + OVERHEAD_BYTES;
+    if (!this.#free(bytes)) return;
+    table.set(number, page);
+    this.#slots.set(page, { table, number, bytes });
+    this.share.add(bytes);
+  }
+
+  clear(table: PageTable<object>): void {
+    for (const page of table.values()) this.#evict(page);
+  }
+
+  /** Counts entries that are in no file yet; a negative number releases them. */
+  addUnsaved(bytes: number): void {
+    this.#free(bytes);
+    this.#unsavedBytes += bytes;
+    this.share.add(bytes);
+  }
+
+  #free(bytes: number): boolean {
+    if (bytes <= this.share.freeBytes) return true;
+    for (const page of this.#slots.keys()) {
+      this.#evict(page);
+      if (bytes <= this.share.freeBytes) return true;
+    }
+    return false;
+  }
+
+  #evict(page: object): void {
+    const { table, number, bytes } = this.#slots.get(page) as Slot;
+    this.#slots.delete(page);
+    table.delete(number);
+    this.share.add(-bytes);
+  }
+}

@@ -1,0 +1,85 @@
+/** Plans reads of recent records immediately, and defers the planning of those that may have to wait for the disk. */
+import { offset } from "../../../platform/base/ids.js";
+import type { LogState } from "../log-state.js";
+import type { Segment } from "../segment.js";
+import { LogError, type ReadPlan } from "../types.js";
+import type { IndexChecks } from "./index-checks.js";
+import { segmentOf } from "./place.js";
+import { planNewest, planRead, type PlanOptions } from "./read-plan.js";
+import { StaleSearch } from "./search.js";
+
+/** Even cached files are not searched for longer on the event loop, as with a very large `index.interval.bytes`. */
+const HOT_READS_MAX = 64;
+
+export class ReadPlanner {
+  /** The last deferred plan that found no records. Its reader has to wait for more, which an estimate cannot tell. */
+  #empty: { readonly key: string; readonly plan: ReadPlan } | null = null;
+
+  constructor(
+    readonly state: LogState,
+    readonly checks: IndexChecks,
+  ) {}
+
+  plan(from: number, options: PlanOptions): ReadPlan {
+    const { state } = this;
+    if (!(from >= state.start && from <= state.end))
+      throw new LogError("offset-out-of-range", `${from} is outside [${state.start}, ${state.end}]`, from);
+    const newest = planNewest(state, from, options);
+    if (newest !== null) return newest;
+    const readsMax = options.defersCold !== true ? Infinity : state.isHot(from) ? HOT_READS_MAX : 0;
+    const plan = state.services.searches.within(readsMax, planRead(state, from, options));
+    if (plan !== undefined) return plan;
+    return this.#empty?.key === this.#keyOf(from, options) ? this.#empty.plan : this.#estimate(from, options);
+  }
+
+  #estimate(from: number, options: PlanOptions): ReadPlan {
+    const { state } = this;
+    const { segments, cuts, swaps, compactedTo } = state;
+    const first = segmentOf(segments, from);
+    let available = 0;
+    for (let i = first; i < segments.length && available < options.maxBytes; i++)
+      available += (segments[i] as Segment).written;
+    // A follower takes the high watermark of its fetch as the limit of what compaction has removed.
+    const isCompactedFurther = () => state.swaps !== swaps && state.compactedTo !== compactedTo;
+    const isValid = () => !state.closed && state.cuts === cuts && from >= state.start && !isCompactedFurther();
+    return {
+      ranges: [],
+      bytes: Math.max(1, Math.min(available, options.maxBytes)),
+      begin: offset(from),
+      next: offset(from),
+      full: available >= options.maxBytes || first < segments.length - 1,
+      isEmpty: false,
+      fromDisk: true,
+      stamps: null,
+      deferred: (use) => this.#locate(from, options, isValid, use),
+    };
+  }
+
+  async #locate<T>(
+    from: number,
+    options: PlanOptions,
+    isValid: () => boolean,
+    use: (plan: ReadPlan) => T | Promise<T>,
+  ) {
+    const { state } = this;
+    while (isValid()) {
+      await this.checks.repair(state.segments[segmentOf(state.segments, from)] as Segment);
+      const { layout } = state;
+      const isCurrent = () => isValid() && state.layout === layout;
+      try {
+        const plan = await state.services.searches.later(planRead(state, from, options), isCurrent);
+        if (!isCurrent()) continue;
+        if (plan.isEmpty) this.#empty = { key: this.#keyOf(from, options), plan };
+        return use({ ...plan, fromDisk: true });
+      } catch (error) {
+        if (!(error instanceof StaleSearch)) throw error;
+      }
+    }
+    return null;
+  }
+
+  #keyOf(from: number, { upTo, maxBytes, wholeFirstBatch, skipsEmpty }: PlanOptions): string {
+    const { layout, damaged } = this.state;
+    return [layout, damaged.length, from, upTo, maxBytes, wholeFirstBatch, skipsEmpty].join();
+  }
+}

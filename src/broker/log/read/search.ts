@@ -1,0 +1,102 @@
+/**
+ * A search in a log's files is a generator that yields the reads it needs. The same search therefore runs synchronously
+ * for recent data, and through the thread pool for data that may be cold.
+ */
+import { Semaphore } from "../../../platform/base/semaphore.js";
+import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import type { PooledFile } from "../files/file-pool.js";
+import { LogError } from "../types.js";
+
+export interface FileRead {
+  /** A segment, or the path of an index. An index is open only during the read, and reads as empty if it is missing. */
+  readonly file: PooledFile | string;
+  readonly position: number;
+  readonly bytes: number;
+}
+
+/** Each read is answered with its bytes, which are fewer only at the end of the file. */
+export type Search<T> = Generator<FileRead, T, Buffer>;
+
+/** The segments that a search was reading were truncated, replaced or removed. */
+export class StaleSearch extends Error {
+  override readonly name = "StaleSearch";
+}
+
+/** Limits the file descriptors that the searches of one log directory hold. */
+const READS_MAX = 8;
+
+export class Searches {
+  readonly #reads = new Semaphore(READS_MAX);
+
+  constructor(readonly disk: Disk) {}
+
+  /** Blocks on the disk. */
+  now<T>(search: Search<T>): T {
+    return this.within(Infinity, search) as T;
+  }
+
+  /** As `now`. @returns undefined if the search needs more than `readsMax` reads */
+  within<T>(readsMax: number, search: Search<T>): T | undefined {
+    let step = search.next();
+    for (let reads = 0; step.done !== true; reads++) {
+      if (reads === readsMax) return undefined;
+      const { file, position, bytes } = step.value;
+      const into = Buffer.allocUnsafe(bytes);
+      step = search.next(
+        into.subarray(
+          0,
+          this.#use(file, (open) => open.readAt(position, into)),
+        ),
+      );
+    }
+    return step.value;
+  }
+
+  /** @param isCurrent checked before each step. @throws StaleSearch once it is false */
+  async later<T>(search: Search<T>, isCurrent: () => boolean = () => true): Promise<T> {
+    const check = () => {
+      if (!isCurrent()) throw new StaleSearch("the log changed during a search");
+    };
+    const lookedUp = new Set<string>();
+    const read = async ({ file, position, bytes }: FileRead) => {
+      const path = typeof file === "string" ? file : file.isOpen ? null : file.path;
+      // Opening is synchronous. The lookup brings the directory entry and the inode into the kernel's caches first.
+      if (path !== null && !lookedUp.has(path)) await this.disk.exists(path).then(() => lookedUp.add(path));
+      check();
+      const into = Buffer.allocUnsafe(bytes);
+      return into.subarray(0, await this.#use(file, (open) => open.read(position, into)));
+    };
+    check();
+    let step = search.next();
+    while (step.done !== true) {
+      const wanted = step.value;
+      const bytes = await this.#reads.run(() => read(wanted));
+      check();
+      step = search.next(bytes);
+    }
+    return step.value;
+  }
+
+  #use<T>(file: FileRead["file"], read: (file: DiskFile) => T): T | 0 {
+    if (typeof file !== "string") return read(file);
+    let index: DiskFile | undefined;
+    try {
+      return read((index = this.disk.open(file, { readOnly: true })));
+    } catch (error) {
+      if (error instanceof DiskFault && error.code === "missing") return 0;
+      throw error;
+    } finally {
+      index?.close();
+    }
+  }
+}
+
+/** @returns null if the search meets a corrupt batch */
+export function* unlessCorrupt<T>(search: Search<T>): Search<T | null> {
+  try {
+    return yield* search;
+  } catch (error) {
+    if (error instanceof LogError && error.code === "corrupt-batch") return null;
+    throw error;
+  }
+}
