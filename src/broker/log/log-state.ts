@@ -15,7 +15,6 @@ import { Tail } from "./read/tail.js";
 import { segmentLimitBytes } from "./compact/compaction-room.js";
 import type { DirectoryServices } from "./directory/directory-services.js";
 import { Segment } from "./segment.js";
-import type { AbortedTransaction } from "./producers/transactions.js";
 import { RecentWrites } from "./read/recent-writes.js";
 import { StaleSearch, type Search } from "./read/search.js";
 
@@ -32,7 +31,6 @@ export interface RecoveredLog {
   readonly epochs: LeaderEpochCache;
   readonly epochsChanged: boolean;
   readonly producers: Producers;
-  readonly aborted: AbortedTransaction[];
   /** Offsets of the producer snapshots. */
   readonly snapshots: number[];
   readonly lostMarker: boolean;
@@ -47,7 +45,6 @@ export class LogState {
   readonly tail = new Tail();
   readonly recent: RecentWrites;
   producers: Producers;
-  aborted: AbortedTransaction[];
   start: number;
   durableStart: number;
   end: number;
@@ -89,7 +86,6 @@ export class LogState {
     this.active.estimateFirstAppend();
     this.epochs = recovered.epochs;
     this.producers = recovered.producers;
-    this.aborted = recovered.aborted;
     this.start = this.durableStart = recovered.start;
     this.end = this.writtenEnd = this.durableEnd = recovered.end;
     this.checkedFrom = recovered.checkedFrom;

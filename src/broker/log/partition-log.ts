@@ -32,8 +32,9 @@ import { LogSaver } from "./files/log-saver.js";
 import { LogCloser } from "./log-closer.js";
 import { LogLane } from "./log-lane.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
-import { abortedIn, type AbortedTransaction } from "./producers/transactions.js";
+import type { AbortedTransaction } from "./producers/transactions.js";
 import { readLater, readNow } from "./read/log-reads.js";
+import { findAborted } from "./read/find-aborted.js";
 import { IndexChecks } from "./read/index-checks.js";
 import type { PlanOptions } from "./read/read-plan.js";
 import { ReadPlanner } from "./read/read-planner.js";
@@ -293,9 +294,9 @@ export class PartitionLog implements CheckpointedLog {
     return this.#state.producers.describe(max);
   }
 
-  /** Aborted transactions that overlap [from, upTo). */
+  /** Aborted transactions that overlap [from, upTo). May block on the disk for cold offsets. */
   abortedIn(from: Offset, upTo: Offset): readonly AbortedTransaction[] {
-    return abortedIn(this.#state.aborted, from, upTo);
+    return this.#services.searches.now(findAborted(this.#state.segments, from, upTo));
   }
 
   // ---- truncation and retention

@@ -7,6 +7,7 @@ import type { Expiry } from "../../platform/world/expiry.js";
 import type { PooledFile } from "./files/file-pool.js";
 import { OFFSETS, PagedIndex, TIMES, type OffsetEntry } from "./read/paged-index.js";
 import type { TimeEntry } from "./read/time-index.js";
+import type { AbortedIndex } from "./read/aborted-index.js";
 
 export interface Indexes {
   readonly offsets: PagedIndex<OffsetEntry>;
@@ -32,6 +33,8 @@ export class Segment {
   sealed = false;
   offsets: PagedIndex<OffsetEntry>;
   times: PagedIndex<TimeEntry>;
+  /** Null if the segment has no `.txnindex` file, and needs none. */
+  aborted: AbortedIndex | null = null;
   /** This process has rebuilt the indexes, so another rebuild would not make them denser. */
   wasReindexed = false;
   /** False while the indexes of a sealed segment are not durable: the recovery point must not pass it. */
@@ -94,6 +97,11 @@ export class Segment {
     this.bytes = this.written = prefix.bytes;
     this.next = prefix.next;
     this.firstTimestampMs = prefix.firstTimestampMs;
+  }
+
+  replaceAborted(index: AbortedIndex | null): void {
+    if (index !== this.aborted) this.aborted?.release();
+    this.aborted = index;
   }
 
   /** No file records the time of the first append. Its timestamp stands in, unless that is later than the last write. */

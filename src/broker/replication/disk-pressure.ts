@@ -191,8 +191,11 @@ class PressedDisk {
     await this.#measure();
     const beganMs = clock.nowMs();
     await this.#shrink();
-    for (const replica of this.#replicas())
+    const slice = this.world.slices.task("retention under pressure");
+    for (const replica of this.#replicas()) {
+      if (slice.isOver(replica.log.segments.length)) await slice.next();
       if (this.#isIdle(replica)) await replica.log.maintain({ nowMs: clock.wallMs(), upTo: replica.highWatermark });
+    }
     const roundMs = clock.nowMs() - beganMs;
     await this.#closeSegments();
     const isAtFloor = await this.#deleteOldest();

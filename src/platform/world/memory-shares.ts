@@ -24,6 +24,7 @@ const SHARE_RULES = {
   "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 96 * MIB },
 
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
+  compaction: { of: "process", fraction: 1 / 16 },
 
   "fetch-sessions": { of: "heap", fraction: 0.03 },
 

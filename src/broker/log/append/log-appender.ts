@@ -136,10 +136,7 @@ export class LogAppender {
     if (header.producerId >= 0n) {
       const marker = knownMarker ?? (header.control ? readMarker(bytes, 0, bytes.length) : null);
       const aborted = this.state.producers.apply(header, marker, nowMs, isHistory ? this.state.settings : null);
-      if (aborted !== null) {
-        this.state.aborted.push(aborted);
-        this.files.noteAborted(segment);
-      }
+      if (aborted !== null) this.services.indexes.addAborted(segment, aborted);
     }
     const { bytes: size, baseOffset: base, lastOffset: last, recordCount } = header;
     this.state.tail.push({ segment, position, bytes: size, base, last, isEmpty: recordCount === 0 });

@@ -13,7 +13,12 @@
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { assembleBatch, Section, varintBytes } from "../../../protocol/records/builder.js";
 import { codecName, compress } from "../../../protocol/records/codecs.js";
-import { RecordCursor, recordsSection } from "../../../protocol/records/record.js";
+import {
+  DECOMPRESSED_MAX_BYTES,
+  RecordCursor,
+  recordsSection,
+  withRecordsSection,
+} from "../../../protocol/records/record.js";
 import type { KeyHash } from "./key-hash.js";
 import type { KeyMap } from "./key-map.js";
 
@@ -76,7 +81,9 @@ export class BatchFates {
     if (header.baseOffset >= this.rules.indexedTo) return batch;
     if (header.recordCount === 0 || (header.transactional && this.aborted.holds(header)))
       return this.#withoutRecords(batch, header, stays);
-    return this.#data(batch, header, stays);
+    return withRecordsSection(batch, header, DECOMPRESSED_MAX_BYTES, (section) =>
+      this.#data(batch, header, section, stays),
+    );
   }
 
   #marker(batch: Uint8Array, header: BatchHeader, stays: boolean): Uint8Array | null {
@@ -84,7 +91,11 @@ export class BatchFates {
     const { indexedTo, forgetBelow, nowMs, deleteRetentionMs, logEnd } = this.rules;
     if (!header.transactional || hasData || header.baseOffset >= indexedTo) return batch;
     if (!header.deleteHorizon) {
-      const kept = { ...this.#whole(batch, header), baseTimestamp: nowMs + deleteRetentionMs, horizon: true };
+      const kept = {
+        ...this.#whole(recordsSection(batch, header), header),
+        baseTimestamp: nowMs + deleteRetentionMs,
+        horizon: true,
+      };
       this.#waitsUntil(kept.baseTimestamp);
       return rebuild(header, kept);
     }
@@ -101,8 +112,8 @@ export class BatchFates {
     return stays ? placeholder(header) : null;
   }
 
-  #data(batch: Uint8Array, header: BatchHeader, stays: boolean): Uint8Array | null {
-    const kept = this.#whole(batch, header);
+  #data(batch: Uint8Array, header: BatchHeader, section: Uint8Array, stays: boolean): Uint8Array | null {
+    const kept = this.#whole(section, header);
     const isOver = header.deleteHorizon && header.baseTimestamp <= this.rules.nowMs;
     const cursor = new RecordCursor(kept.section, header.recordCount);
     let from = 0; // of the current run of kept records
@@ -155,8 +166,7 @@ export class BatchFates {
     return "tombstone";
   }
 
-  #whole(batch: Uint8Array, header: BatchHeader): Kept {
-    const section = recordsSection(batch, header);
+  #whole(section: Uint8Array, header: BatchHeader): Kept {
     const { recordCount: count, maxTimestamp, baseTimestamp, deleteHorizon: horizon } = header;
     return { section, runs: [], count, maxTimestamp, baseTimestamp, horizon };
   }
@@ -180,6 +190,12 @@ export class AbortedData {
   readonly #byProducer = new Map<bigint, TransactionRange[]>();
 
   constructor(ranges: Iterable<TransactionRange>) {
+    this.replace(ranges);
+  }
+
+  /** Takes the transactions that overlap the next batches. */
+  replace(ranges: Iterable<TransactionRange>): void {
+    this.#byProducer.clear();
     for (const range of ranges) {
       const own = this.#byProducer.get(range.producerId);
       if (own === undefined) this.#byProducer.set(range.producerId, [range]);

@@ -12,6 +12,8 @@ export interface Chunk {
   readonly bytes: Uint8Array;
   /** No batch begins below. */
   readonly from: number;
+  /** The `from` of the next chunk. */
+  readonly next: number;
   /** Contains the last batch of its segment. */
   readonly isLast: boolean;
 }
@@ -61,7 +63,7 @@ export class ChunkReader {
     const from = this.#from;
     this.#position += bytes.length;
     if (whole.bytes > 0) this.#from = lastOffsetAt(read, whole.lastAt) + 1;
-    return { bytes, from, isLast: this.#position === written };
+    return { bytes, from, next: this.#from, isLast: this.#position === written };
   }
 
   async #read(buffer: Buffer): Promise<Buffer> {

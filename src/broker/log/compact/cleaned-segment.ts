@@ -8,8 +8,8 @@ import type { DirectoryServices } from "../directory/directory-services.js";
 import type { RoomWatch } from "../directory/room-watch.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
-import { writeSmallFile } from "../files/small-files.js";
-import { abortedChecksum, encodeAborted, type AbortedTransaction } from "../producers/transactions.js";
+import { writeSmallFile, writeTail } from "../files/small-files.js";
+import type { AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { hasRoomToCompact } from "./compaction-room.js";
 import { PassEnded } from "./types.js";
@@ -80,21 +80,39 @@ export class CleanedSegment {
   }
 
   /** Durable when it resolves, still under names that recovery deletes. */
-  async finish(aborted: readonly AbortedTransaction[]): Promise<void> {
+  async finish(): Promise<void> {
     const indexes = this.segment.seal();
     await this.#sync(this.#file.path, this.#file.sync());
     await this.#writeSynced("index", indexes.offsets.encode());
     await this.#writeSynced("timeindex", indexes.times.encode());
-    if (aborted.length === 0) return;
-    const entries = encodeAborted(aborted);
-    await this.#writeSynced("txnindex", entries);
-    await this.#writeSynced("txnsum", abortedChecksum(entries));
+    const { aborted } = this.segment;
+    if (aborted === null) return;
+    await this.#syncIndex("txnindex");
+    await this.#writeSynced("txnsum", aborted.checksum);
+    aborted.isDirty = false;
+  }
+
+  /** Adds entries to the transaction index, in the order of their markers. */
+  addAborted(entries: readonly AbortedTransaction[]): void {
+    if (entries.length === 0) return;
+    const { disk, indexes } = this.services;
+    for (const entry of entries) indexes.addAborted(this.segment, entry);
+    try {
+      this.segment.aborted?.save((position, bytes) => writeTail(disk, this.#path("txnindex"), position, bytes));
+    } catch (error) {
+      indexes.forget(this.segment);
+      throw error;
+    }
   }
 
   async #writeSynced(kind: string, bytes: Uint8Array): Promise<void> {
+    writeSmallFile(this.services.disk, this.#path(kind), bytes);
+    await this.#syncIndex(kind);
+  }
+
+  async #syncIndex(kind: string): Promise<void> {
     const { disk } = this.services;
     this.indexKinds.push(kind);
-    writeSmallFile(disk, this.#path(kind), bytes);
     const file = disk.open(this.#path(kind)); // it may be missing, if the folder was just moved away: that is no failed sync
     const synced = file.sync();
     file.close(); // at once: Windows moves no folder with an open file

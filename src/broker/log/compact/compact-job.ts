@@ -1,8 +1,9 @@
 /**
  * Runs the compactor in a worker thread, which keeps it between the steps of a pass. Only bytes and plain values cross threads.
  *
- *   begin     in: aborted transactions, last records of producers      index     in: batches     out: how far keys are indexed
- *   decide    in: nothing, the rules are parameters                    rewrite   in: batches     out: compacted batches
+ *   begin     in: last records of producers                aborted   in: the aborted transactions of the next batches
+ *   index     in: batches   out: how far keys are indexed    decide    in: nothing, the rules are parameters
+ *   rewrite   in: batches   out: compacted batches
  */
 import { assert } from "../../../platform/base/assert.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
@@ -29,16 +30,19 @@ export async function compactJob(
   };
   if (parameters["step"] === "begin") {
     await initCodecs();
-    const { aborted, lastRecords } = readFacts(input, number("aborted"));
+    const { lastRecords } = readFacts(input, 0);
     const hashStart = [number("hash0"), number("hash1"), number("hash2"), number("hash3")];
     const options = { keysMaxBytes: number("keysMaxBytes"), hashStart };
-    memory.set(COMPACTOR, new Compactor(new AbortedData(aborted), lastRecords, options));
+    memory.set(COMPACTOR, new Compactor(new AbortedData([]), lastRecords, options));
     return NOTHING;
   }
   const compactor = memory.get(COMPACTOR);
   assert(compactor instanceof Compactor, "a pass starts with the step begin");
   const place = (): ChunkPlace => ({ from: number("from"), end: number("end") });
   switch (parameters["step"]) {
+    case "aborted":
+      compactor.aborted.replace(readFacts(input, Infinity).aborted);
+      return NOTHING;
     case "index":
       return packOutput(compactor.index(input, place(), number("dirtyFrom")), []);
     case "decide":
@@ -79,7 +83,7 @@ function readFacts(
   bytes: Uint8Array,
   abortedCount: number,
 ): { readonly aborted: TransactionRange[]; readonly lastRecords: Map<bigint, LastRecord> } {
-  const longs = new BigInt64Array(bytes.slice().buffer);
+  const longs = new BigInt64Array(new Uint8Array(bytes).buffer);
   const aborted: TransactionRange[] = [];
   const lastRecords = new Map<bigint, LastRecord>();
   for (let at = 0; at < longs.length; at += ENTRY_LONGS) {

@@ -5,6 +5,7 @@
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { unpackOutput } from "../../../protocol/records/job-output.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -22,6 +23,9 @@ import {
 } from "./types.js";
 import { groupSegments, type SegmentView } from "./plan-pass.js";
 import { swapIn } from "./swap.js";
+import type { AbortedTransaction } from "../producers/transactions.js";
+import { findAborted } from "../read/find-aborted.js";
+import type { LastRecord } from "./batch-fate.js";
 
 const NOTHING = new Uint8Array(0);
 
@@ -35,6 +39,10 @@ export class CompactionPass {
   readonly #worker: OwnWorker;
   readonly #buffers = new ChunkBuffers();
   readonly #cuts: number;
+  readonly #start: number;
+  readonly #share: MemoryShare;
+  readonly #keysMaxBytes: number;
+  #keysBytes = 0;
   readonly #report: { -readonly [Field in keyof PassReport]: PassReport[Field] };
 
   constructor(
@@ -45,6 +53,9 @@ export class CompactionPass {
   ) {
     this.#worker = parts.services.world.worker();
     this.#cuts = parts.state.cuts;
+    this.#start = parts.state.start;
+    this.#share = parts.services.world.memoryBudget.shares.compaction;
+    this.#keysMaxBytes = Math.min(tools.keysMaxBytes, this.#share.limitBytes);
     this.#report = {
       ended: null,
       indexedFrom: plan.dirtyFrom,
@@ -70,6 +81,7 @@ export class CompactionPass {
       if (ended === null) throw error;
       this.#report.ended = { reason: ended.reason, detail: ended.message, at: ended.at };
     } finally {
+      this.#share.add(-this.#keysBytes);
       this.#worker.end();
     }
     return this.#report;
@@ -80,24 +92,22 @@ export class CompactionPass {
     if (error instanceof PassEnded) return error;
     if (error instanceof LogError && error.code === "corrupt-batch")
       return new PassEnded("damage", error.message, error.at);
+    if (error instanceof LogError && error.code === "closed") return new PassEnded("changed", error.message);
     if (!(error instanceof DiskFault)) return null;
     if (error.code === "full") return new PassEnded("full", error.message);
     const isGone = error.code === "closed" || error.code === "missing";
-    return isGone && !this.#isUnchanged() ? new PassEnded("changed", "the log was truncated or closed") : null;
+    return isGone && (!this.#isUnchanged() || this.parts.state.start !== this.#start)
+      ? new PassEnded("changed", "the log was truncated or closed")
+      : null;
   }
 
   async #index(): Promise<void> {
     const { world } = this.parts.services;
-    const { aborted, producers } = this.parts.state;
     const hash = world.random.bytes(16);
     const words = new DataView(hash.buffer, hash.byteOffset, hash.length);
-    const lastRecords = [...producers.entries()].map(
-      ([id, { epoch, batches }]) => [id, { epoch, lastOffset: batches.at(-1)?.lastOffset ?? -1 }] as const,
-    );
-    await this.#run(writeFacts(aborted, lastRecords), {
+    await this.#run(await this.#lastRecords(), {
       step: "begin",
-      aborted: aborted.length,
-      keysMaxBytes: this.tools.keysMaxBytes,
+      keysMaxBytes: this.#keysMaxBytes,
       ...{ hash0: words.getInt32(0), hash1: words.getInt32(4), hash2: words.getInt32(8), hash3: words.getInt32(12) },
     });
     const { dirtyFrom } = this.plan;
@@ -108,7 +118,9 @@ export class CompactionPass {
         this.#check(facts.damage);
         this.#report.indexedTo = Math.max(this.#report.indexedTo, facts.indexedTo);
         this.#report.keys = facts.keys;
-        this.#report.keysFilled = facts.keysBytes / this.tools.keysMaxBytes;
+        this.#report.keysFilled = Math.min(1, facts.keysBytes / this.#keysMaxBytes);
+        this.#share.add(facts.keysBytes - this.#keysBytes);
+        this.#keysBytes = facts.keysBytes;
         return Promise.resolve(!facts.full);
       });
       if (!isWhole) return;
@@ -146,24 +158,24 @@ export class CompactionPass {
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
     state.leaving.add(open);
-    const goneMarkers = new Set<number>();
     let changed = old.length > 1;
     try {
       const last = old.findLast((one) => one.written > 0);
       for (const segment of old) {
-        await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (answer) => {
+        await this.#each(segment, { step: "rewrite", closesSegment: segment === last }, async (answer, ended) => {
           const { facts, bytes: batches } = unpackOutput<Rewritten>(answer);
           this.#check(facts.damage);
           changed ||= facts.changed;
           this.#report.keyless += facts.keyless;
           this.#report.awaited += facts.awaited;
           this.#report.dueMs = facts.dueMs;
-          for (const marker of facts.goneMarkers) goneMarkers.add(marker);
+          const goneMarkers = new Set(facts.goneMarkers);
+          cleaned.addAborted(ended.filter(({ lastOffset }) => !goneMarkers.has(lastOffset)));
           await cleaned.write(batches);
           return this.#pace(batches.length);
         });
       }
-      if (changed && cleaned.segment.bytes >= HEADER_BYTES) await this.#swap(old, cleaned, goneMarkers);
+      if (changed && cleaned.segment.bytes >= HEADER_BYTES) await this.#swap(old, cleaned);
       else await cleaned.discard();
     } catch (error) {
       cleaned.close();
@@ -178,19 +190,15 @@ export class CompactionPass {
     this.#report.segmentsAfter++;
   }
 
-  async #swap(old: readonly Segment[], cleaned: CleanedSegment, goneMarkers: ReadonlySet<number>): Promise<void> {
+  async #swap(old: readonly Segment[], cleaned: CleanedSegment): Promise<void> {
     const { state, alone, services } = this.parts;
-    const { base } = cleaned;
-    const next = old.at(-1)?.next ?? base;
-    await cleaned.finish(
-      state.aborted.filter(({ lastOffset }) => lastOffset >= base && lastOffset < next && !goneMarkers.has(lastOffset)),
-    );
+    await cleaned.finish();
     cleaned.close();
     await alone(async () => {
       if (!this.#isUnchanged() || old.some((one) => one.offsets.isReleased))
         throw new PassEnded("changed", "the log was truncated, or its oldest segments were deleted");
       try {
-        await swapIn(this.parts, old, cleaned, goneMarkers);
+        await swapIn(this.parts, old, cleaned);
       } catch (cause) {
         if (isFull(cause)) throw cause; // nothing has changed
         if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
@@ -210,7 +218,7 @@ export class CompactionPass {
   async #each(
     segment: Segment,
     step: { readonly step: string; readonly dirtyFrom?: number; readonly closesSegment?: boolean },
-    take: (answer: Uint8Array) => Promise<boolean>,
+    take: (answer: Uint8Array, abortedInChunk: readonly AbortedTransaction[]) => Promise<boolean>,
   ): Promise<boolean> {
     const reader = new ChunkReader(segment, this.#buffers);
     const send = ({ bytes, from, isLast }: Chunk) => {
@@ -219,16 +227,45 @@ export class CompactionPass {
       answer.catch(() => undefined); // the failure surfaces where it is awaited
       return answer;
     };
-    let before: Promise<Uint8Array> | null = null;
+    let takeBefore = () => Promise.resolve(true);
     for (let chunk = await reader.next(); chunk !== null; chunk = await reader.next()) {
+      const next = chunk.isLast ? segment.next : chunk.next;
+      const aborted = await this.#sendAborted(chunk.from, next);
       if (!this.#isUnchanged()) throw new PassEnded("changed", "the log was truncated or closed");
       const answer = send(chunk);
-      const more = before === null || (await take(await before));
-      if (!more) return false;
-      before = answer;
+      if (!(await takeBefore())) return false;
+      takeBefore = async () =>
+        take(
+          await answer,
+          aborted.filter(({ lastOffset }) => lastOffset < next),
+        );
       await this.#pace(chunk.bytes.length);
     }
-    return before === null || (await take(await before));
+    return takeBefore();
+  }
+
+  /** Gives the worker the aborted transactions of the next chunk. */
+  async #sendAborted(from: number, upTo: number): Promise<readonly AbortedTransaction[]> {
+    const { state } = this.parts;
+    const aborted = await state.search((run) => run(findAborted(state.segments, from, upTo)));
+    // The transaction index of a deleted segment is gone, and its aborted values must not replace committed ones.
+    if (from < (state.segments[0]?.base ?? 0)) throw new PassEnded("changed", "the log's oldest segments were deleted");
+    // Transactions of an earlier chunk may stay there: they match no other batches.
+    if (aborted.length > 0) await this.#run(writeFacts(aborted, []), { step: "aborted" });
+    return aborted;
+  }
+
+  async #lastRecords(): Promise<Uint8Array> {
+    const slice = this.parts.services.world.slices.task("compaction planning");
+    const parts: Uint8Array[] = [];
+    const some: [bigint, LastRecord][] = [];
+    for (const [id, { epoch, batches }] of this.parts.state.producers.entries()) {
+      some.push([id, { epoch, lastOffset: batches.at(-1)?.lastOffset ?? -1 }]);
+      if (!slice.isOver(2)) continue;
+      parts.push(writeFacts([], some.splice(0)));
+      await slice.next();
+    }
+    return Buffer.concat([...parts, writeFacts([], some)]);
   }
 
   #run(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {

@@ -12,7 +12,12 @@ import {
   type BatchHeader,
 } from "../../../protocol/records/batch.js";
 import { CodecError } from "../../../protocol/records/codec-support.js";
-import { RecordCursor, RecordFault, recordsSection } from "../../../protocol/records/record.js";
+import {
+  DECOMPRESSED_MAX_BYTES,
+  RecordCursor,
+  RecordFault,
+  withRecordsSection,
+} from "../../../protocol/records/record.js";
 import { AbortedData, BatchFates, type FateRules, type LastRecord } from "./batch-fate.js";
 import { KeyHash } from "./key-hash.js";
 import { KeyMap } from "./key-map.js";
@@ -79,15 +84,16 @@ export class Compactor {
 
   /** @returns the first record whose key did not fit, or null */
   #indexBatch(batch: Uint8Array, header: BatchHeader, dirtyFrom: number): number | null {
-    const section = recordsSection(batch, header);
-    const cursor = new RecordCursor(section, header.recordCount);
-    while (cursor.next()) {
-      const offset = header.baseOffset + cursor.offsetDelta;
-      if (cursor.keyBytes < 0 || offset < dirtyFrom) continue;
-      this.#hash.of(section, cursor.keyAt, cursor.keyBytes);
-      if (!this.#keys.put(this.#hash, offset)) return offset;
-    }
-    return null;
+    return withRecordsSection(batch, header, DECOMPRESSED_MAX_BYTES, (section) => {
+      const cursor = new RecordCursor(section, header.recordCount);
+      while (cursor.next()) {
+        const offset = header.baseOffset + cursor.offsetDelta;
+        if (cursor.keyBytes < 0 || offset < dirtyFrom) continue;
+        this.#hash.of(section, cursor.keyAt, cursor.keyBytes);
+        if (!this.#keys.put(this.#hash, offset)) return offset;
+      }
+      return null;
+    });
   }
 
   /** Ends indexing. `rewrite` gets every batch of the log next, from the first one on. */
@@ -102,7 +108,7 @@ export class Compactor {
   rewrite(chunk: Uint8Array, place: ChunkPlace, closes: boolean, take: (batch: Uint8Array) => void): Rewritten {
     const fates = this.#fates;
     assert(fates !== null, "keys are indexed before batches are rewritten");
-    const before = { keyless: fates.keyless, awaited: fates.awaited, markers: fates.goneMarkers.length };
+    const before = { keyless: fates.keyless, awaited: fates.awaited };
     let changed = false;
     let seen = 0;
     const damage = eachBatch(chunk, place, (batch, header) => {
@@ -118,7 +124,7 @@ export class Compactor {
       keyless: fates.keyless - before.keyless,
       awaited: fates.awaited - before.awaited,
       dueMs: fates.dueMs === Infinity ? null : fates.dueMs,
-      goneMarkers: fates.goneMarkers.slice(before.markers),
+      goneMarkers: fates.goneMarkers.splice(0),
     };
   }
 }

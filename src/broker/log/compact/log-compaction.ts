@@ -116,7 +116,9 @@ export class LogCompaction {
       const max = isYoungest && sealed ? segment.max : null;
       return {
         segment,
-        ...{ base, next, bytes },
+        base,
+        next,
+        bytes,
         closed: sealed && indexed && written === bytes && next <= state.durableEnd && segment !== writer.writing,
         maxTimestampMs: max === undefined ? Infinity : segment.timeMs(max, expiry),
       };

@@ -17,16 +17,13 @@ import type { CompactionParts } from "./types.js";
  * Runs while nothing else changes the log's shape. A rename may need room: the first throws DiskFault "full", the others wait.
  *
  * @param old consecutive segments of the log
- * @param goneMarkers offsets of markers that the new segment lacks
  */
 export async function swapIn(
   { services, state, files, lane }: CompactionParts,
   old: readonly Segment[],
   cleaned: CleanedSegment,
-  goneMarkers: ReadonlySet<number>,
 ): Promise<void> {
   const { disk } = services;
-  const rename = (from: string, to: string) => lane.patiently(() => disk.rename(from, to));
   const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
   const { base } = cleaned;
   const unique = ++state.swaps;
@@ -41,11 +38,19 @@ export async function swapIn(
   state.segments.splice(at, old.length, fresh);
   state.layout++;
   for (const segment of old) services.indexes.forget(segment);
-  state.aborted = state.aborted.filter((entry) => !goneMarkers.has(entry.lastOffset));
   state.tail.clear(); // it may have positions in the old ones
   state.touched = true;
 
-  for (const kind of cleaned.indexKinds) await rename(path(kind, ".cleaned"), path(kind, ".swap"));
+  // Unlike the other indexes, the transaction index is read from its file during the renames.
+  const txnFile = services.files.existing(path("txnindex", ".cleaned"), fresh.aborted?.savedBytes ?? 0);
+  if (fresh.aborted !== null) fresh.aborted.renamedFile = txnFile;
+  state.leaving.add(txnFile);
+  const renameIndex = (kind: string, from: string, to: string) =>
+    lane.patiently(() =>
+      kind === "txnindex" ? txnFile.moveTo(path(kind, to), disk) : disk.rename(path(kind, from), path(kind, to)),
+    );
+
+  for (const kind of cleaned.indexKinds) await renameIndex(kind, ".cleaned", ".swap");
   for (const segment of [...old].reverse()) {
     await move(segment, files.path(`${segmentName(segment.base, "log")}.${unique}.deleted`));
     for (const kind of INDEX_KINDS) await disk.unlink(files.path(segmentName(segment.base, kind)));
@@ -53,7 +58,11 @@ export async function swapIn(
   await disk.syncDirectory(files.folder);
   await move(fresh, path("log"));
   await disk.syncDirectory(files.folder);
-  for (const kind of cleaned.indexKinds) await rename(path(kind, ".swap"), path(kind));
+  for (const kind of cleaned.indexKinds) await renameIndex(kind, ".swap", "");
+  if (fresh.aborted !== null) fresh.aborted.renamedFile = null;
+  txnFile.retire();
+  state.leaving.delete(txnFile);
+  state.layout++;
   for (const index of [fresh.offsets, fresh.times]) index.markSaved(services.indexes.cache);
 
   for (const { file } of old) state.leaving.add(file);
@@ -74,6 +83,7 @@ function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, ba
   fresh.setIndexes(segment, segment.max ?? null); // in memory until their files have the final names
   fresh.firstTimestampMs = segment.firstTimestampMs;
   fresh.lastAppendMs = old.reduce((latest, one) => Math.max(latest, one.lastAppendMs), -1);
+  fresh.aborted = segment.aborted;
   fresh.sealed = true;
   return fresh;
 }

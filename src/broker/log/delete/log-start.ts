@@ -85,8 +85,6 @@ export class LogStart {
       this.#dropped.add(segment);
       this.state.leaving.add(segment.file);
     }
-    const first = this.state.segments[0]?.base ?? 0;
-    this.state.aborted = this.state.aborted.filter((entry) => entry.lastOffset >= first);
     this.services.removeLater(() => this.#remove(gone), this.state.settings.fileDeleteDelayMs);
   }
 

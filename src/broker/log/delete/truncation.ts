@@ -120,8 +120,7 @@ export class Truncation {
     await segment.file.sync();
     await this.lane.patiently(() => indexes.write(segment));
     await indexes.sync(segment); // entries of truncated batches must not come back and point at new ones
-    this.state.aborted = this.state.aborted.filter((entry) => entry.lastOffset < this.state.end);
-    await this.lane.patiently(() => this.files.replaceAborted(segment, this.state.aborted));
+    await this.lane.patiently(() => this.files.saveAborted(this.state)); // likewise
     const at = {
       folder: this.files.folder,
       snapshots: this.files.snapshots,
@@ -143,8 +142,9 @@ export class Truncation {
   ): { readonly segment: Segment; readonly gone: Segment[] } {
     assert(kept.bytes === size, "the walk ends where the cut is made");
     const keep = this.state.segments.indexOf(segment);
-    this.services.indexes.forget(segment);
+    this.services.indexes.releaseSparse(segment);
     segment.resume(kept);
+    segment.replaceAborted(kept.aborted);
     segment.sealed = false;
     segment.indexed = true;
     const gone = this.state.segments.splice(keep + 1);
@@ -171,7 +171,6 @@ export class Truncation {
     this.state.start = this.state.durableStart = start;
     this.state.cutAt(start);
     this.state.producers.clear();
-    this.state.aborted = [];
     this.state.touched = true;
     this.writer.restart(segment);
     await this.files.removeSnapshots(() => true);

@@ -164,9 +164,10 @@ export class Checkpoints {
     if (this.#room.isFull) return this.#schedule();
     const changed = [...this.#changed];
     this.#changed.clear();
+    const slice = this.#world.slices.task("log checkpoint");
     for (const log of changed) {
       if (this.#room.isFull || !(await ifRoom(() => log.saveForCheckpoint()))) this.changed(log);
-      await this.#world.clock.yield();
+      if (slice.isOver(100)) await slice.next();
     }
     await ifRoom(() => this.saveRecoveryPoints());
   }

@@ -1,9 +1,14 @@
 /** Deletes files `file.delete.delay.ms` after they left their log, since reads may be in progress; at once while room is short, and at the latest when the directory closes. */
+import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Room } from "./room.js";
 
+/** Unlinking a large file occupies a thread for long, and reads and syncs need the others. */
+const RUNNING_MAX = 2;
+
 export class DelayedRemovals {
+  readonly #turns = new Semaphore(RUNNING_MAX);
   readonly #waiting = new Map<() => Promise<void>, Timer>();
   readonly #running = new Set<Promise<void>>();
 
@@ -38,7 +43,7 @@ export class DelayedRemovals {
   #run(remove: () => Promise<void>): Promise<void> {
     this.#waiting.get(remove)?.cancel();
     this.#waiting.delete(remove);
-    const running = remove().finally(() => this.#running.delete(running));
+    const running = this.#turns.run(remove).finally(() => this.#running.delete(running));
     this.#running.add(running);
     return running;
   }

@@ -90,7 +90,7 @@ export class IndexChecks {
       const { indexes, room, world } = services;
       const { max = null, offsets } = segment;
       if (keepsOffsets) rebuilt.offsets = offsets.prefix(offsets.count);
-      indexes.forget(segment);
+      indexes.releaseSparse(segment);
       segment.setIndexes(rebuilt, last);
       segment.max = max;
       segment.noteMaxTimestamp();

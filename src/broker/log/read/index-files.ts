@@ -1,4 +1,4 @@
-/** Searches and saves the offset and time indexes of a log directory's segments. */
+/** Searches and saves the offset, time and transaction indexes of a log directory's segments. */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import { DiskFault, isFull, type Disk } from "../../../platform/world/disk.js";
@@ -7,6 +7,8 @@ import { syncFile, writeTail } from "../files/small-files.js";
 import type { Segment } from "../segment.js";
 import type { PageCache } from "./page-cache.js";
 import type { IndexSource, PagedIndex } from "./paged-index.js";
+import { AbortedIndex } from "./aborted-index.js";
+import type { AbortedTransaction } from "../producers/transactions.js";
 
 /** A segment's unsaved entries are written at this size; at the smaller one while the node's share is tight. */
 const UNSAVED_MAX_BYTES = { usual: 32 * 1024, tight: 128 } as const;
@@ -22,12 +24,18 @@ export class IndexFiles {
     readonly cache: PageCache,
   ) {}
 
-  source(segment: Pick<Segment, "file">, index: PagedIndex<unknown>): IndexSource {
+  source(segment: Pick<Segment, "base" | "file">, index: PagedIndex<unknown>): IndexSource {
     return { cache: this.cache, path: () => pathOf(segment, index) };
   }
 
-  /** Frees the memory of indexes that are no longer used. */
-  forget({ offsets, times }: Segment): void {
+  /** Frees the memory of a segment that is no longer used. */
+  forget(segment: Segment): void {
+    this.releaseSparse(segment);
+    segment.aborted?.release();
+  }
+
+  /** Precedes the replacement of a segment's offset and time index. */
+  releaseSparse({ offsets, times }: Segment): void {
     offsets.release(this.cache);
     times.release(this.cache);
   }
@@ -52,18 +60,39 @@ export class IndexFiles {
     }
   }
 
-  /** Called after appends, to bound the unsaved entries. Truncates nothing, because a recovery may be interrupted. */
-  spill(segment: Segment): void {
-    const { offsets, times } = segment;
-    if (offsets.unsavedBytes + times.unsavedBytes >= UNSAVED_MAX_BYTES[this.cache.isTight ? "tight" : "usual"]) {
-      try {
-        for (const index of [times, offsets]) this.#append(segment, index);
-      } catch (error) {
-        const isTemporary = error instanceof DiskFault && (error.code === "full" || error.code === "crowded");
-        if (!isTemporary) throw error;
-      }
+  /**
+   * Called after appends, to bound the unsaved entries. A recovery may be interrupted, so for it nothing is truncated,
+   * and no checksum declares an incomplete transaction index valid.
+   */
+  spill(segment: Segment, during: "appends" | "recovery" = "appends"): void {
+    const { offsets, times, aborted } = segment;
+    try {
+      if (offsets.unsavedBytes + times.unsavedBytes >= UNSAVED_MAX_BYTES[this.cache.isTight ? "tight" : "usual"])
+        for (const index of [times, offsets]) {
+          this.#overwrite(pathOf(segment, index), index.bytes - index.unsavedBytes, index.encode());
+          index.markSaved(this.cache);
+        }
+      if (aborted?.isDue === true && during === "appends") this.#writeAborted(segment, aborted);
+      else if (aborted?.isDue === true)
+        aborted.save((at, bytes) => this.#overwrite(siblingPath(segment, "txnindex"), at, bytes));
+    } catch (error) {
+      const isTemporary = error instanceof DiskFault && (error.code === "full" || error.code === "crowded");
+      if (!isTemporary) throw error;
     }
     this.account(segment);
+  }
+
+  addAborted(segment: Segment, entry: AbortedTransaction): void {
+    (segment.aborted ??= new AbortedIndex(this.cache)).append(entry);
+  }
+
+  /** Makes the transaction index durable, except for the name of a new file. */
+  async syncAborted(segment: Segment): Promise<void> {
+    const { aborted } = segment;
+    if (aborted === null) return;
+    this.#writeAborted(segment, aborted);
+    aborted.isDirty = false;
+    await syncFile(this.disk, siblingPath(segment, "txnindex"));
   }
 
   account({ offsets, times }: Segment): void {
@@ -76,17 +105,26 @@ export class IndexFiles {
     await syncFile(this.disk, pathOf(segment, segment.times));
   }
 
-  #append(segment: Segment, index: PagedIndex<unknown>): void {
-    const file = this.disk.open(pathOf(segment, index), { create: true });
+  /** The checksum goes to the page cache only: if it does not match, the next start reads the batches. */
+  #writeAborted(segment: Segment, aborted: AbortedIndex): void {
+    aborted.save((position, bytes) => writeTail(this.disk, siblingPath(segment, "txnindex"), position, bytes));
+    writeTail(this.disk, siblingPath(segment, "txnsum"), 0, aborted.checksum);
+  }
+
+  #overwrite(path: string, position: number, bytes: Uint8Array): void {
+    const file = this.disk.open(path, { create: true });
     try {
-      if (index.unsavedBytes > 0) file.writeAt(index.bytes - index.unsavedBytes, [index.encode()]);
+      if (bytes.length > 0) file.writeAt(position, [bytes]);
     } finally {
       file.close();
     }
-    index.markSaved(this.cache);
   }
 }
 
-function pathOf({ file }: Pick<Segment, "file">, { base, format }: PagedIndex<unknown>): string {
-  return `${parentFolder(file.path)}/${segmentName(base, format.suffix)}`;
+export function siblingPath({ base, file }: Pick<Segment, "base" | "file">, suffix: string): string {
+  return `${parentFolder(file.path)}/${segmentName(base, suffix)}`;
+}
+
+function pathOf(segment: Pick<Segment, "base" | "file">, { format }: PagedIndex<unknown>): string {
+  return siblingPath(segment, format.suffix);
 }

@@ -1,5 +1,6 @@
 /** The folder of one log while a start recovers it: the files found there, and small reads and changes of them. */
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
+import type { Slice } from "../../../platform/world/slices.js";
 import {
   COMPACTED,
   EPOCH_CHECKPOINT,
@@ -25,16 +26,35 @@ export class LogFolder {
   readonly files = new Map<string, number>();
   /** Names were added or removed since the folder was synced last. */
   changed = false;
+  /** The offsets of the `.snapshot` and `.producers` files, ascending. */
+  snapshots: readonly number[] = [];
+  #producers: readonly number[] = [];
 
   constructor(
     readonly disk: Disk,
     readonly path: string,
+    readonly slice: Slice,
   ) {}
+
+  /** Leaves out producer snapshots, which are two of a segment's five files: their names suffice. */
+  async list(): Promise<readonly DiskEntry[]> {
+    const found = { snapshot: new Set<number>(), producers: new Set<number>() };
+    const entries = await this.disk.list(this.path, (name) => {
+      const { base = 0, suffix } = parseSegmentName(name) ?? {};
+      if (suffix !== "snapshot" && suffix !== "producers") return true;
+      found[suffix].add(base);
+      return false;
+    });
+    this.snapshots = [...found.snapshot].sort((a, b) => a - b);
+    this.#producers = [...found.producers].sort((a, b) => a - b);
+    return entries;
+  }
 
   /** Removes what a crash left half written, and segments below the log start. @returns the other segments, oldest first */
   async load(entries: readonly DiskEntry[], start: number): Promise<readonly SegmentFile[]> {
     const segments: SegmentFile[] = [];
     for (const { kind, name, bytes, modifiedMs, isLinked = false } of entries) {
+      if (this.slice.isOver()) await this.slice.next();
       if (kind !== "file") continue;
       if (/\.(tmp|deleted|cleaned|swap)$/.test(name)) {
         await this.disk.unlink(this.file(name));
@@ -73,14 +93,6 @@ export class LogFolder {
     return bytes === null ? null : LeaderEpochCache.decode(bytes);
   }
 
-  /** Offsets of producer snapshots. */
-  get snapshots(): readonly number[] {
-    return [...this.files.keys()].flatMap((name) => {
-      const parsed = parseSegmentName(name);
-      return parsed?.suffix === "snapshot" ? [parsed.base] : [];
-    });
-  }
-
   async removeSegment(base: number): Promise<void> {
     for (const kind of SEGMENT_KINDS) await this.disk.unlink(this.file(segmentName(base, kind)));
     this.changed = true;
@@ -88,19 +100,19 @@ export class LogFolder {
 
   /** Removes snapshots outside the log and indexes without a segment: they describe batches that are gone. @returns the snapshots that stay, ascending */
   async removeStale(bases: ReadonlySet<number>, end: number): Promise<number[]> {
-    const kept: number[] = [];
-    const first = Math.min(...bases);
+    const [first = 0] = bases;
     for (const name of this.files.keys()) {
+      if (this.slice.isOver()) await this.slice.next();
       const { base = 0, suffix = "" } = parseSegmentName(name) ?? {};
       if (INDEX_KINDS.includes(suffix) && !bases.has(base)) {
         await this.disk.unlink(this.file(name));
         this.changed = true;
       }
-      if (suffix !== "snapshot" && suffix !== "producers") continue;
-      if (base > end || base < first) await this.disk.unlink(this.file(name));
-      else if (suffix === "snapshot") kept.push(base);
     }
-    return kept.sort((a, b) => a - b);
+    const isKept = (at: number) => at >= first && at <= end;
+    for (const at of this.#producers) if (!isKept(at)) await this.disk.unlink(this.file(segmentName(at, "producers")));
+    for (const at of this.snapshots) if (!isKept(at)) await this.disk.unlink(this.file(segmentName(at, "snapshot")));
+    return this.snapshots.filter(isKept);
   }
 
   #number(name: string): number | null {

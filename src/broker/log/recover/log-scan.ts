@@ -7,19 +7,19 @@ import { classifyBadBatch } from "./bad-batch.js";
 import { placeholderFor, type DamagedRange } from "./damaged-range.js";
 import type { LeaderEpochCache } from "../leader-epoch-cache.js";
 import type { Producers } from "../producers/producer-state.js";
-import { indexedPrefix } from "./resume.js";
+import { abortedBelow, indexedPrefix } from "./resume.js";
 import type { RecoveryOptions } from "./plan-recovery.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import { scanBatches, type NextSegment, type ScanOptions } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
-import { readMarker, type AbortedTransaction } from "../producers/transactions.js";
+import { readMarker } from "../producers/transactions.js";
+import { AbortedIndex } from "../read/aborted-index.js";
 
 /** The state below the first scanned offset; the scan updates it. */
 export interface KnownLog {
   readonly segments: Segment[];
   readonly producers: Producers;
   readonly epochs: LeaderEpochCache;
-  readonly aborted: AbortedTransaction[];
 }
 
 export interface ScanRange {
@@ -87,6 +87,8 @@ export class LogScan {
       await this.#resume(segment, begin);
       const end = await this.#scan(segment, size, following);
       segment.written = segment.bytes;
+      if (segment.next < begin)
+        segment.replaceAborted(await this.services.searches.later(abortedBelow(segment, segment.next)));
       if (end !== "whole") cut = { segment, size, gone: segments.splice(i + 1), doubtful: end === "doubtful" };
       else if (following !== null) {
         segment.seal();
@@ -107,7 +109,10 @@ export class LogScan {
     const { indexes, searches } = this.services;
     const depth = this.options.clean || this.range.cacheIsWhole ? "partial" : "complete";
     const prefix = await searches.later(indexedPrefix(indexes, segment, { from, size: segment.bytes, depth }));
-    indexes.forget(segment);
+    indexes.releaseSparse(segment);
+    // A corrupt file may have entries below the segment's base.
+    if (from <= segment.base && segment.aborted !== null) segment.replaceAborted(new AbortedIndex(indexes.cache));
+    else segment.replaceAborted(await searches.later(abortedBelow(segment, from)));
     segment.resume(prefix);
   }
 
@@ -120,8 +125,8 @@ export class LogScan {
       if (header.baseOffset >= limit) return false;
       this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
       segment.accept(header, this.options.settings.indexIntervalBytes);
-      if (!room.isFull) indexes.spill(segment);
-      if (header.baseOffset >= from) this.#take(header, bytes, at);
+      if (!room.isFull) indexes.spill(segment, "recovery");
+      if (header.baseOffset >= from) this.#take(segment, header, bytes, at);
       return true;
     };
     // A segment was complete before the next one was created. A compacted one may end early, but is not empty.
@@ -181,14 +186,14 @@ export class LogScan {
   }
 
   /** Updates epochs and producers. */
-  #take(header: BatchHeader, bytes: Buffer, at: number): void {
-    const { epochs, producers, aborted } = this.log;
+  #take(segment: Segment, header: BatchHeader, bytes: Buffer, at: number): void {
+    const { epochs, producers } = this.log;
     if (header.leaderEpoch > epochs.last) epochs.assign(header.leaderEpoch, header.baseOffset);
     if (header.producerId < 0n) return;
     const marker = header.control ? readMarker(bytes, at, header.bytes) : null;
     const history = header.lastOffset < (this.options.recoveryPoint ?? Infinity) ? this.options.settings : null;
     const ended = producers.apply(header, marker, this.options.nowMs, history);
-    if (ended !== null) aborted.push(ended);
+    if (ended !== null) this.services.indexes.addAborted(segment, ended);
   }
 }
 

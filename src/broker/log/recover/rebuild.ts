@@ -8,10 +8,10 @@ import { scanStart } from "../read/place.js";
 import { scanSegment, type Visit } from "./batch-scan.js";
 import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
-import { writeAborted } from "../files/derived-files.js";
 import { readSmallFile } from "../files/small-files.js";
-import { readMarker, abortedChecksum, decodeAborted, type AbortedTransaction } from "../producers/transactions.js";
+import { readMarker } from "../producers/transactions.js";
 import type { LogFolder } from "./log-folder.js";
+import { AbortedIndex } from "../read/aborted-index.js";
 
 /**
  * The newest intact snapshot out of `offsets`; null without one. A snapshot written by Kafka has no `.producers` file,
@@ -90,32 +90,28 @@ export function trustedIndex({ files }: LogFolder, segments: readonly Segment[],
 }
 
 /**
- * First offset of the oldest segment whose file has a wrong checksum; Infinity without one. From there on the batches
- * have to be read.
+ * Gives the segments their transaction indexes.
+ * @returns the first offset of the oldest segment whose file has a wrong checksum, from which on the batches have to
+ *   be read; Infinity without one
  */
-export function damagedIndex(folder: LogFolder, segments: readonly Segment[]): number {
-  for (const { base } of segments) {
-    const checksum = folder.read(segmentName(base, "txnsum"));
-    const entries = folder.read(segmentName(base, "txnindex")) ?? new Uint8Array(0);
-    if (checksum !== null && !abortedChecksum(entries).equals(checksum)) return base;
+export async function loadAborted(
+  { indexes, searches, world }: DirectoryServices,
+  folder: LogFolder,
+  segments: readonly Segment[],
+): Promise<number> {
+  const slice = world.slices.task("log recovery");
+  let corruptFrom = Infinity;
+  for (const segment of segments) {
+    if (slice.isOver()) await slice.next();
+    const name = segmentName(segment.base, "txnindex");
+    const bytes = folder.files.get(name);
+    const checksum = folder.read(segmentName(segment.base, "txnsum"));
+    if (bytes === undefined && checksum === null) continue;
+    const index = (segment.aborted = await searches.later(
+      AbortedIndex.load(indexes.cache, folder.file(name), bytes ?? 0),
+    ));
+    index.isDirty = index.savedBytes !== (bytes ?? 0) || (checksum !== null && !index.checksum.equals(checksum));
+    if (index.isDirty) corruptFrom = Math.min(corruptFrom, segment.base);
   }
-  return Infinity;
-}
-
-/** Aborted transactions that ended below `below`; the scan finds the others. */
-export function loadAborted(folder: LogFolder, segments: readonly Segment[], below: number): AbortedTransaction[] {
-  return segments.flatMap(({ base }) => {
-    const bytes = base >= below ? null : folder.read(segmentName(base, "txnindex"));
-    return bytes === null ? [] : decodeAborted(bytes).filter(({ lastOffset }) => lastOffset < below);
-  });
-}
-
-/** The files are durable when this resolves: below a checkpoint, recovery does not read the batches again. */
-export async function saveRecovered(
-  { disk, path, files }: LogFolder,
-  { base, next }: Segment,
-  aborted: readonly AbortedTransaction[],
-): Promise<void> {
-  const own = aborted.filter(({ lastOffset }) => lastOffset >= base && lastOffset < next);
-  if (own.length > 0 || files.has(segmentName(base, "txnindex"))) await writeAborted(disk, path, base, own);
+  return corruptFrom;
 }

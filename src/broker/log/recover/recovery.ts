@@ -17,13 +17,12 @@ import { finishSwaps } from "./finish-swaps.js";
 import { LogScan, type Scanned } from "./log-scan.js";
 import { COMPACTED, segmentName, SYNC_FAILED } from "../files/file-names.js";
 import { Producers } from "../producers/producer-state.js";
-import { damagedIndex, loadAborted, loadSnapshot, saveRecovered, trustedIndex } from "./rebuild.js";
+import { loadAborted, loadSnapshot, trustedIndex } from "./rebuild.js";
 import { Segment } from "../segment.js";
 import { quarantine } from "./quarantine.js";
 import { replaceByCopy } from "../files/linked-file.js";
 import { markFolder } from "../files/small-files.js";
 import { syncRecovered } from "./sync-recovered.js";
-import type { AbortedTransaction } from "../producers/transactions.js";
 import { LogFolder } from "./log-folder.js";
 import {
   planRecovery,
@@ -51,7 +50,6 @@ class Recovery {
   readonly #segments: Segment[] = [];
   #producers = new Producers();
   #epochs = new LeaderEpochCache();
-  #aborted: AbortedTransaction[] = [];
   #snapshots: number[] = [];
   #end = 0;
 
@@ -59,7 +57,7 @@ class Recovery {
     readonly services: DirectoryServices,
     readonly options: RecoveryOptions,
   ) {
-    this.#folder = new LogFolder(services.disk, options.folder);
+    this.#folder = new LogFolder(services.disk, options.folder, services.world.slices.task("log recovery"));
   }
 
   async run(): Promise<RecoveredLog> {
@@ -97,7 +95,6 @@ class Recovery {
       epochs: this.#epochs,
       epochsChanged: epochs === null || !this.#epochs.equals(noted), // an epoch that only the file has must not come back
       producers: this.#producers,
-      aborted: this.#aborted,
       snapshots: this.#snapshots,
       lostMarker: lost,
       report: {
@@ -119,12 +116,13 @@ class Recovery {
 
   async #loadSegments(): Promise<void> {
     const folder = this.#folder;
-    const found = await folder.disk.list(folder.path);
+    const found = await folder.list();
     folder.changed = await finishSwaps(this.services, folder.path, found);
-    const entries = folder.changed ? await folder.disk.list(folder.path) : found;
+    const entries = folder.changed ? await folder.list() : found;
     for (const { base, bytes, modifiedMs, isLinked } of await folder.load(entries, this.options.start ?? 0)) {
       const file = this.services.files.existing(folder.file(segmentName(base, "log")), bytes);
       file.isLinked = isLinked;
+      if (folder.slice.isOver()) await folder.slice.next();
       const segment = new Segment(base, file, { next: base, bytes });
       segment.offsets = new PagedIndex(OFFSETS, base, folder.files.get(segmentName(base, "index")) ?? null);
       segment.times = new PagedIndex(TIMES, base, folder.files.get(segmentName(base, "timeindex")) ?? null);
@@ -143,7 +141,7 @@ class Recovery {
     const point = recoveryPoint ?? -1;
     const trusted = Math.min(
       clean || plan.cacheIsWhole ? point : trustedIndex(this.#folder, this.#segments, point),
-      damagedIndex(this.#folder, this.#segments),
+      await loadAborted(this.services, this.#folder, this.#segments),
     );
     // The snapshot at the first segment spares no scan, and is all that is left of the batches before it.
     const usable = this.#folder.snapshots.filter(
@@ -155,12 +153,10 @@ class Recovery {
     await this.#producers.track(this.services.world);
     this.#epochs = new LeaderEpochCache(known.noted.entries);
     this.#epochs.truncateFromEnd(from);
-    this.#aborted = loadAborted(this.#folder, this.#segments, from);
     const log = {
       segments: this.#segments,
       producers: this.#producers,
       epochs: this.#epochs,
-      aborted: this.#aborted,
     };
     const scan = new LogScan(this.services, this.options, log, {
       ...known,
@@ -211,14 +207,12 @@ class Recovery {
       segment.file.truncate(segment.bytes);
     }
     this.#folder.changed = true;
-    this.#aborted = this.#aborted.filter((entry) => entry.lastOffset < this.#end);
   }
 
   async #restartAt(start: number): Promise<void> {
     await this.#remove(this.#segments.splice(0));
     this.#producers.clear();
     this.#epochs.clear();
-    this.#aborted = [];
     this.#addEmpty(start);
     this.#end = start;
   }
@@ -258,7 +252,7 @@ class Recovery {
       if ((all && written > 0) || file.dirty) await syncRecovered(this.services, file, rewrite && !file.isLinked);
       if (!segment.sealed) continue;
       indexes.write(segment);
-      await saveRecovered(folder, segment, this.#aborted);
+      await indexes.syncAborted(segment);
       await indexes.sync(segment);
       segment.indexed = true;
     }
@@ -269,7 +263,7 @@ class Recovery {
       indexes.write(active);
       await indexes.sync(active); // entries beyond the cut must not come back
     }
-    await saveRecovered(folder, active, this.#aborted);
+    await indexes.syncAborted(active);
     await disk.syncDirectory(folder.path);
   }
 

@@ -1,6 +1,7 @@
 /** Finds the point from which a segment is indexed again after a restart or a truncation. Changes nothing. */
 import { HeaderWalk } from "../read/header-walk.js";
-import type { IndexFiles } from "../read/index-files.js";
+import type { AbortedIndex } from "../read/aborted-index.js";
+import { siblingPath, type IndexFiles } from "../read/index-files.js";
 import { checkMax } from "../read/max-check.js";
 import { OrderedWalk } from "../read/ordered-walk.js";
 import type { OffsetEntry } from "../read/paged-index.js";
@@ -56,7 +57,12 @@ export function* truncatedSegment(
   const walk = new HeaderWalk(segment.file);
   for (let more = yield* walk.begin(rest.bytes, size); more; more = yield* walk.next())
     rest.accept(walk.header, indexIntervalBytes);
+  rest.aborted = yield* abortedBelow(segment, rest.next);
   return rest;
+}
+
+export function* abortedBelow(segment: Segment, end: number): Search<AbortedIndex | null> {
+  return segment.aborted === null ? null : yield* segment.aborted.below(siblingPath(segment, "txnindex"), end);
 }
 
 /** The largest timestamp of the first batch; -1 if that is missing or corrupt. */

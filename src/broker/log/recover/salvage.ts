@@ -26,6 +26,7 @@ import { wholeBatchAt } from "./batch-scan.js";
 import type { DamagedRange } from "./damaged-range.js";
 import { scanIntact } from "./intact-scan.js";
 import { quarantine } from "./quarantine.js";
+import { findAborted } from "../read/find-aborted.js";
 
 export interface FoundDamage extends DamagedRange {
   /** Its bytes in the segment. */
@@ -85,15 +86,15 @@ export async function salvage(parts: CompactionParts, segment: Segment, damage: 
       }
       await copyBatches(file, { from: position, to: segment.written }, cleaned);
     });
-    await cleaned.finish(
-      state.aborted.filter(({ lastOffset }) => lastOffset >= segment.base && lastOffset < segment.next),
-    );
+    const aborted = await services.searches.later(findAborted([segment], segment.base, Infinity));
+    cleaned.addAborted(aborted);
+    await cleaned.finish();
   } catch (error) {
     await cleaned.discard();
     throw error;
   }
   cleaned.close();
-  await swapIn(parts, [segment], cleaned, new Set());
+  await swapIn(parts, [segment], cleaned);
   state.damaged = state.damaged.filter(({ base }) => base < segment.base || base >= segment.next);
 }
 

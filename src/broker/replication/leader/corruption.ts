@@ -11,6 +11,8 @@ import type { LostRange } from "../../log/recover/log-repair.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
+import { findAborted } from "../../log/read/find-aborted.js";
+import { StaleSearch } from "../../log/read/search.js";
 
 /** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
 export type Read = ReadRecords | CorruptionError | typeof INTERRUPTED;
@@ -31,9 +33,11 @@ export interface ReadOptions {
   readonly admit?: (bytes: number) => boolean;
 }
 
-/** The log was truncated, moved or closed during a cold read. An empty result would pass for a compaction gap. */
+/** The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction gap. */
 export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
 
+/** More blocks of transaction indexes are not read on the event loop. */
+const HOT_READS_MAX = 4;
 const NONE: readonly never[] = [];
 
 /** Reads hot ranges immediately, and cold ones through the thread pool. */
@@ -77,10 +81,31 @@ function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Re
       .deferred((exact) => (isAdmitted(exact) ? readPlan(log, exact, options) : emptyRead(options)))
       .then((read) => read ?? INTERRUPTED);
   }
-  const { begin, next } = plan;
+  if (options.isolated !== true || plan.bytes === 0) return readRanges(log, plan, options, NONE);
   // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
-  // The lookup precedes the read, during which segments may be deleted or compacted.
-  const aborted = options.isolated === true && plan.bytes > 0 ? log.abortedIn(begin, next) : NONE;
+  const { state, services } = log.parts;
+  const search = () => findAborted(state.segments, plan.begin, plan.next);
+  const aborted = services.searches.within(state.isHot(plan.begin) ? HOT_READS_MAX : 0, search());
+  if (aborted !== undefined) return readRanges(log, plan, options, aborted);
+  // Compaction removes records and their entries together, so both must come from the same segments.
+  const { layout } = state;
+  const isCurrent = () => !state.closed && state.layout === layout;
+  return services.searches.later(search(), isCurrent).then(
+    (found) => (isCurrent() ? readRanges(log, plan, options, found) : INTERRUPTED),
+    (error: unknown) => {
+      if (error instanceof StaleSearch) return INTERRUPTED;
+      throw error;
+    },
+  );
+}
+
+function readRanges(
+  log: Replica["log"],
+  plan: ReadPlan,
+  options: ReadOptions,
+  aborted: ReadRecords["aborted"],
+): Read | Promise<Read> {
+  const { begin, next } = plan;
   const done = ({ parts, release }: LentBytes): ReadRecords => ({ parts, release, begin, next, aborted });
   if (plan.ranges.every((range) => range.hot)) return done(log.readNow(plan, options));
   const { state } = log.parts;

@@ -2,6 +2,7 @@
 import * as fs from "node:fs";
 import * as os from "node:os";
 import * as path from "node:path";
+import { promisify } from "node:util";
 import { errorCode } from "../../base/realm.js";
 import {
   DiskFault,
@@ -24,6 +25,8 @@ import type { Life } from "../process/life.js";
 import { loopTime } from "../process/loop-time.js";
 
 const STATS_AT_ONCE = 16;
+/** Cheaper than `fs.promises.stat`. */
+const stat = promisify(fs.stat);
 const QUIRKS = fileQuirks(process.platform);
 const FILE_MODE = 0o640;
 const FOLDER_MODE = 0o750;
@@ -105,11 +108,12 @@ export class HostDisk implements Disk {
 
   list(name: string, isWanted: (name: string) => boolean = () => true): Promise<readonly DiskEntry[]> {
     return this.#run(name, async (full) => {
-      const names = (await unlessMissing(fs.promises.readdir(full), [])).filter(isWanted);
+      const names = await unlessMissing(fs.promises.readdir(full), []);
       const found: DiskEntry[] = [];
       for (let i = 0; i < names.length; i += STATS_AT_ONCE) {
-        const some = await Promise.all(names.slice(i, i + STATS_AT_ONCE).map((one) => describe(full, one)));
-        for (const entry of some) if (entry !== null) found.push(entry);
+        const wanted = names.slice(i, i + STATS_AT_ONCE).filter(isWanted);
+        for (const entry of await Promise.all(wanted.map((one) => describe(full, one))))
+          if (entry !== null) found.push(entry);
       }
       return found.sort((a, b) => (a.name < b.name ? -1 : 1)); // by code units, independent of the locale
     });
@@ -151,8 +155,17 @@ export class HostDisk implements Disk {
     );
   }
 
-  removeTree(name: string): Promise<void> {
-    return this.#run(name, (full) =>
+  /** One file at a time: `fs.rm` would queue them all in the thread pool, ahead of every sync. */
+  async removeTree(name: string): Promise<void> {
+    const children = await this.#run(name, async (full) => {
+      const isFolder = (await unlessMissing(fs.promises.lstat(full), null))?.isDirectory() === true;
+      return isFolder ? unlessMissing(fs.promises.readdir(full, { withFileTypes: true }), []) : [];
+    });
+    for (const child of children) {
+      const below = path.join(name, child.name);
+      await (child.isFile() ? this.unlink(below) : this.removeTree(below));
+    }
+    await this.#run(name, (full) =>
       retryWhileOpen(QUIRKS, () => fs.promises.rm(full, { force: true, recursive: true })),
     );
   }
@@ -240,7 +253,7 @@ function bootIdFromUptime(): string {
 }
 
 async function describe(folder: string, name: string): Promise<DiskEntry | null> {
-  const stats = await unlessMissing(fs.promises.stat(path.join(folder, name)), null); // null: removed meanwhile
+  const stats = await unlessMissing(stat(`${folder}${path.sep}${name}`), null); // null: removed meanwhile
   if (stats?.isDirectory() === true) return { name, kind: "directory", bytes: 0, modifiedMs: 0 };
   if (stats?.isFile() !== true) return null;
   const entry = { name, kind: "file", bytes: stats.size, modifiedMs: Math.floor(stats.mtimeMs) } as const;

@@ -16,6 +16,7 @@ export class HostFile implements DiskFile {
   /** Null until needed. */
   #inode: number | null = null;
   #pending = 0; // reads and syncs in flight: they need the descriptor
+  #wasPooled = false;
   #state: "open" | "closing" | "closed" = "open";
 
   constructor(
@@ -144,13 +145,16 @@ export class HostFile implements DiskFile {
   #closeIfIdle(): void {
     if (this.#state !== "closing" || this.#pending > 0) return;
     this.#state = "closed";
-    fs.closeSync(this.fd);
+    // The last close of an unlinked file frees its blocks, which may take seconds. No data depends on the result.
+    if (this.#wasPooled && isLargeOrphan(this.fd)) fs.close(this.fd, () => undefined);
+    else fs.closeSync(this.fd);
   }
 
   #pooled<T>(kind: "sync" | "bounded", work: () => Promise<T>): Promise<T> {
     if (this.life.halted) return never();
     if (this.#state !== "open") return Promise.reject(this.#closedFault());
     this.#pending++;
+    this.#wasPooled = true;
     return this.traffic.run(kind, this.path, work, () => {
       this.#pending--;
       this.#closeIfIdle();
@@ -172,6 +176,15 @@ export class HostFile implements DiskFile {
 
   #closedFault(): DiskFault {
     return new DiskFault("closed", this.path, "the file is closed");
+  }
+}
+
+function isLargeOrphan(fd: number): boolean {
+  try {
+    const { nlink, size } = fs.fstatSync(fd);
+    return nlink === 0 && size > 1024 * 1024;
+  } catch {
+    return false; // the descriptor of a failed disk still has to be closed
   }
 }
 

@@ -1,0 +1,17 @@
+/** Finds the aborted transactions of a range of offsets. Their markers may lie in any later segment. */
+import type { AbortedTransaction } from "../producers/transactions.js";
+import type { Segment } from "../segment.js";
+import { siblingPath } from "./index-files.js";
+import { segmentOf } from "./place.js";
+import type { Search } from "./search.js";
+
+/** Those that overlap [from, upTo), in the order of their markers. */
+export function* findAborted(segments: readonly Segment[], from: number, upTo: number): Search<AbortedTransaction[]> {
+  const found: AbortedTransaction[] = [];
+  for (let i = segmentOf(segments, from); i < segments.length; i++) {
+    const segment = segments[i] as Segment;
+    if (segment.aborted === null) continue;
+    if (!(yield* segment.aborted.collect(siblingPath(segment, "txnindex"), from, upTo, found))) break;
+  }
+  return found;
+}
