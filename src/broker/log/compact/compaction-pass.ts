@@ -27,6 +27,7 @@ import type { AbortedTransaction } from "../producers/transactions.js";
 import { findAborted } from "../read/find-aborted.js";
 import type { LastRecord } from "./batch-fate.js";
 
+const PRODUCERS_PER_STEP = 1000;
 const NOTHING = new Uint8Array(0);
 
 export interface PassPlan {
@@ -261,9 +262,9 @@ export class CompactionPass {
     const some: [bigint, LastRecord][] = [];
     for (const [id, { epoch, batches }] of this.parts.state.producers.entries()) {
       some.push([id, { epoch, lastOffset: batches.at(-1)?.lastOffset ?? -1 }]);
-      if (!slice.isOver(2)) continue;
+      if (some.length < PRODUCERS_PER_STEP) continue;
       parts.push(writeFacts([], some.splice(0)));
-      await slice.next();
+      if (slice.isOver(PRODUCERS_PER_STEP)) await slice.next();
     }
     return Buffer.concat([...parts, writeFacts([], some)]);
   }
