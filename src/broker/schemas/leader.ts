@@ -15,13 +15,14 @@ import { asBuffer } from "../../protocol/records/batch.js";
 import { type RegistryCall, registryError, type RegistryResponse } from "../../protocol/schemas/call.js";
 import type { ApiRequest, Decision } from "./api/request.js";
 import { route } from "./api/routes.js";
-import { REGISTRY_LIMITS } from "./limits.js";
+import { BYTES_MAX_SETTING, FINGERPRINT_BYTES, memoryLimits, REGISTRY_LIMITS } from "./limits.js";
 import { SchemaParser } from "./parsing/parser.js";
 import { ParserThread } from "./parsing/thread.js";
 import { CallQueue, type PendingCall } from "./queue.js";
 import { refuse, RegistryRefusal } from "./refusal.js";
 import type { RegistryLeader, RegistryLog, Rights } from "./registry.js";
-import { batchOf, checkRoom } from "./state/batch.js";
+import { addedBytes, batchOf, checkRoom } from "./state/batch.js";
+import type { RegistryRecord } from "./state/records.js";
 import { RegistryState } from "./state/state.js";
 
 const LARGE_BYTES = 64 * 1024;
@@ -52,25 +53,32 @@ class Call implements PendingCall {
 
 class Leader implements RegistryLeader {
   readonly #state = new RegistryState();
-  readonly #writes = new CallQueue("write");
+  readonly #writes: CallQueue;
+  /** Listings take turns, because each holds a large response while it pauses. */
+  readonly #listings: CallQueue;
   readonly #thread: ParserThread;
   readonly #parser: SchemaParser;
   /** The calls that wait, each with the function that answers it. */
   readonly #pending = new Map<Call, (response: RegistryResponse) => void>();
   #warnings = 0;
+  #countedBytes = 0;
   #isClosed = false;
 
   constructor(
     private readonly world: World,
     private readonly log: RegistryLog,
   ) {
+    const { waitingBytes, fingerprints } = memoryLimits(world.memoryBudget);
+    this.#writes = new CallQueue("write", waitingBytes);
+    this.#listings = new CallQueue("be listed", waitingBytes);
     this.#thread = new ParserThread(world);
-    this.#parser = new SchemaParser(this.#state, this.#thread);
+    this.#parser = new SchemaParser(this.#state, this.#thread, fingerprints);
   }
 
   replay(key: Uint8Array, value: Uint8Array | null): void {
     const keyText = asBuffer(key).toString();
     const reason = this.#state.replay(keyText, value === null ? null : asBuffer(value).toString());
+    this.#count();
     if (reason === null || ++this.#warnings > WARNINGS_MAX) return;
     this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "record of _schemas skipped");
   }
@@ -86,6 +94,8 @@ class Leader implements RegistryLeader {
         state: this.#state,
         parser: this.#parser,
         may,
+        slices: this.world.slices,
+        list: (work) => this.#listings.run(call, work),
         query: new URLSearchParams(target.slice(path.length)),
         body,
         bytes: call.bytes,
@@ -102,6 +112,7 @@ class Leader implements RegistryLeader {
 
   close(): void {
     this.#isClosed = true;
+    this.#count();
     this.#thread.end();
     // The log answers those that are writing: it knows whether they were committed.
     for (const [call, respond] of this.#pending)
@@ -113,6 +124,7 @@ class Leader implements RegistryLeader {
       const { replayed } = this.log;
       const { records, response } = await decide();
       if (records.length === 0) return response;
+      this.#checkMemory(records);
       checkRoom(this.#state, records, this.log.bytesMax);
       await call.pause();
       const batch = batchOf(this.#state, records);
@@ -130,12 +142,38 @@ class Leader implements RegistryLeader {
     );
   }
 
+  #count(): void {
+    const bytes = this.#isClosed ? 0 : this.#state.bytes + this.#parser.cachedCount * FINGERPRINT_BYTES;
+    this.world.memoryBudget.shares.schemas.add(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
+  }
+
+  /** A state that outgrows the heap would end each broker in turn, as it becomes the leader and loads it. */
+  #checkMemory(records: readonly RegistryRecord[]): void {
+    const bytes = addedBytes(this.#state, records);
+    if (bytes === 0) return;
+    const { memoryBudget } = this.world;
+    const { stateBytes } = memoryLimits(memoryBudget);
+    // A forwarded call does not carry its client's address, so reports name the subject.
+    const subject = records.find((record) => "subject" in record)?.subject;
+    const client = { principal: "schema subject", clientId: subject ?? "", host: "" };
+    if (this.#state.bytes + bytes <= stateBytes) return memoryBudget.shares.schemas.attribute(client, bytes);
+    memoryBudget.shares.schemas.noteRejection(client);
+    refuse(
+      "tooLarge",
+      `The registry is full: it takes ${this.#state.bytes} bytes, this change needs ${bytes}, and the memory of the ` +
+        `smallest broker allows ${stateBytes}. Delete versions permanently, or give every broker more memory. ` +
+        `Raising ${BYTES_MAX_SETTING} does not help.`,
+    );
+  }
+
   #inTime(call: Call, answer: Promise<RegistryResponse>): Promise<RegistryResponse> {
     const { answerMs } = REGISTRY_LIMITS;
     return new Promise((resolve) => {
       const respond = (response: RegistryResponse): void => {
         call.isAnswered = true;
         this.#pending.delete(call);
+        this.#count();
         timer.cancel();
         resolve(response);
       };

@@ -1,4 +1,6 @@
 /** The limits of the registry's API. Those of a schema's text are in protocol/schemas/format.ts. */
+import type { MemoryBudget } from "../../platform/world/memory.js";
+
 const MIB = 1024 * 1024;
 
 export const REGISTRY_LIMITS = {
@@ -21,6 +23,24 @@ export const REGISTRY_LIMITS = {
   /** Of a whole call, with its waiting. */
   answerMs: 20_000,
 } as const;
+
+/** A cached pair of fingerprints with its key. */
+export const FINGERPRINT_BYTES = 288;
+const FINGERPRINTS_MAX = 10_000;
+/** Some schemas can be registered under any limit. */
+const SHARE_MIN_BYTES = MIB;
+
+/** The limits that depend on the broker's memory. */
+export function memoryLimits({ shares, limits }: MemoryBudget) {
+  const shareBytes = Math.max(SHARE_MIN_BYTES, shares.schemas.limitBytes);
+  const fingerprints = Math.min(FINGERPRINTS_MAX, Math.floor(shareBytes / 16 / FINGERPRINT_BYTES));
+  return {
+    fingerprints,
+    stateBytes: shareBytes - fingerprints * FINGERPRINT_BYTES,
+    waitingBytes: Math.min(REGISTRY_LIMITS.waitingBytes, limits.heapBytes / 32),
+    parseHeapMb: Math.min(REGISTRY_LIMITS.parseHeapMb, Math.floor(limits.processBytes / 4 / MIB)),
+  };
+}
 
 /** The setting that bounds the state, which is in the heap of whichever broker leads. */
 export const BYTES_MAX_SETTING = "kontiki.schemas.max.bytes";

@@ -19,10 +19,13 @@ export class CallQueue {
   #bytes = 0;
 
   /** @param purpose ends the sentence "Too many requests wait to …" */
-  constructor(private readonly purpose: string) {}
+  constructor(
+    private readonly purpose: string,
+    private readonly bytesMax: number,
+  ) {}
 
   async run<T>(call: PendingCall, work: () => Promise<T>): Promise<T> {
-    if (this.#calls >= REGISTRY_LIMITS.waitingCalls || this.#bytes + call.bytes > REGISTRY_LIMITS.waitingBytes)
+    if (this.#calls >= REGISTRY_LIMITS.waitingCalls || (this.#calls > 0 && this.#bytes + call.bytes > this.bytesMax))
       refuse("busy", `Too many requests wait to ${this.purpose}. Try again later.`);
     this.#calls++;
     this.#bytes += call.bytes;

@@ -22,7 +22,8 @@ import { SCHEMAS_TOPIC, type RegistryLeader, type RegistryLog } from "./registry
 import { writeFault } from "./topic.js";
 
 const READ_BYTES = 1024 * 1024;
-const YIELD_AFTER_MS = 5;
+/** Parsing and indexing a record, in steps of a slice. */
+const RECORD_STEPS = 20;
 const RETRY_MS = 10;
 /** How long a write waits for earlier records to be committed. */
 const UNSETTLED_MS = 5_000;
@@ -151,7 +152,7 @@ export class RegistryShard implements RegistryLog {
     try {
       const [only, ...more] = read.parts;
       const bytes = only !== undefined && more.length === 0 ? asBuffer(only) : Buffer.concat(read.parts);
-      let sinceMs = clock.nowMs();
+      const slice = this.world.slices.task("loading schemas");
       for (const span of splitBatches(bytes).spans) {
         const header = readBatchHeader(bytes, span.position);
         if (!this.leading || header.baseOffset >= stable) break;
@@ -162,9 +163,7 @@ export class RegistryShard implements RegistryLog {
           replayBatch(this.#replayer, bytes, span);
         }
         this.#next = header.lastOffset + 1;
-        if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
-        await clock.yield();
-        sinceMs = clock.nowMs();
+        if (slice.isOver(RECORD_STEPS * header.recordCount)) await slice.next();
       }
     } finally {
       read.release();

@@ -1,4 +1,5 @@
 /** The routes that read subjects, versions and schemas. */
+import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { refuse } from "../refusal.js";
 import type { JsonObject } from "../state/content.js";
 import type { Version } from "../state/state.js";
@@ -17,12 +18,15 @@ import {
   versionNumber,
 } from "./request.js";
 
-export function listSubjects(request: ApiRequest): Answer {
+export const listSubjects = (request: ApiRequest): Answer => request.list(() => subjectList(request));
+export const listSchemas = (request: ApiRequest): Answer => request.list(() => schemaList(request));
+
+async function subjectList(request: ApiRequest): Promise<RegistryResponse> {
   const { state } = request;
   const [deletedOnly, withDeleted] = [flag(request, "deletedOnly"), flag(request, "deleted")];
   const isWanted = (subject: string) =>
     state.latest(subject) === undefined ? deletedOnly || withDeleted : !deletedOnly;
-  return ok(page(request, readableSubjects(request).filter(isWanted)));
+  return ok(page(request, await fromSubjects(request, (subject) => (isWanted(subject) ? [subject] : []))));
 }
 
 export function listVersions(request: ApiRequest, subject: string): Answer {
@@ -32,9 +36,9 @@ export function listVersions(request: ApiRequest, subject: string): Answer {
   return ok(page(request, versions).map(({ version }) => version));
 }
 
-export function listSchemas(request: ApiRequest): Answer {
+async function schemaList(request: ApiRequest): Promise<RegistryResponse> {
   const [isWanted, latestOnly] = [deletionFilter(request), flag(request, "latestOnly")];
-  const all = readableSubjects(request).flatMap((subject) =>
+  const all = await fromSubjects(request, (subject) =>
     request.state
       .versions(subject)
       .filter(isWanted)
@@ -42,10 +46,11 @@ export function listSchemas(request: ApiRequest): Answer {
   );
   // The size is checked on the way, since all of them may be more than a string can hold.
   let bytes = 1;
-  const items = page(request, all).map((version) => {
+  const items: string[] = [];
+  await request.slices.forEach("listing schemas", page(request, all), (version) => {
     const item = JSON.stringify(versionFields(version));
     checkResponseSize((bytes += Buffer.byteLength(item) + 1));
-    return item;
+    items.push(item);
   });
   return { status: 200, body: `[${items.join()}]` };
 }
@@ -123,9 +128,18 @@ function withText(request: ApiRequest, { content }: Version, respond: (text: str
   return request.parser.serialized(request, content).then(respond);
 }
 
-function readableSubjects({ state, query, may }: ApiRequest): readonly string[] {
+/** The items of all subjects that match the prefix and may be read. */
+async function fromSubjects<Item>(
+  { state, query, may, slices }: ApiRequest,
+  itemsOf: (subject: string) => readonly Item[],
+): Promise<readonly Item[]> {
   const prefix = plainSubject(query.get("subjectPrefix") ?? "");
-  return state.subjects().filter((subject) => subject.startsWith(prefix) && may("read", subject));
+  const items: Item[] = [];
+  await slices.forEach("listing schemas", state.subjects(), (subject) => {
+    if (!subject.startsWith(prefix) || state.versions(subject).length === 0 || !may("read", subject)) return;
+    for (const item of itemsOf(subject)) items.push(item);
+  });
+  return items;
 }
 
 function findVersion(

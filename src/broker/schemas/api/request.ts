@@ -1,4 +1,5 @@
 /** A call as a route sees it, and the parts that many routes read from it. */
+import type { Slices } from "../../../platform/world/slices.js";
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
 import type { SchemaParser } from "../parsing/parser.js";
@@ -19,6 +20,9 @@ export interface ApiRequest extends PendingCall {
   readonly state: RegistryState;
   readonly parser: SchemaParser;
   readonly may: Rights;
+  readonly slices: Slices;
+  /** Runs one listing of all subjects at a time. */
+  readonly list: (work: () => Promise<RegistryResponse>) => Promise<RegistryResponse>;
   readonly query: URLSearchParams;
   readonly body: string;
   /** Decides when no other write is under way, and again if another writer's records have come meanwhile. */

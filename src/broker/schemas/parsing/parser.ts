@@ -14,8 +14,6 @@ export interface Candidate {
   readonly imports: readonly Import[];
 }
 
-const POSTED_MAX = 10_000;
-
 export class SchemaParser {
   /** By the digest of what was posted. The first is the one that was used longest ago. */
   readonly #posted = new Map<string, Fingerprints>();
@@ -25,7 +23,12 @@ export class SchemaParser {
   constructor(
     private readonly state: RegistryState,
     private readonly thread: ParserThread,
+    private readonly postedMax: number,
   ) {}
+
+  get cachedCount(): number {
+    return this.#posted.size;
+  }
 
   /** Asks the thread once at most, and not for the fingerprints of a text that it has seen. */
   posted(call: PendingCall, candidate: Candidate, form: "stored" | "normalized"): PostedSchema {
@@ -104,7 +107,7 @@ export class SchemaParser {
   #remember(digest: string, fingerprints: Fingerprints): void {
     this.#posted.delete(digest);
     this.#posted.set(digest, fingerprints);
-    if (this.#posted.size > POSTED_MAX) this.#posted.delete(this.#posted.keys().next().value ?? digest);
+    if (this.#posted.size > this.postedMax) this.#posted.delete(this.#posted.keys().next().value ?? digest);
   }
 }
 

@@ -2,7 +2,7 @@
 import { errorCode, errorMessage } from "../../../platform/base/realm.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { OwnWorker, World } from "../../../platform/world/world.js";
-import { REGISTRY_LIMITS } from "../limits.js";
+import { memoryLimits, REGISTRY_LIMITS } from "../limits.js";
 import { CallQueue, type PendingCall } from "../queue.js";
 import { RegistryRefusal } from "../refusal.js";
 import {
@@ -18,12 +18,14 @@ import { pack, unpack } from "./message.js";
 const IDLE_MS = 60_000;
 
 export class ParserThread {
-  readonly #queue = new CallQueue("be parsed");
+  readonly #queue: CallQueue;
   #worker: OwnWorker | null = null;
   /** The time limit while a job runs, and else the end of the idle time. */
   #timer: Timer | null = null;
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly world: World) {
+    this.#queue = new CallQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
+  }
 
   /** @throws RegistryRefusal "invalidSchema" also if the job fails or reaches a limit */
   ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
@@ -42,7 +44,8 @@ export class ParserThread {
 
   #run(question: PrintQuestion | CompareQuestion): Promise<Uint8Array> {
     const { clock, logger } = this.world;
-    const { parseMs, parseHeapMb } = REGISTRY_LIMITS;
+    const { parseMs } = REGISTRY_LIMITS;
+    const { parseHeapMb } = memoryLimits(this.world.memoryBudget);
     const work = question.ask === "print" ? "parsing it" : "comparing it with an earlier version";
     const worker = (this.#worker ??= this.world.worker({ heapMaxMb: parseHeapMb }));
     this.#timer?.cancel();

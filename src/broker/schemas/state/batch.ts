@@ -2,17 +2,30 @@ import type { CoordinatorRecord } from "../../shards/shard.js";
 import { BYTES_MAX_SETTING, REGISTRY_LIMITS } from "../limits.js";
 import { refuse } from "../refusal.js";
 import { keyOf, type RegistryRecord, valueOf } from "./records.js";
+import { settingBytes, versionBytes } from "./sizes.js";
 import type { RegistryState } from "./state.js";
 
-/** A state that outgrows the heap would end each broker in turn, as it becomes the leader and loads it. */
+/** The heap that new versions and the settings of subjects would add. Deletions count as nothing. */
+export function addedBytes(state: RegistryState, records: readonly RegistryRecord[]): number {
+  let bytes = 0;
+  for (const record of records) {
+    if (record.type === "SCHEMA" && record.value?.deleted === false) bytes += versionBytes(record.value);
+    if ((record.type !== "CONFIG" && record.type !== "MODE") || record.subject === null) continue;
+    // An existing subject's mode may have to change before the subject can be deleted.
+    if (record.type === "MODE" && state.versions(record.subject).length > 0) continue;
+    const before = settingBytes(record.subject, state.setting(record.type, record.subject));
+    bytes += Math.max(0, settingBytes(record.subject, record.value) - before);
+  }
+  return bytes;
+}
+
 export function checkRoom(state: RegistryState, records: readonly RegistryRecord[], bytesMax: number): void {
   const addsVersion = records.some((record) => record.type === "SCHEMA" && record.value?.deleted === false);
   if (!addsVersion || state.bytes < bytesMax) return;
   refuse(
     "tooLarge",
     `The registry is full: its versions take ${state.bytes} bytes, and ${BYTES_MAX_SETTING} is ${bytesMax}. ` +
-      `Delete versions permanently, or, if every broker has the memory, run ` +
-      `"kontiki brokers alter --config ${BYTES_MAX_SETTING}=${2 * state.bytes}".`,
+      `Delete versions permanently, or run "kontiki brokers alter --config ${BYTES_MAX_SETTING}=${2 * state.bytes}".`,
   );
 }
 

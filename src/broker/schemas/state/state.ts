@@ -2,6 +2,7 @@
 import { unreachable } from "../../../platform/base/assert.js";
 import { guidOf, isSameContent, type JsonObject } from "./content.js";
 import { keyOf, readRecord, type RegistryRecord, type SchemaValue, statedGuid } from "./records.js";
+import { settingBytes, versionBytes } from "./sizes.js";
 
 export interface Version extends SchemaValue {
   readonly guid: string;
@@ -13,9 +14,6 @@ interface Entry extends Version {
   readonly ownGuid: string;
   readonly bytes: number;
 }
-
-/** About what a version takes in the indexes. */
-const ENTRY_BYTES = 512;
 
 const NONE: readonly never[] = [];
 
@@ -31,12 +29,13 @@ export class RegistryState {
   readonly #spellings = new Map<string, string[]>();
   /** By subject: the versions that CLEAR_SUBJECT has dropped, whose records the log still has. */
   readonly #cleared = new Map<string, number[]>();
-  #sortedSubjects: readonly string[] | null = null;
+  /** Kept in order, because sorting all subjects for a listing would block the event loop. */
+  readonly #sortedSubjects: string[] = [];
   #highestId = 0;
   #storedHighestId = 0;
   #bytes = 0;
 
-  /** About what the versions take in memory, the soft-deleted ones included. */
+  /** The heap that settings and versions take, including soft-deleted versions. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -52,7 +51,7 @@ export class RegistryState {
   }
 
   subjects(): readonly string[] {
-    return (this.#sortedSubjects ??= [...this.#subjects.keys()].sort());
+    return this.#sortedSubjects.slice();
   }
 
   versions(subject: string): readonly Version[] {
@@ -107,18 +106,20 @@ export class RegistryState {
       drop(this.#spellings, ownKey, key);
       if (value !== null) add(this.#spellings, ownKey, key);
     }
-    return this.#apply(record, value?.length ?? 0) ? null : "its id has another schema";
+    return this.#apply(record) ? null : "its id has another schema";
   }
 
-  #apply(record: RegistryRecord, valueChars: number): boolean {
+  #apply(record: RegistryRecord): boolean {
     switch (record.type) {
       case "SCHEMA":
         drop(this.#cleared, record.subject, record.version);
-        if (record.value !== null) return this.#put(record.value, ENTRY_BYTES + valueChars);
+        if (record.value !== null) return this.#put(record.value, versionBytes(record.value));
         this.#remove(record.subject, record.version);
         return true;
       case "CONFIG":
       case "MODE":
+        this.#bytes -= settingBytes(record.subject, this.setting(record.type, record.subject));
+        this.#bytes += settingBytes(record.subject, record.value);
         if (record.value === null) this.#settings[record.type].delete(record.subject);
         else this.#settings[record.type].set(record.subject, record.value);
         return true;
@@ -153,7 +154,7 @@ export class RegistryState {
     const versions = this.#subjects.get(subject);
     if (versions === undefined) {
       this.#subjects.set(subject, [entry]);
-      this.#sortedSubjects = null;
+      this.#sortedSubjects.splice(this.#rankOf(subject), 0, subject);
     } else versions.splice(indexOf(versions, version), 0, entry);
     this.#index(entry, add);
     this.#bytes += bytes;
@@ -166,9 +167,13 @@ export class RegistryState {
     const entry = versions[indexOf(versions, version)];
     if (entry?.version !== version) return;
     drop(this.#subjects, subject, entry);
-    if (!this.#subjects.has(subject)) this.#sortedSubjects = null;
+    if (!this.#subjects.has(subject)) this.#sortedSubjects.splice(this.#rankOf(subject), 1);
     this.#index(entry, drop);
     this.#bytes -= entry.bytes;
+  }
+
+  #rankOf(subject: string): number {
+    return countBefore(this.#sortedSubjects, (other) => other < subject);
   }
 
   #clear(subject: string): void {
@@ -192,10 +197,14 @@ function placeOf({ subject, version }: { readonly subject: string; readonly vers
 
 /** Where that version stands, or would stand. */
 function indexOf(versions: readonly Version[], version: number): number {
-  let [low, high] = [0, versions.length];
+  return countBefore(versions, (other) => other.version < version);
+}
+
+function countBefore<Item>(sorted: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if ((versions[middle]?.version ?? version) < version) low = middle + 1;
+    if (isBefore(sorted[middle] as Item)) low = middle + 1;
     else high = middle;
   }
   return low;

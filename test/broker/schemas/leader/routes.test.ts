@@ -399,6 +399,32 @@ describe("the broker's memory", () => {
     await play(steps, stage);
   });
 
+  test.each([
+    ["a", 9],
+    ["\u20ac", 4],
+  ])("a share of 1 MiB holds large schemas with %s %i times", async (sign, count) => {
+    const stage = new RegistryStage();
+    const share = stage.memoryBudget.shares.schemas;
+    share.limitBytes = 2 ** 20;
+    const post = (i: number) => stage.ask(`POST /subjects/s${i}/versions`, `${sign}${"a".repeat(100_000 + i)}`);
+    for (let i = 0; i < count; i++) expect(await post(i)).toMatchObject({ id: i + 1 });
+    expect([await post(count), share.rejections]).toEqual([42209, 1]);
+    for (let i = 0; i < count; i++)
+      for (const query of ["", "?permanent=true"]) await stage.ask(`DELETE /subjects/s${i}${query}`);
+    stage.reload();
+    expect(share.usedBytes).toBe(0);
+  });
+
+  test("the settings of subjects without versions count too", async () => {
+    const stage = new RegistryStage();
+    const share = stage.memoryBudget.shares.schemas;
+    share.limitBytes = 2 ** 20;
+    const put = (i: number) => stage.ask(`PUT /config/${"s".repeat(900)}${i}`, { compatibility: "NONE" });
+    for (let i = 0; i < 1_000; i++) await put(i);
+    expect(await put(1_000)).toBe(42209);
+    expect(share.peakBytes).toBeLessThan(share.limitBytes);
+  });
+
   test("a body of very many JSON values is refused unparsed; what stands in its strings does not count", async () => {
     const many = (count: number) => Array.from({ length: count }, () => 0);
     await play([

@@ -1,4 +1,6 @@
 /** A registry's leader on a log in memory, with a clock that the test moves and a schema language of a few lines. */
+import { MemoryBudget } from "../../../../src/platform/world/memory.js";
+import { Slices } from "../../../../src/platform/world/slices.js";
 import { createRegistryLeader } from "../../../../src/broker/schemas/leader.js";
 import { schemaJobOf } from "../../../../src/broker/schemas/parsing/job.js";
 import type { RegistryLeader, RegistryLog, Rights } from "../../../../src/broker/schemas/registry.js";
@@ -55,6 +57,7 @@ export class RegistryStage {
   beforeJob: () => unknown = () => undefined;
   bytesMax = Infinity;
   leader: RegistryLeader;
+  readonly memoryBudget = new MemoryBudget({ processBytes: 2 ** 32, heapBytes: 2 ** 31 });
   readonly #timers = new Set<{ readonly atMs: number; readonly fn: () => void }>();
   #nowMs = 0;
 
@@ -144,6 +147,11 @@ export class RegistryStage {
       logger: { warn: note, error: note },
       worker: () => this.#worker(),
       own: () => undefined,
+      memoryBudget: this.memoryBudget,
+      slices: new Slices(
+        { nowMs: () => 0, yield: () => new Promise((resolve) => setImmediate(resolve)) },
+        () => undefined,
+      ),
     };
     return createRegistryLeader(world as unknown as World, log);
   }

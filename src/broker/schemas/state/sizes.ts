@@ -1,0 +1,36 @@
+/** Estimates the heap that the registry's records take once they are parsed. */
+import { stringBytes } from "../../shards/memory.js";
+import type { SchemaValue } from "./records.js";
+
+/** A version with its GUID, its fingerprints and its entries in the indexes. */
+const VERSION_BYTES = 768;
+/** A reference's entry in the index of referrers. */
+const REFERRER_BYTES = 128;
+const OBJECT_BYTES = 64;
+const MEMBER_BYTES = 48;
+
+export function versionBytes({ subject, content, unknown }: SchemaValue): number {
+  const { text, references, metadata, ruleSet } = content;
+  const referrers = references.reduce((sum, one) => sum + REFERRER_BYTES + stringBytes(one.subject), 0);
+  return VERSION_BYTES + referrers + jsonBytes([subject, text, metadata, ruleSet, unknown, ...references]);
+}
+
+export function settingBytes(subject: string | null, value: object | null | undefined): number {
+  return value == null ? 0 : MEMBER_BYTES + jsonBytes([subject, value]);
+}
+
+/** Does not recurse, because another registry may have stored deeply nested values. */
+function jsonBytes(pending: unknown[]): number {
+  let bytes = 0;
+  while (pending.length > 0) {
+    const value = pending.pop();
+    if (typeof value === "string") bytes += stringBytes(value);
+    if (typeof value !== "object" || value === null) continue;
+    bytes += OBJECT_BYTES;
+    for (const [name, member] of Object.entries(value)) {
+      bytes += Array.isArray(value) ? 16 : MEMBER_BYTES + stringBytes(name);
+      pending.push(member);
+    }
+  }
+  return bytes;
+}
