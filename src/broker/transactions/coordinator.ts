@@ -1,4 +1,5 @@
 /** The entry to `transactions/`: the requests that a transaction coordinator serves, as plain data. Each goes to the shard of its transactional id. */
+import type { MemoryClient } from "../../platform/world/memory.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import { NeededFeatures } from "../../controller/coordination/needed-features.js";
@@ -31,6 +32,7 @@ import {
 import { abortOpen, end, isOverdue } from "./end.js";
 import { Housekeeping } from "./housekeeping.js";
 import { HangingTransactions, type CoordinatorLinks } from "./hanging-transactions.js";
+import { markersFit } from "./marker-memory.js";
 import { MarkerWriter, type MarkerLinks } from "./markers.js";
 import { addPartitions, verifyPartitions } from "./partitions.js";
 import {
@@ -51,7 +53,8 @@ const COMMIT_TIMEOUT_MS = 5_000;
 /** How long a request may wait for the markers of the last transaction. One from another broker holds up all producers there, since they share a connection. */
 const ENDING_WAIT_MS = { client: 500, broker: 20 };
 
-const YIELD_AFTER_MS = 5;
+/** Each partition of the topic may hold some hundred ids under any limit. */
+const QUOTA_MIN_BYTES = 32 * 1024;
 
 type Rule<Reply> = (transaction: Transaction | null, context: DecideContext) => Decision<Reply>;
 
@@ -69,7 +72,11 @@ export interface TransactionParts {
 
 export class TransactionCoordinator {
   readonly holds: CommitHolds;
+  /** The size of the ListTransactions responses that are being built or sent. */
+  listedBytes = 0;
   readonly #world: World;
+  readonly #replicas: ReplicaManager;
+  readonly #housekeeping: Housekeeping;
   readonly #coordination: Coordination;
   readonly #producerIds: TransactionParts["producerIds"];
   readonly #runtime: CoordinatorRuntime<TransactionShard>;
@@ -82,12 +89,15 @@ export class TransactionCoordinator {
     const { replicas, coordination, settings, producerIds } = parts;
     const markers = new MarkerWriter(world, parts);
     this.#world = world;
+    this.#replicas = replicas;
     this.#coordination = coordination;
     this.#producerIds = producerIds;
     this.#timeoutMaxMs = settings.number("transaction.max.timeout.ms");
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: TRANSACTIONS_TOPIC,
-      shard: () => new TransactionShard(world, markers),
+      share: "transactions",
+      quotaMinBytes: QUOTA_MIN_BYTES,
+      shard: (memory) => new TransactionShard(world, markers, memory),
       loadBytes: settings.number("transaction.state.log.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,
       commitTimeoutMs: COMMIT_TIMEOUT_MS,
@@ -105,12 +115,8 @@ export class TransactionCoordinator {
     });
     this.#features = new NeededFeatures(world, coordination, "transactions");
     this.holds = new CommitHolds(world.clock);
-    this.#work = [
-      this.holds,
-      markers,
-      new Housekeeping(world, this.#runtime, settings, (id) => this.#abortOverdue(id)),
-      new HangingTransactions(world, parts, this),
-    ];
+    this.#housekeeping = new Housekeeping(world, this.#runtime, settings, (id) => this.#abortOverdue(id));
+    this.#work = [this.holds, markers, this.#housekeeping, new HangingTransactions(world, parts, this)];
   }
 
   /** The broker that coordinates a transactional id, on the listener that the client connected to. The first call creates their topic. */
@@ -135,13 +141,20 @@ export class TransactionCoordinator {
   // ---- producers
 
   /** InitProducerId: fences the producer that had the id before, and aborts what it left open. */
-  async begin({ transactionalId, timeoutMs, current }: InitProducerRequest): Promise<ProducerOutcome<BeginError>> {
+  async begin({
+    transactionalId,
+    timeoutMs,
+    current,
+    client,
+  }: InitProducerRequest): Promise<ProducerOutcome<BeginError>> {
     if (transactionalId === "") return refused("INVALID_REQUEST");
     if (timeoutMs <= 0 || timeoutMs > this.#timeoutMaxMs) return refused("INVALID_TRANSACTION_TIMEOUT");
     return await this.#decide<ProducerOutcome<BeginError>>(
       transactionalId,
       (transaction, context) => begin(transaction, { timeoutMs, current }, context),
       refused,
+      "client",
+      client,
     );
   }
 
@@ -150,6 +163,12 @@ export class TransactionCoordinator {
     producer: TransactionalProducer,
     partitions: readonly TopicPartition[],
   ): Promise<"NONE" | AddError> {
+    const local = { replicas: this.#replicas, image: this.#coordination.image };
+    if (!markersFit(this.#world, local, producer.producerId, partitions)) {
+      const client = { principal: "transactional id", clientId: producer.transactionalId, host: "" };
+      this.#world.memoryBudget.shares.producers.noteRejection(client);
+      return "COORDINATOR_LOAD_IN_PROGRESS";
+    }
     return await this.#add({ producer, partitions, epochRises: false }, "client");
   }
 
@@ -218,25 +237,33 @@ export class TransactionCoordinator {
 
   /** The ids that are coordinated here. */
   async list(filter: TransactionFilter): Promise<Outcome<readonly ListedTransaction[], Unavailable>> {
-    const read = await this.#runtime.readAll((shard) => this.#list(shard, filter));
+    const read = await this.collect(
+      filter,
+      (): ListedTransaction[] => [],
+      (list, one) => list.push(one) > 0,
+    );
     return read.ok ? { ok: true, value: read.value.flat() } : read;
   }
 
-  /** Yields every few milliseconds: there may be millions of ids. */
-  async #list({ all }: TransactionShard, filter: TransactionFilter): Promise<readonly ListedTransaction[]> {
-    const { clock } = this.#world;
+  /** Adds the matching ids to one list for each shard, in slices. @param add returns false to end that list */
+  async collect<List>(
+    filter: TransactionFilter,
+    create: () => List,
+    add: (list: List, transaction: ListedTransaction) => boolean,
+  ): Promise<Outcome<readonly List[], Unavailable>> {
+    const { clock, slices } = this.#world;
     const producerIds = new Set(filter.producerIds);
-    const listed: ListedTransaction[] = [];
-    let sinceMs = clock.nowMs();
-    for (const transactionalId of all.ids()) {
-      const transaction = all.get(transactionalId);
-      if (transaction !== null && matches(transaction, filter, producerIds, clock.wallMs()))
-        listed.push({ transactionalId, producerId: transaction.producerId, state: transaction.status });
-      if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
-      await clock.yield();
-      sinceMs = clock.nowMs();
-    }
-    return listed;
+    const slice = slices.task("ListTransactions");
+    return await this.#runtime.readAll(async ({ all }) => {
+      const list = create();
+      for (const transactionalId of all.ids()) {
+        if (slice.isOver()) await slice.next();
+        const transaction = all.get(transactionalId);
+        if (transaction === null || !matches(transaction, filter, producerIds, clock.wallMs())) continue;
+        if (!add(list, { transactionalId, producerId: transaction.producerId, state: transaction.status })) break;
+      }
+      return list;
+    });
   }
 
   /** Waits until all commits that are decided by now have their markers. @returns null if they have, else what is in the way */
@@ -284,6 +311,7 @@ export class TransactionCoordinator {
     rule: Rule<Reply>,
     refusal: (error: Unavailable | "INVALID_REQUEST" | "UNKNOWN_SERVER_ERROR") => Reply,
     from: keyof typeof ENDING_WAIT_MS = "client",
+    client: MemoryClient | null = null,
   ): Promise<Reply> {
     if (transactionalId === "") return refusal("INVALID_REQUEST");
     const untilMs = this.#world.clock.nowMs() + ENDING_WAIT_MS[from];
@@ -292,7 +320,7 @@ export class TransactionCoordinator {
       const found = this.#runtime.find(transactionalId);
       if (!found.ok) return refusal(found.error);
       const { context } = found;
-      const decided = await context.shard.decide(transactionalId, rule, newProducerId);
+      const decided = await context.shard.decide(transactionalId, rule, newProducerId, client);
       const leftMs = untilMs - this.#world.clock.nowMs();
       if ("reply" in decided && errorOf(decided.reply) === "CONCURRENT_TRANSACTIONS" && leftMs > 0) {
         if (context.shard.ending.has(transactionalId)) {
@@ -307,6 +335,9 @@ export class TransactionCoordinator {
           newProducerId = drawn.id;
           break;
         }
+        case "lacks-memory":
+          this.#housekeeping.expireEarly();
+          return refusal("COORDINATOR_LOAD_IN_PROGRESS");
         case "committed":
           return decided.reply;
         case "refused":

@@ -6,11 +6,15 @@ import type { World } from "../../platform/world/world.js";
 import { isOverdue } from "./end.js";
 import type { TransactionShard } from "./transaction-shard.js";
 
-const YIELD_AFTER_MS = 10;
+/** Expiry waits for its tombstones to be committed after this many: each takes memory until then. */
+const UNCOMMITTED_MAX = 2_000;
+const EARLY_EXPIRY_INTERVAL_MS = 30_000;
 const INTERVAL_LEAST_MS = 10;
 
 export class Housekeeping {
   #closed = false;
+  #nextEarlyExpiryMs = 0;
+  readonly #expirationMs: number;
 
   /** @param abort aborts the transaction of this id, if it is still overdue */
   constructor(
@@ -20,23 +24,28 @@ export class Housekeeping {
     readonly abort: (transactionalId: string) => Promise<void>,
   ) {
     const every = (name: string) => boundedDelayMs(settings.number(name), INTERVAL_LEAST_MS);
-    const expirationMs = settings.number("transactional.id.expiration.ms");
+    this.#expirationMs = settings.number("transactional.id.expiration.ms");
+    const abortMs = every("transaction.abort.timed.out.transaction.cleanup.interval.ms");
+    const expireMs = every("transaction.remove.expired.transaction.cleanup.interval.ms");
     world.own(
-      this.#look(
-        every("transaction.abort.timed.out.transaction.cleanup.interval.ms"),
-        (shard) => [...shard.open], // a copy: an id that begins a new transaction moves to the end, and would be visited for ever
-        (shard, id) => this.#endLate(shard, id),
-      ),
+      this.#repeat(abortMs, () => this.#abortAllLate()),
       "transaction timeouts",
     );
     world.own(
-      this.#look(
-        every("transaction.remove.expired.transaction.cleanup.interval.ms"),
-        (shard) => shard.all.ids(),
-        (shard, id) => shard.expire(id, world.clock.wallMs() - expirationMs),
-      ),
+      this.#repeat(expireMs, () => this.#expire()),
       "expiry of transactional ids",
     );
+  }
+
+  /** Memory is short, and the next regular check may be an hour away. */
+  expireEarly(): void {
+    const { clock } = this.world;
+    if (clock.nowMs() < this.#nextEarlyExpiryMs) return;
+    this.#nextEarlyExpiryMs = Infinity;
+    const expired = this.#expire().then(
+      () => void (this.#nextEarlyExpiryMs = clock.nowMs() + EARLY_EXPIRY_INTERVAL_MS),
+    );
+    this.world.own(expired, "expiry of transactional ids");
   }
 
   close(): void {
@@ -55,25 +64,35 @@ export class Housekeeping {
     this.world.own(this.abort(transactionalId), "aborting a transaction that has timed out");
   }
 
-  /** Iterates over the live table, not over a copy: there may be millions of ids. */
-  async #look(
-    intervalMs: number,
-    ids: (shard: TransactionShard) => Iterable<string>,
-    look: (shard: TransactionShard, transactionalId: string) => void,
-  ): Promise<void> {
-    const { clock } = this.world;
+  async #repeat(intervalMs: number, work: () => Promise<void>): Promise<void> {
     while (!this.#closed) {
       await expiryOf(this.world).checks.sleep(intervalMs);
-      let sinceMs = clock.nowMs();
-      for (const context of this.runtime.contexts()) {
-        if (!context.loaded) continue;
-        for (const transactionalId of ids(context.shard)) {
-          if (this.#closed || !context.leading) break;
-          look(context.shard, transactionalId);
-          if (clock.nowMs() - sinceMs < YIELD_AFTER_MS) continue;
-          await clock.yield();
-          sinceMs = clock.nowMs();
-        }
+      await work();
+    }
+  }
+
+  async #abortAllLate(): Promise<void> {
+    for (const context of this.runtime.contexts()) {
+      if (!context.loaded) continue;
+      // A copy: an id that begins a new transaction moves to the end of the set, and would be visited forever.
+      await this.world.slices.forEach("transaction timeouts", [...context.shard.open], (id) => {
+        if (!this.#closed && context.leading) this.#endLate(context.shard, id);
+      });
+    }
+  }
+
+  /** Iterates over the live table, not over a copy: there may be millions of ids. */
+  async #expire(): Promise<void> {
+    const { clock, slices } = this.world;
+    const slice = slices.task("expiry of transactional ids");
+    let expired = 0;
+    for (const context of this.runtime.contexts()) {
+      if (!context.loaded) continue;
+      for (const transactionalId of context.shard.all.ids()) {
+        if (this.#closed || !context.leading) break;
+        const isExpired = context.shard.expire(transactionalId, clock.wallMs() - this.#expirationMs);
+        if (isExpired && ++expired % UNCOMMITTED_MAX === 0 && (await this.runtime.confirm(context)) !== null) break;
+        if (slice.isOver(isExpired ? 10 : 1)) await slice.next();
       }
     }
   }

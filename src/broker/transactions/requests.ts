@@ -2,6 +2,7 @@
  * The requests that a transaction coordinator serves and their results, as plain data; and how a transaction is
  * described and filtered for DescribeTransactions and ListTransactions (KIP-664).
  */
+import type { MemoryClient } from "../../platform/world/memory.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { Unavailable } from "../shards/runtime.js";
 import { eachPartition, isEnding, isOpen, type Transaction, type TopicPartition } from "./transaction.js";
@@ -11,6 +12,8 @@ export interface InitProducerRequest {
   readonly timeoutMs: number;
   /** The id and epoch that the producer has (KIP-360); null for a new one. */
   readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null;
+  /** Who is charged for a new id. */
+  readonly client?: MemoryClient;
 }
 
 /** Errors of every change. The last one means that the transaction has more partitions than fit into a record. */

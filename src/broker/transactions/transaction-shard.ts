@@ -2,10 +2,12 @@
  * All transactional ids of one partition of `__transaction_state`. A rule decides on the state of an id; its record is appended, and then replayed. Once the decision to end a
  * transaction is committed, the markers are written to its partitions, and then a record that completes it.
  */
+import type { MemoryClient } from "../../platform/world/memory.js";
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { ProtocolError } from "../../protocol/wire/schema.js";
 import { Deadlines } from "../shards/deadlines.js";
+import { ShardMemory } from "../shards/memory.js";
 import { PendingReplies } from "../shards/pending-replies.js";
 import type { CoordinatorLog, CoordinatorShard, StoredRecord } from "../shards/shard.js";
 import type { World } from "../../platform/world/world.js";
@@ -20,10 +22,11 @@ import {
   type Decision,
   type Transaction,
 } from "./transaction.js";
-import { TransactionTable } from "./transaction-table.js";
+import { entryBytes, TransactionTable } from "./transaction-table.js";
 
 export type Decided<Reply> =
   | { readonly kind: "needs-producer-id" }
+  | { readonly kind: "lacks-memory" }
   /** Its record is committed. */
   | { readonly kind: "committed"; readonly reply: Reply }
   /** Nothing was written. The reply rests on replayed records, which may not be committed yet. */
@@ -50,8 +53,9 @@ export class TransactionShard implements CoordinatorShard {
   constructor(
     readonly world: World,
     readonly markers: Pick<MarkerWriter, "write">,
+    readonly memory = new ShardMemory(),
   ) {
-    this.#deadlines = new Deadlines(world.clock);
+    this.#deadlines = new Deadlines(world.clock, world);
   }
 
   // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
@@ -91,12 +95,16 @@ export class TransactionShard implements CoordinatorShard {
     transactionalId: string,
     rule: (transaction: Transaction | null, context: DecideContext) => Decision<Reply>,
     newProducerId: bigint | null = null,
+    client: MemoryClient | null = null,
   ): Promise<Decided<Reply>> {
     const before = this.flushed(transactionalId);
     const decision = rule(before, { wallMs: this.world.clock.wallMs(), newProducerId });
     if (decision.do === "needs-producer-id") return { kind: "needs-producer-id" };
     if (decision.do === "reply") return { kind: "read", reply: decision.reply };
     checkTransaction(decision.next, before);
+    // Only a new id and added partitions take memory, so a transaction can always end.
+    const bytes = entryBytes(transactionalId, decision.next) - entryBytes(transactionalId, before);
+    if (!this.memory.admit(before === null ? "new" : "upkeep", bytes, client)) return { kind: "lacks-memory" };
     const error = await this.#write(transactionalId, decision.next);
     return error === null ? { kind: "committed", reply: decision.reply } : { kind: "refused", error };
   }
@@ -150,6 +158,7 @@ export class TransactionShard implements CoordinatorShard {
   #replay(transactionalId: string, transaction: Transaction | null): void {
     if (transaction === null) this.#transactions.delete(transactionalId);
     else this.#transactions.set(transactionalId, transaction);
+    this.memory.add(this.#transactions.bytes - this.memory.usedBytes);
     if (transaction !== null && isOpen(transaction)) this.#open.add(transactionalId);
     else this.#open.delete(transactionalId);
     if (transaction !== null && isEnding(transaction)) this.#ending.add(transactionalId);

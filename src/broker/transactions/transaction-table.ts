@@ -4,6 +4,7 @@
  * limited to 16 million entries.
  */
 import { javaHash } from "../../protocol/wire/hashes.js";
+import { stringBytes } from "../shards/memory.js";
 import {
   isEnding,
   isOpen,
@@ -18,7 +19,23 @@ const PARTS_BITS = 6;
 /** Spreads hashes that share a remainder, as all ids of one partition do. */
 const SPREAD = 0x9e3779b1;
 
+/** An idle id's packed state and its entry in a map. */
+const IDLE_BYTES = 96;
+const BUSY_BYTES = 560;
+const TOPIC_BYTES = 200;
+const PARTITION_BYTES = 32;
+
+/** The heap that an id takes in this state; nothing if it has none. */
+export function entryBytes(transactionalId: string, entry: Transaction | string | null | undefined): number {
+  if (entry == null) return 0;
+  let bytes = IDLE_BYTES + stringBytes(transactionalId);
+  if (typeof entry === "string" || !(isOpen(entry) || isEnding(entry))) return bytes;
+  for (const [topic, { size }] of entry.partitions) bytes += TOPIC_BYTES + topic.length + size * PARTITION_BYTES;
+  return bytes + BUSY_BYTES + stringBytes(transactionalId);
+}
+
 export class TransactionTable {
+  bytes = 0;
   readonly #parts = Array.from({ length: 1 << PARTS_BITS }, () => new Map<string, Transaction | string>());
 
   get size(): number {
@@ -32,11 +49,15 @@ export class TransactionTable {
 
   set(transactionalId: string, transaction: Transaction): void {
     const isBusy = isOpen(transaction) || isEnding(transaction);
-    this.#partOf(transactionalId).set(transactionalId, isBusy ? transaction : pack(transaction));
+    const part = this.#partOf(transactionalId);
+    this.bytes += entryBytes(transactionalId, transaction) - entryBytes(transactionalId, part.get(transactionalId));
+    part.set(transactionalId, isBusy ? transaction : pack(transaction));
   }
 
   delete(transactionalId: string): void {
-    this.#partOf(transactionalId).delete(transactionalId);
+    const part = this.#partOf(transactionalId);
+    this.bytes -= entryBytes(transactionalId, part.get(transactionalId));
+    part.delete(transactionalId);
   }
 
   /** The table may change while this is iterated: an id that stays is visited once. */

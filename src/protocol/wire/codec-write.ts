@@ -69,9 +69,11 @@ function writeField(made: GeneratedCode, field: AnyField, version: Version, path
       const length = (count: string) => (version.flexible ? `w.uvarint(${count} + 1);` : `w.int32(${count});`);
       const whenNull = `${made.value(refuseNull)}(${mayBeNull}, ${JSON.stringify(path)}); ${length("-1")} return;`;
       const write = writeField(made, kind.of, version, path);
+      // See EncodedList.
+      const whenEncoded = `if (count === 0 && list.encoded !== undefined) { ${length("list.encoded.count")} w.append(list.encoded); return; }`;
       const name = made.add(
         "w, list",
-        `if (list === null) { ${whenNull} } const count = list.length; ${length("count")} for (let i = 0; i < count; i++) { const x = list[i]; ${write("x")} }`,
+        `if (list === null) { ${whenNull} } const count = list.length; ${whenEncoded} ${length("count")} for (let i = 0; i < count; i++) { const x = list[i]; ${write("x")} }`,
       );
       return (value) => `${name}(w, ${value});`;
     }

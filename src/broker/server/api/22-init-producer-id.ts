@@ -34,6 +34,7 @@ async function begin(
   if (transactionalId !== null)
     return await services.transactions.begin({
       transactionalId,
+      client: context.memoryClient,
       timeoutMs: transactionTimeoutMs,
       current: producerId === -1n ? null : { producerId, producerEpoch },
     });
