@@ -10,10 +10,12 @@ const NEARLY_FULL = 0.8;
 
 const MORE_MEMORY = "give every broker more memory";
 const ADVICE: { readonly [Name in ShareName]?: string } = {
-  producers: "reuse producers instead of creating one per request, and lower producer.id.expiration.ms",
-  transactions: "reuse transactional ids, and lower transactional.id.expiration.ms",
+  producers:
+    'reuse producers instead of creating one per request, and expire idle ones with "kontiki brokers alter --config producer.id.expiration.ms=600000"',
+  transactions: "reuse transactional ids, and restart the brokers with a lower transactional.id.expiration.ms",
   groups: "reuse group ids, and delete the groups that are no longer used",
   "share-state": "delete the share groups that are no longer used",
+  "share-sessions": "stop the share consumers that are not needed, or subscribe them to fewer partitions",
   schemas: "permanently delete the subjects that are no longer used",
   requests: "send smaller requests",
   connections: "reuse connections",

@@ -2,10 +2,13 @@
  * Share sessions: the partitions that a member fetches from this broker, and the epoch of its next request. Unlike a fetch session, one is never evicted. It ends with its
  * final request, or with the connection that opened it.
  */
+import type { MemoryShare } from "../../platform/world/memory.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { keyOf } from "../replication/replica.js";
+import { stringBytes } from "../shards/memory.js";
 import { refusal, type Refusal } from "./refusal.js";
+import { fillFor, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./session-memory.js";
 
 export const INITIAL_EPOCH = 0;
 export const FINAL_EPOCH = -1;
@@ -35,12 +38,16 @@ export interface ShareSession extends Member {
   /** Those that were served longest ago come first. */
   readonly partitions: Map<string, SessionPartition>;
   isClosed: boolean;
+  /** What is counted for it in the memory budget. */
+  bytes: number;
   /** Called when it ends. */
   readonly closers: Set<() => void>;
 }
 
 export interface SessionParts {
+  readonly memory: MemoryShare;
   readonly maxSessions: () => number;
+  readonly isConsuming: (groupId: string) => boolean;
   /** Not called for a session that its member replaces: it keeps its records. */
   readonly onMemberGone: (member: Member) => void;
 }
@@ -73,6 +80,27 @@ export class ShareSessions {
     );
   }
 
+  /** Counts the session after a request has updated it, and ends it if it has grown beyond the memory. */
+  account(session: ShareSession): Refusal | null {
+    const { memory } = this.parts;
+    const { groupId, memberId, partitions } = session;
+    const bytes =
+      SESSION_BYTES + stringBytes(groupId) + stringBytes(memberId) + partitions.size * SESSION_PARTITION_BYTES;
+    const growth = bytes - session.bytes;
+    // The members of a group that is consuming here reconnect and are replaced, and use the reserve for that.
+    const isKnown = session.bytes > 0 || this.parts.isConsuming(groupId);
+    session.bytes = bytes;
+    memory.add(growth);
+    if (growth <= 0) return null;
+    if (fillFor(isKnown ? "larger-session" : "new-session", memory) <= 1) {
+      memory.attribute(groupAsClient(groupId), growth);
+      return null;
+    }
+    memory.noteRejection(groupAsClient(groupId));
+    this.close(session);
+    return refusal("SHARE_SESSION_LIMIT_REACHED", "This broker has no memory for more share sessions.");
+  }
+
   hasAny(groupId: string): boolean {
     return this.#byGroup.has(groupId);
   }
@@ -95,6 +123,7 @@ export class ShareSessions {
       epoch: 1,
       partitions: new Map(),
       isClosed: false,
+      bytes: 0,
       closers: new Set(),
     };
     session.closers.add(connection.onClose(() => this.close(session)));
@@ -127,6 +156,7 @@ export class ShareSessions {
     sessions?.delete(session.memberId);
     if (sessions?.size === 0) this.#byGroup.delete(session.groupId);
     this.#count--;
+    this.parts.memory.add(-session.bytes);
     session.isClosed = true;
     for (const closer of session.closers) closer();
   }

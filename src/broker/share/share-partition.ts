@@ -23,6 +23,7 @@ import { fromStored } from "./in-flight/stored.js";
 import { loadState, toRefusal, type LoadParts } from "./load-state.js";
 import type { SharePartitionKey } from "./persister.js";
 import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { fillFor, OPEN_PARTITION_BYTES, RANGE_BYTES } from "./session-memory.js";
 import { StateWriter, type Failed, type Write } from "./state-writer.js";
 
 export type GroupRules = ShareGroupSettings & Limits & { readonly hasDeadLetters: boolean };
@@ -40,6 +41,8 @@ export type Closed = Refusal & { readonly isStale?: true };
 
 /** A leader that hands out nothing writes nothing, so no write tells it that the group's offsets were altered. It asks this often. */
 const VALIDATE_MS = 5_000;
+/** While memory is short, a partition with this many ranges delivers no new records until earlier ones are done. */
+const FRAGMENTED_RANGES = 32;
 const STALE: Closed = { ...refusal("NOT_LEADER_OR_FOLLOWER", "The group's offsets were changed."), isStale: true };
 
 export class SharePartition {
@@ -61,6 +64,7 @@ export class SharePartition {
   /** It is stored in the same write as the records that it counts, so that none is counted twice. */
   #givenUp: GivenUp | undefined;
   #nextOffset = Infinity;
+  #countedBytes = 0;
   /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
   #isStalled = false;
   /** Nothing is acquired before the next validation. */
@@ -80,6 +84,7 @@ export class SharePartition {
     this.#clock = expiryOf(world).sessions;
     this.#delays = new Delays(world, (delay) => this.state !== null && this.#set(endDelay(this.state, delay)));
     this.#unwatch = parts.replicas.watch(key.topicId, key.partition, () => this.onReplicaMoved());
+    this.#count();
     world.own(this.#load(), "loading a share partition");
   }
 
@@ -210,6 +215,7 @@ export class SharePartition {
     this.closed = why;
     this.state = null;
     this.#nextOffset = Infinity;
+    this.#count();
     this.#unwatch();
     this.#expiry?.timer.cancel();
     this.#delays.close();
@@ -301,7 +307,20 @@ export class SharePartition {
   }
 
   #plan(state: InFlight): void {
+    this.#count();
     this.#nextOffset = nextOffset(state, this.parts.rules());
+    if (this.#nextOffset !== state.end || state.ranges.length < FRAGMENTED_RANGES) return;
+    // Acknowledgements are always stored, so this is also what limits the ranges at the share coordinator.
+    const { "share-sessions": own, "share-state": stored } = this.world.memoryBudget.shares;
+    if (Math.max(fillFor("more-ranges", own), fillFor("more-ranges", stored)) <= 1) return;
+    this.#nextOffset = Infinity;
+    own.noteWait();
+  }
+
+  #count(): void {
+    const bytes = this.closed === null ? OPEN_PARTITION_BYTES + (this.state?.ranges.length ?? 0) * RANGE_BYTES : 0;
+    this.world.memoryBudget.shares["share-sessions"].add(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
   }
 
   get #hasRecords(): boolean {

@@ -20,6 +20,7 @@ import type { Acknowledgement } from "./in-flight/acknowledge.js";
 import type { ShareInspection, SharePartitionInspection } from "./inspection.js";
 import type { Persister } from "./persister.js";
 import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
+import { fillFor, groupAsClient } from "./session-memory.js";
 import { rotate, ShareSessions } from "./sessions.js";
 import type { Member, SessionPartition, ShareSession, TopicPartition } from "./sessions.js";
 import { ShareFetch, type FetchOptions, type FetchOutcome } from "./share-fetch.js";
@@ -55,7 +56,11 @@ export class SharePartitions {
     readonly world: World,
     readonly parts: SharePartitionsParts,
   ) {
+    const memory = world.memoryBudget.shares["share-sessions"];
+    memory.fillRatio = () => fillFor("new-session", memory);
     this.sessions = new ShareSessions({
+      memory,
+      isConsuming: (groupId) => this.#groups.has(groupId),
       maxSessions: () => parts.settings.number("group.share.max.share.sessions"),
       onMemberGone: (member) => this.#onMemberGone(member),
     });
@@ -126,6 +131,11 @@ export class SharePartitions {
     }
     const replica = this.#leaderOf({ topicId, partition });
     if (replica === null) return NOT_LEADER;
+    const { memory } = this.sessions.parts;
+    if (fillFor("open-partition", memory) > 1) {
+      memory.noteRejection(groupAsClient(groupId));
+      return refusal("NOT_LEADER_OR_FOLLOWER", "This broker has no memory for more share partitions.");
+    }
     const group = this.#groups.get(groupId) ?? { partitions: new Map(), rules: this.#rulesOf(groupId) };
     const onClosed = () => {
       group.partitions.delete(key);
@@ -184,7 +194,11 @@ export class SharePartitions {
     }
     this.#sweep ??= this.world.clock.after(SWEEP_MS, () => {
       this.#sweep = null;
-      for (const partition of this.partitions()) this.#closeIfIdle(partition);
+      const name = "closing idle share partitions";
+      this.world.own(
+        this.world.slices.forEach(name, this.partitions(), (one) => this.#closeIfIdle(one)),
+        name,
+      );
       this.#planSweep();
     });
   }

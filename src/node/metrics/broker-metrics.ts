@@ -84,8 +84,7 @@ export function observeBroker(broker: ObservedBroker): void {
   const ends = new EndOffsets(world, services.replicas, coordination, nodeId, interBrokerListener, tls);
   observeShare(meter, { share: services.share, byPartition });
   observeShareLag(meter, {
-    states: () =>
-      coordination.leased ? services.shareState.inspect().flatMap(({ loaded, states }) => (loaded ? states : [])) : [],
+    states: () => (coordination.leased ? services.shareState.states() : []),
     topicName: (topicId) => coordination.image.topicById(topicId)?.name ?? null,
     ends,
     byPartition,

@@ -4,15 +4,21 @@
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { DELIVERY_STATE, type SharePartitionKey, type ShareState } from "../../broker/share/persister.js";
-import { labelText, type Meter, type Samples, type Scrape } from "../../platform/world/meter.js";
+import { SampleTable, type Meter, type Scrape } from "../../platform/world/meter.js";
 import { keyOf, type Bounds, type EndOffsets } from "./end-offsets.js";
 
 export interface ObservedShareStates {
-  readonly states: () => readonly (SharePartitionKey & ShareState)[];
+  readonly states: () => Iterable<SharePartitionKey & ShareState>;
   readonly topicName: (topicId: Uuid) => string | null;
   readonly ends: Pick<EndOffsets, "find">;
   /** False: sums by topic, of the partitions that are coordinated here. */
   readonly byPartition: () => boolean;
+}
+
+interface Row {
+  readonly labels: readonly (string | number)[];
+  readonly start: number;
+  readonly lag: number;
 }
 
 export function observeShareLag(meter: Meter, observed: ObservedShareStates): void {
@@ -32,23 +38,39 @@ export function observeShareLag(meter: Meter, observed: ObservedShareStates): vo
 async function readStates({ states, topicName, ends, byPartition }: ObservedShareStates, scrape: Scrape) {
   const each = byPartition();
   const wanted = new Map<string, Set<number>>();
-  const begun = states().flatMap((state) => {
-    const topic = topicName(state.topicId);
-    if (topic === null || state.startOffset < 0) return [];
-    wanted.set(topic, (wanted.get(topic) ?? new Set<number>()).add(state.partition));
-    return [{ state, topic }];
-  });
-  const found = await ends.find(wanted);
-  const [start, lag] = [new Map<string, number>(), new Map<string, number>()];
-  for (const { state, topic } of begun) {
-    const { groupId: group, partition } = state;
-    const labels = labelText(each ? { group, topic, partition } : { group, topic });
-    const bounds = found.get(keyOf(topic, partition));
-    start.set(labels, (start.get(labels) ?? 0) + state.startOffset);
-    lag.set(labels, (lag.get(labels) ?? 0) + (bounds === undefined ? NaN : lagOf(state, bounds)));
+  for (const { topicId, partition, startOffset } of states()) {
+    const topic = topicName(topicId);
+    if (topic !== null && startOffset >= 0) wanted.set(topic, (wanted.get(topic) ?? new Set<number>()).add(partition));
     await scrape.pause();
   }
-  return { start: known(start), lag: known(lag) };
+  const found = await ends.find(wanted);
+  const names = each ? ["group", "topic", "partition"] : ["group", "topic"];
+  const tables = { start: new SampleTable(names), lag: new SampleTable(names) };
+  const add = ({ labels, start, lag }: Row) => {
+    tables.start.add(labels, start);
+    // A sum without the partition of a leader that has not answered would look like progress.
+    if (!Number.isNaN(lag)) tables.lag.add(labels, lag);
+  };
+  const sums = new Map<string, Row>();
+  for (const state of states()) {
+    await scrape.pause();
+    const { groupId, partition, startOffset: start } = state;
+    const topic = topicName(state.topicId);
+    if (topic === null || start < 0) continue;
+    const bounds = found.get(keyOf(topic, partition));
+    const lag = bounds === undefined ? NaN : lagOf(state, bounds);
+    if (each) add({ labels: [groupId, topic, partition], start, lag });
+    else {
+      const key = `${topic} ${groupId}`;
+      const before = sums.get(key) ?? { start: 0, lag: 0 };
+      sums.set(key, { labels: [groupId, topic], start: before.start + start, lag: before.lag + lag });
+    }
+  }
+  for (const row of sums.values()) {
+    add(row);
+    await scrape.pause();
+  }
+  return tables;
 }
 
 function lagOf({ startOffset, stateBatches }: ShareState, bounds: Bounds): number {
@@ -58,10 +80,4 @@ function lagOf({ startOffset, stateBatches }: ShareState, bounds: Bounds): numbe
     if (deliveryState === DELIVERY_STATE.acknowledged || deliveryState === DELIVERY_STATE.archived)
       lag -= Math.max(0, lastOffset + 1 - Math.max(from, firstOffset));
   return Math.max(0, lag);
-}
-
-/** A sum without the partition of a leader that has not answered would look like progress. */
-function known(values: ReadonlyMap<string, number>): Samples {
-  const rows = [...values].filter(([, value]) => !Number.isNaN(value));
-  return { labels: rows.map(([labels]) => labels), values: rows.map(([, value]) => value) };
 }

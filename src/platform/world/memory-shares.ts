@@ -26,6 +26,7 @@ const SHARE_RULES = {
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
   compaction: { of: "process", fraction: 1 / 16 },
 
+  "share-sessions": { of: "heap", fraction: 0.03 },
   "fetch-sessions": { of: "heap", fraction: 0.03 },
 
   producers: { of: "heap", fraction: 0.12 },

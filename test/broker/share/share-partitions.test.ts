@@ -38,6 +38,34 @@ test("a fetch without response memory acquires and skips nothing, and with littl
   expect(lease.release).toHaveBeenCalledOnce();
 });
 
+describe("memory", () => {
+  const memory = () => cluster.hand.broker(1).world.memoryBudget.shares["share-sessions"];
+
+  test("a full share rejects new sessions, serves existing ones, and is empty after they have left", async () => {
+    const [a, b] = await start([2]);
+    expect(await a.fetch()).toBe("0-1×1");
+    memory().add(memory().limitBytes);
+    expect(await b.fetch()).toBe("SHARE_SESSION_LIMIT_REACHED");
+    await cluster.produce(1);
+    expect(await a.fetch({ acks: [[0, 1, "accept"]] })).toBe("2-2×1");
+    memory().add(-memory().limitBytes);
+    await a.fetch({ shareSessionEpoch: -1 });
+    await sleep(IDLE_MS);
+    expect(memory().usedBytes).toBe(0);
+  });
+
+  test("a fragmented partition delivers no new records while memory is short, until its gaps are closed", async () => {
+    const [a] = await start([40]);
+    await a.fetch();
+    await cluster.produce(1);
+    memory().add(memory().limitBytes);
+    const everyOther = (from: number) =>
+      Array.from({ length: 20 }, (_, i) => [from + 2 * i, from + 2 * i, "accept"] as const);
+    expect(await a.fetch({ acks: everyOther(1) })).toBe("");
+    expect(await a.fetch({ acks: everyOther(0) })).toBe("40-40×1");
+  });
+});
+
 describe("locks", () => {
   test("members get different records, and only the batches that have them", async () => {
     const [a, b] = await start([3, 3, 3]);

@@ -1,5 +1,4 @@
 /** The groups that are coordinated here with their offsets, and the offsets of share groups that are stored here. */
-import { groupBy } from "../../../platform/base/group-by.js";
 import { noSums, type Span } from "../../../platform/base/history.js";
 import type { Progress } from "../../groups/progress.js";
 import { openGivenUp } from "../../../protocol/wire/internal/given-up.js";
@@ -33,7 +32,7 @@ export async function describeGroups(walk: Walk, name: string | null, span: Span
       ...(hasProgress && progressOf(group.progress, span, walk.nowMs)),
     });
   }
-  return [...described, ...shareOffsets(walk, name, span)];
+  return [...described, ...(await shareOffsets(walk, name, span))];
 }
 
 function progressOf({ sinceMs, moved }: Progress, span: Span, nowMs: number) {
@@ -42,30 +41,32 @@ function progressOf({ sinceMs, moved }: Progress, span: Span, nowMs: number) {
   return { progressSinceMs: sinceMs, progress: sums[0] };
 }
 
-function shareOffsets(walk: Walk, only: string | null, span: Span) {
+async function shareOffsets(walk: Walk, only: string | null, span: Span) {
   const { shareState, world } = walk.services;
-  const stored = shareState
-    .inspect()
-    .flatMap(({ loaded, loadedMs, states }) => (loaded ? states.map((state) => ({ state, loadedMs })) : []));
-  walk.visit(stored.length);
-  return [...groupBy(stored, ({ state }) => state.groupId)]
-    .filter(([name]) => (only ?? name) === name && walk.context.could("describe", "group", name))
-    .map(([name, some]) => {
-      const offsets = new OffsetLists();
-      let { sinceMs } = shareState.progress.of(name);
-      let givenUp = 0;
-      for (const { state, loadedMs } of some) {
-        const topic = walk.image.topicById(state.topicId)?.name;
-        if (topic !== undefined && state.startOffset >= 0) offsets.add(topic, state.partition, doneUpTo(state));
-        if (topic !== undefined && state.givenUp && walk.shows(topic)) givenUp += openGivenUp(state.givenUp).count;
-        sinceMs = Math.max(sinceMs, walk.nowMs - (world.clock.nowMs() - loadedMs));
-      }
-      const topics = offsets.shown(walk);
-      const hasProgress = only !== null && topics.length === offsets.topics.size;
-      const progress = { ...shareState.progress.of(name), sinceMs };
-      const members = Math.min(givenUp, INT32_MAX); // see the declaration
-      return { name, members, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) };
-    });
+  const groups = new Map<string, { readonly offsets: OffsetLists; givenUp: number; loadedMs: number }>();
+  for (const state of shareState.states()) {
+    if (walk.visit()) await walk.pause();
+    if (only !== null && state.groupId !== only) continue;
+    const group = groups.get(state.groupId) ?? { offsets: new OffsetLists(), givenUp: 0, loadedMs: -Infinity };
+    groups.set(state.groupId, group);
+    group.loadedMs = Math.max(group.loadedMs, state.loadedMs);
+    const topic = walk.image.topicById(state.topicId)?.name;
+    if (topic === undefined) continue;
+    if (state.startOffset >= 0) group.offsets.add(topic, state.partition, doneUpTo(state));
+    if (state.givenUp && walk.shows(topic)) group.givenUp += openGivenUp(state.givenUp).count;
+  }
+  const described = [];
+  for (const [name, { offsets, givenUp, loadedMs }] of groups) {
+    if (walk.visit()) await walk.pause();
+    if (!walk.context.could("describe", "group", name)) continue;
+    const topics = offsets.shown(walk);
+    const hasProgress = only !== null && topics.length === offsets.topics.size;
+    const { sinceMs, moved } = shareState.progress.of(name);
+    const progress = { moved, sinceMs: Math.max(sinceMs, walk.nowMs - (world.clock.nowMs() - loadedMs)) };
+    const members = Math.min(givenUp, INT32_MAX); // see the declaration
+    described.push({ name, members, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) });
+  }
+  return described;
 }
 
 class OffsetLists {

@@ -70,7 +70,11 @@ function sessionOf(
     sessions.close(session);
     return refusal("INVALID_REQUEST", `A share session has at most ${SESSION_PARTITIONS_MAX} partitions.`);
   }
-  return (session.partitions.size > before ? sessions.closeIfExcessive(session) : null) ?? session;
+  return (
+    (session.partitions.size > before ? sessions.closeIfExcessive(session) : null) ??
+    sessions.account(session) ??
+    session
+  );
 }
 
 function whatIsWrong(request: ShareFetchRequest): string | null {

@@ -15,7 +15,7 @@ import type {
   SharePartitionKey,
   StateWrite,
 } from "../../share/persister.js";
-import { refusal, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
+import { NO_MEMORY, refusal, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
 import type { StateRequest } from "../../share/state/decide.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -149,6 +149,8 @@ export class PeerPersister implements Persister {
     call.attempt = null;
     if (outcome.ok) return this.#end(call, outcome);
     const { error, message } = outcome;
+    // Retries would fill the list of calls, which the writes of existing groups need.
+    if (message === NO_MEMORY) return this.#end(call, unavailable(message));
     switch (error) {
       case "UNKNOWN_TOPIC_OR_PARTITION":
         // One of the two images is behind.

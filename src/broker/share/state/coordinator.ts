@@ -17,13 +17,17 @@ import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runti
 import { samples, type Meter } from "../../../platform/world/meter.js";
 import type { World } from "../../../platform/world/world.js";
 import type { SharePartitionKey } from "../persister.js";
+import { groupAsClient } from "../session-memory.js";
 import { decide, type StateRequest } from "./decide.js";
 import { ShareProgress } from "./progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
-import { PRUNE_LEAST_BYTES, StateShard } from "./state-shard.js";
+import { PRUNE_LEAST_BYTES, stateBytes, StateShard } from "./state-shard.js";
 
 /** Below the default max.message.bytes of a topic, with room for a header. */
 const BATCH_MAX_BYTES = 1_000_000;
+/** Each partition of the topic may hold some dozen share partitions under any limit. */
+const QUOTA_MIN_BYTES = 64 * 1024;
+export const NO_MEMORY = "The share coordinator has no memory for more share partitions: delete unused share groups.";
 const NOT_IN_USE = "No share group has been used since this cluster was upgraded.";
 const MESSAGES: { readonly [error in ErrorName]?: string } = {
   NOT_COORDINATOR: "This broker does not coordinate the share partition.",
@@ -51,7 +55,7 @@ export interface ShareCoordinatorParts {
 
 export class ShareCoordinator {
   readonly commitTimeoutMs: number;
-  readonly progress = new ShareProgress();
+  readonly progress: ShareProgress;
   readonly #world: World;
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<StateShard>;
@@ -62,13 +66,16 @@ export class ShareCoordinator {
   constructor(world: World, { replicas, coordination, settings }: ShareCoordinatorParts) {
     const segmentBytes = settings.number("share.coordinator.state.topic.segment.bytes");
     this.#world = world;
+    this.progress = new ShareProgress(world.memoryBudget.shares["group-progress"]);
     this.#coordination = coordination;
     this.#updatesPerSnapshot = settings.number("share.coordinator.snapshot.update.records.per.snapshot");
     this.commitTimeoutMs = settings.number("share.coordinator.write.timeout.ms");
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: SHARE_STATE_TOPIC,
       spansEpochs: true,
-      shard: () => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes)),
+      share: "share-state",
+      quotaMinBytes: QUOTA_MIN_BYTES,
+      shard: (memory) => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes), memory),
       loadBytes: settings.number("share.coordinator.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,
       commitTimeoutMs: this.commitTimeoutMs,
@@ -131,12 +138,24 @@ export class ShareCoordinator {
       if (error !== null) return refusal(error);
       return decision.do === "reply" ? served(state) : refusal(decision.error, decision.message);
     }
+    if (state === null && !shard.memory.admit("new", stateBytes(key, null), groupAsClient(key.groupId)))
+      return refusal("COORDINATOR_NOT_AVAILABLE", NO_MEMORY);
     const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
     if (error === null && request.kind === "write") this.#writes++;
     if (error === null) this.progress.note(key.groupId, state, decision.next, this.#world.clock.wallMs());
     if (error === null) return served(decision.next);
     const message = `${SHARE_STATE_TOPIC}-${context.partition} has not committed the record: ${error}.`;
     return refusal(CLIENT_ERRORS[error] ?? "COORDINATOR_NOT_AVAILABLE", message);
+  }
+
+  /** The states in the loaded partitions, including what is not committed yet. It may be iterated across awaits. */
+  *states() {
+    for (const { loaded, shard } of this.#runtime.contexts())
+      for (const { key, state } of loaded ? shard.entries() : []) {
+        const { groupId, topicId, partition } = key;
+        const { stateEpoch, startOffset, stateBatches, givenUp } = state;
+        yield { groupId, topicId, partition, stateEpoch, startOffset, stateBatches, givenUp, loadedMs: shard.loadedMs };
+      }
   }
 
   /** Plain data, by partition led here. The states include what is not committed yet. */

@@ -1,13 +1,17 @@
 /** How many records each share group has finished over the last hour, in the partitions whose state is stored here. */
+import type { MemoryShare } from "../../../platform/world/memory.js";
 import { History } from "../../../platform/base/history.js";
 import { DELIVERY_STATE, type ShareState } from "../persister.js";
 
-/** With one more, all counts begin anew. */
-const GROUPS_MAX = 10_000;
+/** Beyond this many groups, all counts restart when the share is full. */
+const GROUPS_MIN = 100;
+const GROUP_BYTES = 2_500;
 
 export class ShareProgress {
   readonly #groups = new Map<string, { readonly sinceMs: number; readonly moved: History }>();
   #clearedMs = 0;
+
+  constructor(private readonly share: MemoryShare) {}
 
   /** @param before null: it had no state */
   note(groupId: string, before: ShareState | null, after: ShareState | null, wallMs: number): void {
@@ -15,10 +19,12 @@ export class ShareProgress {
     const hadBegun = before !== null && before.startOffset >= 0;
     let group = this.#groups.get(groupId);
     if (group === undefined) {
-      if (this.#groups.size >= GROUPS_MAX) {
+      if (this.#groups.size >= GROUPS_MIN && this.share.freeBytes < GROUP_BYTES) {
+        this.share.add(-this.#groups.size * GROUP_BYTES);
         this.#groups.clear();
         this.#clearedMs = wallMs;
       }
+      this.share.add(GROUP_BYTES);
       this.#groups.set(groupId, (group = { sinceMs: hadBegun ? this.#clearedMs : wallMs, moved: new History(1) }));
     }
     if (hadBegun) group.moved.add(wallMs, 0, doneUpTo(after) - doneUpTo(before));

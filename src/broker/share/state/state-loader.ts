@@ -44,19 +44,22 @@ export class StateLoader {
 
   /** Once. @returns the states, and why the keys of others could not be decoded */
   finish(): { readonly entries: readonly FoundState[]; readonly faults: readonly string[] } {
-    const entries: FoundState[] = [];
     const faults: string[] = [];
+    return { entries: [...this.drain(faults)], faults };
+  }
+
+  /** The same, one state at a time. */
+  *drain(faults: string[]): Iterable<FoundState> {
     for (const history of this.#histories.values()) {
       try {
         const { key, snapshot } = history;
-        entries.push({ key: decodeStateKey(key), bytes: key.length + snapshot.length, decode: () => stateOf(history) });
+        yield { key: decodeStateKey(key), bytes: key.length + snapshot.length, decode: () => stateOf(history) };
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
         faults.push(error.message);
       }
     }
     this.#histories.clear();
-    return { entries, faults };
   }
 }
 

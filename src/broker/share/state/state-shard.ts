@@ -8,6 +8,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
+import { ShardMemory, stringBytes } from "../../shards/memory.js";
 import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorShard, PrunedLog, StoredRecord } from "../../shards/shard.js";
 import type { World } from "../../../platform/world/world.js";
@@ -22,8 +23,19 @@ export const PRUNE_LEAST_BYTES = 16 * 1024;
 /** A larger state is pruned once the log has this many times its size, so that snapshots are at most a third of what is written. */
 const PRUNE_AT_FACTOR = 3;
 
+const ENTRY_BYTES = 480;
+const BATCH_BYTES = 80;
+/** Decoding or encoding a state without batches, in steps of a slice. */
+const STATE_STEPS = 10;
+
+/** The heap that a share partition takes. Its group id is in its key and in its name. */
+export function stateBytes({ groupId }: SharePartitionKey, state: StoredState | null): number {
+  return ENTRY_BYTES + 2 * stringBytes(groupId) + (state?.stateBatches.length ?? 0) * BATCH_BYTES;
+}
+
 interface StateEntry extends Omit<FoundState, "decode"> {
-  state: StoredState;
+  /** Null until it is first needed after loading. */
+  state: StoredState | null;
 }
 
 export class StateShard implements CoordinatorShard {
@@ -46,6 +58,7 @@ export class StateShard implements CoordinatorShard {
     readonly world: World,
     readonly metadata: { readonly image: Pick<MetadataImage, "topicById"> },
     readonly pruneLeastBytes = PRUNE_LEAST_BYTES,
+    readonly memory = new ShardMemory(),
   ) {}
 
   get log(): PrunedLog {
@@ -60,9 +73,12 @@ export class StateShard implements CoordinatorShard {
     return this.#entries.get(name)?.state ?? null;
   }
 
-  entries(): Iterable<{ readonly key: SharePartitionKey; readonly state: StoredState }> {
-    this.#decodeAll();
-    return this.#entries.values();
+  /** A live view, which may be iterated across awaits. */
+  *entries(): Iterable<{ readonly key: SharePartitionKey; readonly state: StoredState }> {
+    for (const [name, entry] of this.#entries) {
+      this.#decode(name);
+      if (entry.state !== null) yield { key: entry.key, state: entry.state };
+    }
   }
 
   /** @param change decided on what `state` returned in this turn. @param reply null once it is committed */
@@ -91,9 +107,12 @@ export class StateShard implements CoordinatorShard {
 
   /** What is refused now is dropped with the next pruning, or after the next load. */
   dropDeletedTopics(): void {
-    for (const [name, { key }] of [...this.#entries, ...this.#undecoded])
-      if (!hasPartition(this.metadata.image, key) && this.state(name) !== null)
+    const task = "dropping the share state of deleted topics";
+    const dropped = this.#forEach(task, (name, key) => {
+      if (!hasPartition(this.metadata.image, key))
         this.change(name, key, { do: "delete", next: null }, () => undefined);
+    });
+    this.world.own(dropped, task);
   }
 
   replay(record: StoredRecord): void {
@@ -105,13 +124,21 @@ export class StateShard implements CoordinatorShard {
     // No transaction writes here.
   }
 
-  onLoaded(log: PrunedLog): void {
-    const { entries, faults } = this.#loader.finish();
-    for (const entry of entries) {
-      this.#undecoded.set(keyText(entry.key), entry);
-      this.#snapshotBytes += entry.bytes;
+  *prepare(): Iterable<number> {
+    const faults: string[] = [];
+    for (const found of this.#loader.drain(faults)) {
+      const { key, bytes } = found;
+      const name = keyText(key);
+      this.#undecoded.set(name, found);
+      this.#entries.set(name, { key, bytes, state: null });
+      this.memory.add(stateBytes(key, null));
+      this.#snapshotBytes += bytes;
+      yield STATE_STEPS;
     }
     this.#logFaults(faults);
+  }
+
+  onLoaded(log: PrunedLog): void {
     this.#log = log;
     this.loadedMs = this.world.clock.nowMs();
     this.dropDeletedTopics();
@@ -126,16 +153,27 @@ export class StateShard implements CoordinatorShard {
     if (found === undefined) return;
     this.#undecoded.delete(name);
     try {
-      this.#entries.set(name, { key: found.key, bytes: found.bytes, state: found.decode() });
+      const entry = this.#entries.get(name) as StateEntry;
+      entry.state = found.decode();
+      this.memory.add(entry.state.stateBatches.length * BATCH_BYTES);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
+      this.#entries.delete(name);
+      this.memory.add(-stateBytes(found.key, null));
       this.#snapshotBytes -= found.bytes;
       this.#logFaults([error.message]);
     }
   }
 
-  #decodeAll(): void {
-    for (const name of this.#undecoded.keys()) this.#decode(name);
+  /** Visits the current state of every share partition in slices, for as long as this broker leads. */
+  async #forEach(task: string, visit: (name: string, key: SharePartitionKey, state: StoredState) => void) {
+    const slice = this.world.slices.task(task);
+    for (const [name, { key }] of this.#entries) {
+      if (!this.log.leading) return;
+      const state = this.state(name);
+      if (state !== null) visit(name, key, state);
+      if (slice.isOver(STATE_STEPS + (state?.stateBatches.length ?? 0))) await slice.next();
+    }
   }
 
   #logFaults(faults: readonly string[]): void {
@@ -148,6 +186,8 @@ export class StateShard implements CoordinatorShard {
 
   #apply(name: string, key: SharePartitionKey, change: Change, bytes: number): void {
     const before = this.#entries.get(name);
+    if (before !== undefined) this.memory.add(-stateBytes(key, before.state));
+    if (change.next !== null) this.memory.add(stateBytes(key, change.next));
     this.#logBytes += bytes;
     if (change.do === "update") {
       assert(before !== undefined, "an update follows a snapshot");
@@ -170,15 +210,16 @@ export class StateShard implements CoordinatorShard {
   async #prune(): Promise<void> {
     const { log } = this;
     log.flush();
-    this.#decodeAll();
     const { end } = log;
     const redundantBytes = this.#logBytes;
-    const written = [...this.#entries].map(([name, { key, state }]) => {
+    const written: Promise<ErrorName | null>[] = [];
+    await this.#forEach("pruning share state", (name, key, state) => {
       const change: Change = hasPartition(this.metadata.image, key)
         ? { do: "snapshot", next: snapshotOf(state) }
         : { do: "delete", next: null };
-      return new Promise<ErrorName | null>((resolve) => this.change(name, key, change, resolve));
+      written.push(new Promise((resolve) => this.change(name, key, change, resolve)));
     });
+    if (!log.leading) return;
     const errors = await Promise.all(written);
     if (errors.every((error) => error === null) && (await log.allCommitted())) {
       await log.raiseStart(end);
