@@ -1,7 +1,7 @@
 /** Signs that another program writes the registry's topic. Two writers would give one id to two schemas. */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
-import { readRecords } from "../../protocol/records/record.js";
+import { eachRecord } from "../../protocol/records/record.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { SCHEMAS_TOPIC } from "./registry.js";
 
@@ -47,7 +47,7 @@ export class OtherWriters {
   noteStored(batch: Uint8Array, { maxTimestamp }: BatchHeader): void {
     const ageMs = this.clock.wallMs() - maxTimestamp;
     if (Math.abs(ageMs) >= QUIET_MS) return;
-    const [first] = readRecords(batch);
+    const [first] = eachRecord(batch);
     if (first === undefined || first.headers.some(({ key }) => key === OWN_HEADER.key)) return;
     this.#quietFromMs = Math.max(this.#quietFromMs, this.clock.nowMs() + QUIET_MS - Math.max(0, ageMs));
   }

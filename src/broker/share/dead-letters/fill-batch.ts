@@ -1,7 +1,8 @@
 /** Reads dead records from their partition, and makes their letters. */
+import type { Slice } from "../../../platform/world/slices.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
 import { CodecError } from "../../../protocol/records/codecs.js";
-import { readRecords, RecordFault, type RecordView } from "../../../protocol/records/record.js";
+import { eachRecord, RecordFault, type RecordView } from "../../../protocol/records/record.js";
 import type { ReplicaManager } from "../../replication/replica-manager.js";
 import type { FetchOptions } from "../../replication/replicas.js";
 import type { SharePartitionKey } from "../persister.js";
@@ -10,6 +11,8 @@ import type { LetterBatch, Source } from "./letter.js";
 
 /** Of one read; the first batch is read whole. */
 const READ_BYTES = 128 * 1024;
+/** A compressed batch can have millions of records. Only those this close to the wanted one are kept. */
+const NEARBY_RECORDS = 2_000;
 const AT_ONCE: FetchOptions = {
   maxWaitMs: 0,
   minBytes: 0,
@@ -32,7 +35,7 @@ interface Window {
   readonly from: number;
   readonly end: number;
   /** Null for an offset without a record: a marker, or a gap that compaction has left. */
-  at(offset: number): Source | null;
+  at(offset: number, slice?: Slice): Promise<Source | null>;
 }
 
 /** Adds letters until the batch is full. Ranges that are close to each other share a read. @returns why the partition cannot be read, if so */
@@ -41,6 +44,7 @@ export async function fillBatch(
   key: SharePartitionKey,
   ranges: readonly DeadRecords[],
   batch: LetterBatch,
+  slice?: Slice,
 ): Promise<Progress | string> {
   let window: Window | null = null;
   for (const [index, dead] of ranges.entries())
@@ -50,7 +54,7 @@ export async function fillBatch(
         if (typeof read === "string") return read;
         window = read;
       }
-      const source = window.at(offset);
+      const source = await window.at(offset, slice);
       if (source !== null && !batch.add(offset, dead, source)) return { index, offset };
     }
   return { index: ranges.length, offset: 0 };
@@ -59,7 +63,7 @@ export async function fillBatch(
 async function readWindow(replicas: SourceReplicas, key: SharePartitionKey, from: number): Promise<Window | string> {
   const { topicId, partition } = key;
   const start = replicas.replica(topicId, partition)?.log.start ?? 0;
-  if (from < start) return { from, end: start, at: (): Source => "deleted" };
+  if (from < start) return { from, end: start, at: () => Promise.resolve<Source>("deleted") };
   const item = {
     ref: { topicId, partition },
     fetchOffset: BigInt(from),
@@ -85,11 +89,13 @@ async function readWindow(replicas: SourceReplicas, key: SharePartitionKey, from
 function lookUpIn(batches: readonly Uint8Array[]): Window["at"] {
   const headed = batches.map((bytes) => ({ bytes, header: readBatchHeader(bytes) }));
   let open: { readonly first: number; readonly last: number; readonly records: Records } | null = null;
-  return (offset) => {
+  return async (offset, slice) => {
     if (open === null || offset < open.first || offset > open.last) {
       const found = headed.find(({ header }) => header.baseOffset <= offset && offset <= header.lastOffset);
       if (found === undefined || found.header.control) return null;
-      open = { first: found.header.baseOffset, last: found.header.lastOffset, records: recordsOf(found.bytes) };
+      const first = Math.max(found.header.baseOffset, offset - NEARBY_RECORDS);
+      const last = Math.min(found.header.lastOffset, offset + NEARBY_RECORDS);
+      open = { first, last, records: await recordsOf(found.bytes, first, last, slice) };
     }
     return open.records === "unreadable" ? open.records : (open.records.get(offset) ?? null);
   };
@@ -97,9 +103,15 @@ function lookUpIn(batches: readonly Uint8Array[]): Window["at"] {
 
 type Records = ReadonlyMap<number, RecordView> | "unreadable";
 
-function recordsOf(batch: Uint8Array): Records {
+async function recordsOf(batch: Uint8Array, first: number, last: number, slice?: Slice): Promise<Records> {
   try {
-    return new Map(readRecords(batch).map((record) => [record.offset, record]));
+    const records = new Map<number, RecordView>();
+    for (const record of eachRecord(batch)) {
+      if (record.offset > last) break;
+      if (record.offset >= first) records.set(record.offset, record);
+      if (slice?.isOver() === true) await slice.next();
+    }
+    return records;
   } catch (error) {
     if (error instanceof RecordFault || error instanceof CodecError) return "unreadable";
     throw error;

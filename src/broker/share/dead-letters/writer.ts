@@ -145,7 +145,13 @@ export class DeadLetterWriter implements DeadLetters {
       wallMs: this.world.clock.wallMs(),
     };
     const batch = new LetterBatch({ groupId, topic, partition }, rules);
-    const progress = await fillBatch(replicas, lane.key, lane.queue.ranges, batch);
+    const progress = await fillBatch(
+      replicas,
+      lane.key,
+      lane.queue.ranges,
+      batch,
+      this.world.slices.task("dead letters"),
+    );
     if (typeof progress === "string") return progress;
     if (batch.count > 0) {
       const { error, message } = await producer.produce(to, batch.build());

@@ -17,7 +17,7 @@ export const WORDS: SchemaFormat<readonly string[]> = {
     if (text === "deep") return WORDS.parse({ text, imports }, how);
     const fields = text.trim().split(/\s+/);
     for (const field of fields) {
-      if (!(how === "strict" ? /^@?[a-z0-9]+\??$/ : /^@?\w+\??$/).test(field))
+      if (!(how === "strict" ? /^@?[a-z0-9\u20ac]+\??$/ : /^@?\w+\??$/).test(field))
         throw new SchemaError(`bad field ${field}`);
       if (field.startsWith("@") && !imports.some(({ name }) => name === field.slice(1)))
         throw new SchemaError(`no import ${field}`);
