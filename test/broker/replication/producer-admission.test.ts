@@ -117,6 +117,15 @@ test("a replica that copies the producers of many expiration periods keeps the l
   expect(memory(2).share.peakBytes).toBeLessThan(LIMIT_BYTES);
 });
 
+test("a new producer frees expired state without waiting for the retention check", async () => {
+  await start([1]);
+  cluster.settings.set("log.retention.check.interval.ms", 100 * EXPIRATION_MS);
+  await leak();
+  await sleep(EXPIRATION_MS + 1_000);
+  await send(1);
+  expect(memory().entries).toBe(1);
+});
+
 test("expiry and the deletion of a topic return all memory", async () => {
   const topicIds = await start([1]);
   const count = await leak();

@@ -74,11 +74,11 @@ export class ProducerAdmission {
     const { producers } = replica.log.parts.state;
     const nowMs = this.world.clock.nowMs();
     const pressure = this.#pressure(replica);
+    if (pressure.fill >= OPEN_FILL && nowMs >= this.#nextExpiryMs) this.world.own(this.#expire(), "producer expiry");
     const isExisting = this.#memory.has(producerKey(header.producerId));
     if (producers.size >= PARTITION_ENTRIES_MIN && !this.#fits(replica, pressure.fill, client, isExisting)) {
       this.#rejectedMs = nowMs;
       this.#memory.share.noteRejection(client);
-      if (nowMs >= this.#nextExpiryMs) this.world.own(this.#expire(), "producer expiry");
       return `${pressure.reason}: ${ADVICE}`;
     }
     // RefusedSequences may have forgotten an earlier batch of this producer. After one more rejection the client

@@ -8,7 +8,7 @@ import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
 
 /** A response lists this many producers. Beyond that, a partition lists only those with an open transaction. */
-export const LISTED_MAX = 20_000;
+const LISTED_MAX = 10_000;
 const INCOMPLETE = `the response has reached ${LISTED_MAX} producers: some without an open transaction may be omitted`;
 
 export const describeProducers = handler("DescribeProducers", ({ replicas }, { topics }, context) => {
