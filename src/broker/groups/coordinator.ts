@@ -15,6 +15,7 @@
  * An outcome is an error, or one for each item in the order of the request. The bytes of a request are only borrowed: what is kept is copied.
  */
 import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
+import { Semaphore } from "../../platform/base/semaphore.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { TransactionalProducer } from "../replication/transaction-verifier.js";
@@ -84,6 +85,8 @@ export interface GroupParts extends ShareParts {
 export class GroupCoordinator {
   readonly share: ShareGroupService;
   readonly streams: StreamsGroupService;
+  /** Limits the responses about many groups that are being built: sliced requests would all hold theirs at once. */
+  readonly listings = new Semaphore(2);
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
   readonly #offsetsTopic: InternalTopicCreation;

@@ -19,6 +19,9 @@ export interface Accounted {
 }
 
 export class GroupMemory {
+  /** Groups that are being deleted in several steps. They take no members or offsets meanwhile. */
+  readonly deleting = new Set<Accounted>();
+
   constructor(readonly shard: ShardMemory) {}
 
   /** Call after any change of the group. It takes constant time. */
@@ -34,12 +37,13 @@ export class GroupMemory {
   }
 
   /**
-   * Decides whether the group may grow by `bytes`. A request that needs no memory is always admitted.
+   * Decides whether the group may grow by `bytes`.
    * @param mayUseReserve false for growth that no running consumer depends on
    */
   admit(entry: Accounted, bytes: number, sender: MemoryClient | null = null, mayUseReserve = true): boolean {
     const { group, heldBytes, grantedBytes } = entry;
     const isNew = grantedBytes === 0;
+    if (this.deleting.has(entry)) return false;
     if (bytes <= 0) return true;
     const needed = bytes + (heldBytes === 0 ? ENTRY_BYTES + groupBytes(group) + stringBytes(group.id) : 0);
     const ceilingBytes = grantedBytes + Math.min(Math.max(grantedBytes, UPKEEP_BYTES.min), UPKEEP_BYTES.max);

@@ -230,13 +230,23 @@ export class GroupCoordinatorShard implements CoordinatorShard {
 
   // ---- groups
 
+  /** A large group is deleted one batch at a time, each after the previous one is committed. */
   delete(groupId: string, reply: (error: ErrorName) => void): void {
     const entry = this.store.flushed(groupId);
     if (entry === null) return reply("GROUP_ID_NOT_FOUND");
     if (!isEmpty(entry.group)) return reply("NON_EMPTY_GROUP");
-    this.store.writeTombstones(entry, [...eachKnown(entry.book)], true, (refusal) =>
-      reply(refusal === null ? "NONE" : groupError(refusal)),
-    );
+    const max = tombstonesMax(groupId);
+    const gone: TopicPartition[] = [];
+    for (const known of eachKnown(entry.book)) if (gone.push(known) === max) break;
+    const isLast = gone.length < max;
+    const { deleting } = this.store.memory;
+    if (!isLast) deleting.add(entry);
+    this.store.writeTombstones(entry, gone, isLast, (refusal) => {
+      deleting.delete(entry);
+      if (refusal !== null) reply(groupError(refusal));
+      else if (isLast || this.store.flushed(groupId) !== entry) reply("NONE");
+      else this.delete(groupId, reply);
+    });
   }
 
   /** Deletes the expired offsets of a group, then the group if nothing is left. Yields the number of steps taken. */

@@ -4,7 +4,7 @@ import { ALLOW_ALL } from "../../../src/broker/server/authorizer.js";
 import { SLICE_STEPS } from "../../../src/platform/world/slices.js";
 import { turnCounter } from "../shards/turn-counter.js";
 import { fetchOffset } from "./consumer.js";
-import { commit, finished, range, shareOf, started } from "./crowd.js";
+import { commit, deleteGroups, finished, join, range, shareOf, started } from "./crowd.js";
 import { Producer, TransactionsOf } from "./producer.js";
 import { context, type GroupSim } from "./sim.js";
 
@@ -72,4 +72,19 @@ test("requests for all groups are served in slices", async () => {
     expect(visited.total).toBe(ids.length);
     expect(visited.peak).toBeLessThanOrEqual(perTurn);
   }
+});
+
+test("a large group is deleted batch by batch, and no member joins it halfway", async () => {
+  const { sim } = await crowded(1, 7_000);
+  const { end } = sim.partition;
+  sim.partition.auto = false;
+  const deleting = sim.api.deleteGroups({ groupsNames: ["0"] }, context(2));
+  await sim.clock.settle();
+  expect(sim.partition.end - end).toBeLessThanOrEqual(2_000);
+  expect(await join(sim, "classic", "0", "a0")).toBe("COORDINATOR_LOAD_IN_PROGRESS");
+  sim.partition.auto = true;
+  sim.partition.commit();
+  expect((await finished(sim, deleting)).results).toEqual([{ groupId: "0", errorCode: 0 }]);
+  await sim.failover();
+  expect(await deleteGroups(sim, ["0"])).toEqual(["GROUP_ID_NOT_FOUND"]);
 });

@@ -22,9 +22,21 @@ export interface GroupReads<Item, Result> {
 export async function eachGroup<Item, Result>(
   { groups }: Pick<BrokerServices, "groups">,
   items: readonly Item[],
+  reads: GroupReads<Item, Result>,
+): Promise<Result[]> {
+  if (items.length <= 1) return await Promise.all(items.map((item) => reads.serve(item, true)));
+  const isLarge =
+    items.length > WINDOW.groups ||
+    items.reduce((bytes, item) => bytes + groups.heldBytes(reads.idOf(item)), 0) > WINDOW.bytes;
+  const serveAll = () => inSlices(groups, items, reads);
+  return await (isLarge ? groups.listings.run(serveAll) : serveAll());
+}
+
+async function inSlices<Item, Result>(
+  groups: BrokerServices["groups"],
+  items: readonly Item[],
   { idOf, serve, listsOffsets }: GroupReads<Item, Result>,
 ): Promise<Result[]> {
-  if (items.length <= 1) return await Promise.all(items.map((item) => serve(item, true)));
   const { slices, memoryBudget } = groups.world;
   const slice = slices.task("requests for many groups");
   const seen = new Set<string>();
