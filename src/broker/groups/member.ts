@@ -39,11 +39,14 @@ export function refuse(error: ErrorName, message: string): Refusal {
 
 export const NO_GROUP_ID = refuse("INVALID_GROUP_ID", "A group id cannot be empty.");
 
-/** Clients retry this error after a backoff, without looking for another coordinator. */
+/** Clients retry this error without looking for another coordinator. */
 export const NO_MEMORY = refuse(
   "COORDINATOR_LOAD_IN_PROGRESS",
   "The coordinator has reached its memory limit for groups. Delete unused groups, or give the brokers more memory.",
 );
+
+/** Delay of a heartbeat that is rejected with NO_MEMORY. While it joins, the Java consumer retries without a backoff. */
+export const NO_MEMORY_DELAY_MS = 500;
 
 /** Messages for a client that has to look for the coordinator, or wait for it. */
 export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";

@@ -1,4 +1,6 @@
 /** Creates many groups, of any kind. */
+import { expect } from "vitest";
+import { NO_MEMORY_DELAY_MS } from "../../../src/broker/groups/member.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { Consumer } from "./consumer.js";
 import { Member } from "./share/member.js";
@@ -27,6 +29,15 @@ export async function commit(sim: GroupSim, groupId: string, indexes = range(50)
   return named(topics?.[0]?.partitions?.[0] ?? {});
 }
 
+/** A rejected heartbeat is delayed, and no other is. */
+async function beat(sim: GroupSim, response: Promise<Parameters<typeof named>[0]>): Promise<ErrorName> {
+  const isDelayed = (await sim.now(response)) === "waits";
+  if (isDelayed) await sim.clock.advance(NO_MEMORY_DELAY_MS);
+  const error = named(await response);
+  expect(isDelayed).toBe(error !== "NONE");
+  return error;
+}
+
 /** A member joins, and gets an assignment if it is alone. */
 export async function join(
   sim: StreamsSim,
@@ -34,11 +45,11 @@ export async function join(
   groupId: string,
   memberId: string,
 ): Promise<ErrorName | "waits"> {
-  if (kind === "share") return await new Member(sim, memberId).beat({ groupId });
-  if (kind === "streams") return await new Thread(sim, memberId).beat({ groupId });
+  if (kind === "share") return await beat(sim, new Member(sim, memberId).send({ groupId }));
+  if (kind === "streams") return await beat(sim, sim.heartbeat({ ...new Thread(sim, memberId).request, groupId }, 1));
   if (kind === "consumer") {
     const request = { groupId, memberId, rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["t"], topicPartitions: [] };
-    return named(await sim.answered(sim.api.consumerGroupHeartbeat(request, context(1))));
+    return await beat(sim, sim.api.consumerGroupHeartbeat(request, context(1)));
   }
   const consumer = new Consumer(sim, { group: groupId, sessionTimeoutMs: 45_000 });
   const joining = consumer.join();

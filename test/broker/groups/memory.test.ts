@@ -169,5 +169,5 @@ test("OffsetFetch defers the groups that do not fit into one response", async ()
   await sim.now(commit(sim, "g", range(50), "x".repeat(4_000)));
   const request = { groups: range(100).map(() => ({ groupId: "g", topics: null })) };
   const { groups = [] } = await finished(sim, sim.api.offsetFetch(request, context(8)));
-  expect(groups.map(named)).toEqual(range(100).map((i) => (i < 20 ? "NONE" : FULL)));
+  expect(groups.map(named)).toEqual(range(100).map((i) => (i < 79 ? "NONE" : FULL)));
 });

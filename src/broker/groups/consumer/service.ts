@@ -1,7 +1,7 @@
 /** ConsumerGroupHeartbeat as the coordinator serves it: regular expressions are resolved first, which takes time; then the group's shard decides. */
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NOT_HERE, NO_LONGER_HERE, refuse } from "../member.js";
+import { NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, NO_LONGER_HERE, refuse } from "../member.js";
 import type { Heartbeat, HeartbeatResponse } from "./heartbeat.js";
 import { resolvePatterns, whyInvalid } from "./patterns/resolve.js";
 
@@ -31,6 +31,7 @@ export async function serveHeartbeat(
     patternFault: isInvalid ? whyInvalid(request.pattern) : null,
   };
   const response = await new Promise<HeartbeatResponse>((resolve) => consumer.heartbeat(groupId, heartbeat, resolve));
+  if (response === NO_MEMORY) await world.clock.sleep(NO_MEMORY_DELAY_MS);
   const error = await runtime.confirmLeadership(context);
   return error === null ? response : refuse(error, NO_LONGER_HERE);
 }

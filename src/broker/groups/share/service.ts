@@ -6,7 +6,15 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { Persister } from "../../share/persister.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NOT_HERE, refuse, type Charged, type Refusal } from "../member.js";
+import {
+  NO_LONGER_HERE,
+  NO_MEMORY,
+  NO_MEMORY_DELAY_MS,
+  NOT_HERE,
+  refuse,
+  type Charged,
+  type Refusal,
+} from "../member.js";
 import type { TopicPartitions } from "../read-offsets.js";
 import type { ShareGroupDescription } from "./describe.js";
 import { JOINS, type ShareHeartbeat, type ShareHeartbeatResponse } from "./heartbeat.js";
@@ -48,6 +56,7 @@ export class ShareGroupService {
       context.shard.share.heartbeat(groupId, request, resolve),
     );
     if (response.ok && response.lacksState) this.#lifecycle.beginInitialization(groupId, request);
+    if (response === NO_MEMORY) await this.#runtime.world.clock.sleep(NO_MEMORY_DELAY_MS);
     // A refusal is a read: it may rest on a record that is not committed yet.
     const error = await (response.ok ? this.#runtime.confirmLeadership(context) : this.#runtime.confirm(context));
     return error === null ? response : refuse(error, NO_LONGER_HERE);

@@ -4,7 +4,7 @@ import { NeededFeatures } from "../../../controller/coordination/needed-features
 import type { CoordinatorRuntime, Outcome } from "../../shards/runtime.js";
 import type { World } from "../../../platform/world/world.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
-import { NO_LONGER_HERE, NOT_HERE, refuse } from "../member.js";
+import { NO_LONGER_HERE, NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, refuse } from "../member.js";
 import type { StreamsGroupDescription } from "./describe.js";
 import type { Heartbeat } from "./heartbeat.js";
 import { InternalTopics } from "./internal-topics.js";
@@ -28,6 +28,7 @@ export class StreamsGroupService {
     if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
     const { streams } = found.context.shard;
     const response = await new Promise<HeartbeatResponse>((resolve) => streams.heartbeat(groupId, request, resolve));
+    if (response === NO_MEMORY) await this.#runtime.world.clock.sleep(NO_MEMORY_DELAY_MS);
     const error = await this.#runtime.confirmLeadership(found.context);
     return error === null ? response : refuse(error, NO_LONGER_HERE);
   }

@@ -2,16 +2,31 @@
 import { noSums, type Span } from "../../../platform/base/history.js";
 import type { Progress } from "../../groups/progress.js";
 import { openGivenUp } from "../../../protocol/wire/internal/given-up.js";
+import { LongList } from "../../../protocol/wire/long-list.js";
+import { DescribeActivityResponse } from "../../../protocol/wire/internal/describe-activity.js";
 import { doneUpTo } from "../../share/state/progress.js";
+import type { Input } from "../../../protocol/wire/schema.js";
 import type { Walk } from "./walk.js";
+
+type DescribedGroup = NonNullable<Input<typeof DescribeActivityResponse>["groups"]>[number];
 
 const INT32_MAX = 0x7fffffff;
 
 /** @param name null: all */
 export async function describeGroups(walk: Walk, name: string | null, span: Span) {
+  const describe = () => encodeGroups(walk, name, span);
+  return await (name === null ? walk.services.groups.listings.run(describe) : describe());
+}
+
+async function encodeGroups(walk: Walk, name: string | null, span: Span) {
   const { coordination, groups } = walk.services;
   if (!coordination.leased) return []; // another broker may coordinate them by now
-  const described = [];
+  const described = new LongList<DescribedGroup>(DescribeActivityResponse, "groups", walk.context.version);
+  const add = (group: DescribedGroup) =>
+    described.push(
+      group,
+      group.topics?.reduce((sum, { offsets = [] }) => sum + offsets.length, 1),
+    );
   for (const group of name === null ? groups.summaries() : [groups.summary(name)]) {
     if (walk.visit()) await walk.pause();
     if (group === null || !walk.context.could("describe", "group", group.id)) continue;
@@ -23,16 +38,13 @@ export async function describeGroups(walk: Walk, name: string | null, span: Span
     const topics = offsets.shown(walk);
     const hasProgress = name !== null && topics.length === offsets.topics.size; // it would tell of hidden topics
     const { id, kind: type, state, members } = group;
-    described.push({
-      name: id,
-      type,
-      state,
-      members,
-      topics,
-      ...(hasProgress && progressOf(group.progress, span, walk.nowMs)),
-    });
+    add({ name: id, type, state, members, topics, ...(hasProgress && progressOf(group.progress, span, walk.nowMs)) });
   }
-  return [...described, ...(await shareOffsets(walk, name, span))];
+  for (const group of await shareOffsets(walk, name, span)) {
+    add(group);
+    if (walk.visit(0)) await walk.pause();
+  }
+  return described.finish();
 }
 
 function progressOf({ sinceMs, moved }: Progress, span: Span, nowMs: number) {

@@ -13,7 +13,8 @@
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
-import type { OffsetFetchRequest, OffsetFetchResponse } from "../../../protocol/wire/messages/09-offset-fetch.js";
+import { LongList } from "../../../protocol/wire/long-list.js";
+import { OffsetFetchResponse, type OffsetFetchRequest } from "../../../protocol/wire/messages/09-offset-fetch.js";
 import type { Input } from "../../../protocol/wire/schema.js";
 import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
@@ -28,13 +29,20 @@ export const offsetFetch = handler("OffsetFetch", async (services, request, cont
   const { requireStable } = request;
   const fetch = (group: RequestedGroup) => fetchGroup(services, context, group, requireStable);
   if (context.version >= 8) {
-    const groups = await eachGroup(services, request.groups, {
+    if (request.groups.length === 1) return { body: { groups: await Promise.all(request.groups.map(fetch)) } };
+    const groups = new LongList<ResponseGroup>(OffsetFetchResponse, "groups", context.version);
+    await eachGroup(services, request.groups, {
       idOf: ({ groupId }) => groupId,
       listsOffsets: ({ topics }) => topics === null,
       serve: async (group, fits) =>
         fits ? await fetch(group) : { groupId: group.groupId, topics: [], errorCode: errorCode(ASK_AGAIN) },
+      take: (group) =>
+        groups.push(
+          group,
+          group.topics.reduce((sum, { partitions = [] }) => sum + partitions.length, 1),
+        ),
     });
-    return { body: { groups } };
+    return { body: { groups: groups.finish() } };
   }
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: NO_UUID })) ?? null;
   const group = await fetch({ groupId: request.groupId, topics, memberId: null, memberEpoch: -1 });

@@ -3,8 +3,8 @@ import type { BrokerServices } from "../services.js";
 
 /** Groups that wait for a commit at the same time. Their responses are built in one turn. */
 const WINDOW = { groups: 500, bytes: 512 * 1024 };
-/** A response takes about six times the memory of the offsets in it. */
-const STATE_FRACTION = 1 / 16;
+/** The state that one response may list, as a fraction of the share. */
+const STATE_FRACTION = 1 / 4;
 const STATE_MIN_BYTES = 4 * 1024 * 1024;
 const STEPS_PER_GROUP = 20;
 
@@ -17,6 +17,8 @@ export interface GroupReads<Item, Result> {
   readonly serve: (item: Item, fits: boolean) => Promise<Result>;
   /** Whether the response lists all offsets of the group. Otherwise only a repeated group counts towards the limit. */
   readonly listsOffsets?: (item: Item) => boolean;
+  /** Receives the results in order, which are then not returned. */
+  readonly take?: (result: Result) => void;
 }
 
 export async function eachGroup<Item, Result>(
@@ -24,7 +26,8 @@ export async function eachGroup<Item, Result>(
   items: readonly Item[],
   reads: GroupReads<Item, Result>,
 ): Promise<Result[]> {
-  if (items.length <= 1) return await Promise.all(items.map((item) => reads.serve(item, true)));
+  if (items.length <= 1 && reads.take === undefined)
+    return await Promise.all(items.map((item) => reads.serve(item, true)));
   const isLarge =
     items.length > WINDOW.groups ||
     items.reduce((bytes, item) => bytes + groups.heldBytes(reads.idOf(item)), 0) > WINDOW.bytes;
@@ -35,13 +38,13 @@ export async function eachGroup<Item, Result>(
 async function inSlices<Item, Result>(
   groups: BrokerServices["groups"],
   items: readonly Item[],
-  { idOf, serve, listsOffsets }: GroupReads<Item, Result>,
+  { idOf, serve, listsOffsets, take }: GroupReads<Item, Result>,
 ): Promise<Result[]> {
-  const { slices, memoryBudget } = groups.world;
-  const slice = slices.task("requests for many groups");
+  const slice = groups.world.slices.task("requests for many groups");
   const seen = new Set<string>();
   const results: Result[] = [];
-  let leftBytes = Math.max(STATE_MIN_BYTES, memoryBudget.shares.groups.limitBytes * STATE_FRACTION);
+  const add = take ?? ((result: Result) => void results.push(result));
+  let leftBytes = Math.max(STATE_MIN_BYTES, groups.world.memoryBudget.shares.groups.limitBytes * STATE_FRACTION);
   let window: Promise<Result>[] = [];
   let windowBytes = 0;
   for (const item of items) {
@@ -56,10 +59,11 @@ async function inSlices<Item, Result>(
     if (counts) leftBytes -= bytes;
     windowBytes += bytes;
     if (window.length < WINDOW.groups && windowBytes < WINDOW.bytes) continue;
-    results.push(...(await Promise.all(window)));
+    for (const result of await Promise.all(window)) add(result);
     [window, windowBytes] = [[], 0];
   }
-  return results.concat(await Promise.all(window));
+  for (const result of await Promise.all(window)) add(result);
+  return results;
 }
 
 export async function eachGroupId<Result>(
