@@ -49,6 +49,7 @@ export class BrokerListener {
     const where = {
       ...this.bind,
       ...(tls === null ? {} : { tls, onRefused: this.#logRefused }),
+      handshakesMaxBytes: this.world.memoryBudget.shares.connections.limitBytes / 4,
       welcomes: this.#mayConnect,
     };
     this.#listener = await this.world.network.listen(where, (connection) => this.#accept(connection));

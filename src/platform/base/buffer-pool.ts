@@ -52,7 +52,7 @@ export class BufferPool {
     const buffer = this.#out.get(view.buffer);
     assert(buffer !== undefined && view.byteOffset === 0, "a buffer comes back once, to the pool that lent it");
     this.#out.delete(view.buffer);
-    if (!this.#fits(buffer)) this.#evictFor(buffer);
+    if (this.#share !== null && !this.#fits(buffer)) this.#evictFor(buffer);
     if (!this.#fits(buffer)) return;
     this.#count(buffer.length);
     (this.#free[levelOf(buffer.length)] ??= []).push(buffer);
@@ -67,7 +67,7 @@ export class BufferPool {
     return this.#kept + length <= this.#keepMaxBytes && length <= (this.#share?.freeBytes ?? Infinity);
   }
 
-  /** Drops one buffer of another size, or a pool that is full of sizes which are no longer used would stay useless. */
+  /** Drops one buffer of another size. Otherwise sizes that are no longer used would occupy the share permanently. */
   #evictFor({ length }: Buffer): void {
     if (length > this.#keepMaxBytes) return;
     const others = this.#free.findLast((list: Buffer[] | undefined) => (list?.[0]?.length ?? length) !== length);

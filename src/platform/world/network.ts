@@ -8,6 +8,8 @@ export interface Remote {
 
 export interface ListenOptions extends Remote {
   readonly tls?: TlsServerOptions;
+  /** Limits the memory of the connections that wait for their TLS handshake. */
+  readonly handshakesMaxBytes?: number;
   readonly welcomes?: (remote: Remote) => boolean;
   readonly onRefused?: (remote: Remote, fault: NetworkFault, sent: Uint8Array | null) => void;
 }

@@ -120,6 +120,21 @@ describe("handshakes", () => {
     for (const one of told) expect(one).toContain("too many pending TLS handshakes from its address");
   });
 
+  test("pending handshakes are limited by their memory, which is released when they end", async () => {
+    const handshakes = new TlsHandshakes({ ...HANDSHAKE_LIMITS, timeoutMs: 500 });
+    const isCrowded = async () => {
+      const socket = new PassThrough();
+      open.push(socket);
+      socket.write(Buffer.from([0x16, 3, 1, 2, 0, 1]));
+      const fault = await handshakes
+        .accept(socket as unknown as net.Socket, serving, { maxBytes: 10_000 })
+        .catch(String);
+      return typeof fault === "string" && fault.includes("too many pending");
+    };
+    expect(await Promise.all([isCrowded(), isCrowded(), isCrowded()])).toEqual([false, false, true]);
+    expect(await isCrowded()).toBe(false);
+  });
+
   test("a peer that leaves without a word is no failure to tell", async () => {
     const { plain, outcomes } = await listen({});
     (await plain()).end();

@@ -101,7 +101,7 @@ export class ConnectionMemory implements AccountOwner {
     if (this.responses.stalledMs(nowMs) > STALLED_MS)
       return this.evict(`the client has not read its responses for ${STALLED_MS} ms`);
     if (this.#memory.requestGroup.waiting === 0) return;
-    this.requests.reclaim();
+    if (this.requests.reclaim()) this.responses.endWait();
     if (this.state.isPaused())
       this.resume(); // a throttle may no longer apply
     else if (this.requests.isStalled(nowMs))

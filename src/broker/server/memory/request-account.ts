@@ -108,13 +108,19 @@ export class RequestAccount {
     if (!request.release()) this.memory.releaseLater(() => request.release());
   }
 
-  /** Frees what parked requests hold: written records that wait for followers, and fetches that wait for records. */
-  reclaim(): void {
-    if (this.#held.size === 0) return;
+  /**
+   * Frees what parked requests hold: written records that wait for followers, and fetches that wait for records.
+   * @returns whether others wait for the memory of a fetch
+   */
+  reclaim(): boolean {
+    let isFetchWanted = false;
     for (const request of [...this.#held]) {
       request.releaseRecords();
-      if (request.lease.pool.waiters.length > 0) request.endWait?.();
+      if (request.lease.pool.waiters.length === 0) continue;
+      request.endWait?.();
+      isFetchWanted ||= classOf(request.apiKey) === "fetch" && this.#held.has(request);
     }
+    return isFetchWanted;
   }
 
   /** The connection has ended, so `reclaim` is no longer called. */

@@ -129,6 +129,11 @@ export class ResponseAccount implements ReadMemory {
 
   close(): void {
     this.#isClosed = true;
+    this.endWait();
+  }
+
+  /** Ends a fetch's wait as if it had timed out. */
+  endWait(): void {
     this.#endWait?.();
   }
 

@@ -4,6 +4,7 @@
  */
 import * as fs from "node:fs";
 import type * as net from "node:net";
+import { loopTime } from "../process/loop-time.js";
 import { withSystemLibrary } from "../system-library.js";
 
 interface SystemCalls {
@@ -181,7 +182,7 @@ export function sendNow(to: net.Socket, socket: number, parts: readonly Uint8Arr
     if (view?.of.isInFile === true) {
       const from = view.of.position + view.from;
       position[0] = BigInt(from);
-      taken = system.sendfile(socket, view.of.fd, position, part.length);
+      taken = loopTime.inDiskCall(() => system.sendfile(socket, view.of.fd, position, part.length));
       if (taken > 0) pages.add(view.of, from + taken, taken);
     } else {
       taken = system.send(socket, part, part.length, i < parts.length - 1 ? AT_ONCE | MORE : AT_ONCE);

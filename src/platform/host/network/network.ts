@@ -125,12 +125,12 @@ export class HostNetwork implements Network {
   #secure(
     accepted: net.Socket,
     tls: TlsServerOptions,
-    { onRefused }: ListenOptions,
+    { onRefused, handshakesMaxBytes: maxBytes = Infinity }: ListenOptions,
     onConnection: (connection: Connection) => void,
   ): void {
     const remote = remoteOf(accepted);
     const forget = this.life.keep(() => void accepted.destroy());
-    this.#handshakes.accept(accepted, tls).then(
+    this.#handshakes.accept(accepted, tls, { maxBytes }).then(
       ({ socket, peer }) => {
         forget();
         if (socket.destroyed) return; // already closed

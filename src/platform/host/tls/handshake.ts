@@ -22,6 +22,8 @@ export interface Secured {
 }
 
 export interface AcceptOptions {
+  /** The peer is rejected if pending handshakes hold more memory than this. */
+  readonly maxBytes?: number;
   /** Application protocols (ALPN), one of which must be negotiated. */
   readonly alpn?: readonly string[];
   /** A last message to a client with an untrusted certificate: with TLS 1.3 its side of the handshake is over by then. */
@@ -54,6 +56,9 @@ const CROWDED = {
 /** A client sends one message, and then waits. */
 const OPENING_MAX_BYTES = 64 * 1024;
 
+/** Heap for a socket that waits for its handshake. */
+const SOCKET_BYTES = 4096;
+
 /** The type of a handshake's first record. Its version begins with 3 since SSL 3. */
 const HANDSHAKE = 0x16;
 
@@ -62,6 +67,7 @@ export class TlsHandshakes {
   readonly #silent: PendingPeers;
   readonly #begun: PendingPeers;
   readonly #queue: HandshakeQueue;
+  #heldBytes = 0;
 
   constructor(private readonly limits: HandshakeLimits = HANDSHAKE_LIMITS) {
     this.#silent = new PendingPeers(limits.silent.allMax, limits.silent.perHostMax);
@@ -81,6 +87,7 @@ export class TlsHandshakes {
       let opening: Buffer | null = null; // kept outside the socket, which reports its end only when it is empty
       const settle = () => {
         settled = true;
+        if (opening !== null) this.#heldBytes -= SOCKET_BYTES + opening.length;
         clearTimeout(deadline);
         leave?.();
         socket.off("readable", look);
@@ -115,6 +122,8 @@ export class TlsHandshakes {
         if (chunk === null) return; // the end, which is handled below
         const isFirst = opening === null;
         opening = opening === null ? chunk : Buffer.concat([opening, chunk]);
+        this.#heldBytes += chunk.length + (isFirst ? SOCKET_BYTES : 0);
+        if (this.#heldBytes > (options.maxBytes ?? Infinity)) return refuse(new NetworkFault("timed-out", CROWDED.all));
         if (!isFirst && opening.length > OPENING_MAX_BYTES)
           return refuse(new NotTls("too many bytes before the handshake"));
         if (!isFirst) return;

@@ -42,6 +42,12 @@ test("frozen consumers do not delay a new tailing consumer or Metadata", async (
   expect(broker.shares.responses.waits).toBe(waits);
 });
 
+test("large fetch requests that wait for response memory do not keep a tailing consumer out", async () => {
+  await client.produce("b", BATCH);
+  await freeze(60, (one) => one.fetch("a", { repeats: 500 }));
+  expect(await broker.durationMs(() => client.fetch("b", { repeats: 100 }))).toBeLessThan(2_000);
+});
+
 test("a fetch without memory lists no partition, and is served once frozen consumers are closed", async () => {
   await freeze(30, (one) => one.fetch("a"));
   expect(await client.fetch("a")).toMatchObject({ responses: [], throttleTimeMs: 1 });
