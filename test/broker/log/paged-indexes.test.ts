@@ -2,6 +2,8 @@
 import { describe, expect, test } from "vitest";
 import { nodeCaches } from "../../../src/broker/log/directory/directory-services.js";
 import type { LogSettings, PartitionLog, ReadPlan } from "../../../src/broker/log/partition-log.js";
+import { readIntact } from "../../../src/broker/replication/leader/corruption.js";
+import type { Replica } from "../../../src/broker/replication/replica.js";
 import { epoch, offset } from "../../../src/platform/base/ids.js";
 import { override } from "../../../src/platform/base/override.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
@@ -120,6 +122,21 @@ test("a deferred read survives retention of other segments, and ends with a trun
   await synced(log);
   expect(await fetch(log, 1_500, plan)).toBeNull();
   expect((await fetch(log, 1_510))?.[0]).toBe(1_510);
+});
+
+test("a cold read that a truncation interrupts is an error, since an empty one would pass for a gap", async () => {
+  const { log, life } = await start(await stored(500));
+  const plan = planOf(log, 100);
+  await log.truncateTo(offset(400));
+  const read = readIntact(life.world, { log } as Replica, plan, { from: offset(100), sendsFiles: false });
+  expect(await read).toBe("NOT_LEADER_OR_FOLLOWER");
+});
+
+test("a read of tiny segments opens a limited number of them", async () => {
+  const { log } = await start(new MemoryDisk(), { segmentBytes: 100 });
+  await fill(log, 150);
+  const plan = log.plan(offset(0), { maxBytes: 1 << 20, upTo: log.end, wholeFirstBatch: true });
+  expect([plan.ranges.length, plan.next, plan.full]).toEqual([64, 64, true]);
 });
 
 const FAULTS: Record<string, ((bytes: Buffer) => Buffer) | null> = {

@@ -6,7 +6,7 @@ import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import type { PartitionLog } from "../partition-log.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
-import { planCopy, type CopyPlan, type FileState } from "./plan-copy.js";
+import { planCopyInSteps, type CopyPlan, type FileState } from "./plan-copy.js";
 import { MoveEnded, type Side } from "./side.js";
 
 /** The same thread serves clients. */
@@ -51,7 +51,13 @@ export class FolderCopy {
     const segments = new Map(
       state.segments.map(({ base, file }) => [base, { file, truncations: file.truncations, bytes: file.size() }]),
     );
-    return planCopy({ entries, segments, snapshots: files.snapshots, cuts: state.cuts }, this.#copied);
+    const view = { entries, segments, snapshots: new Set(files.snapshots), cuts: state.cuts };
+    const slice = this.source.services.world.slices.task("planning a log move");
+    for (const steps = planCopyInSteps(view, this.#copied); ;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      if (slice.isOver()) await this.source.wait(slice.next());
+    }
   }
 
   /** Files that have changed since the plan are left to the next one. @throws MoveEnded, DiskFault */

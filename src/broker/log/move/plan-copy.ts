@@ -15,7 +15,7 @@ export interface LogView {
     number,
     { readonly file: object; readonly truncations: number; readonly bytes: number }
   >;
-  readonly snapshots: readonly number[];
+  readonly snapshots: ReadonlySet<number>;
   /** Number of the log's truncations. */
   readonly cuts: number;
 }
@@ -38,19 +38,25 @@ export interface CopyPlan {
 /** What a start would remove. */
 const TRANSIENT = /\.(tmp|deleted|cleaned|swap)$/;
 
-export function planCopy(log: LogView, copied: ReadonlyMap<string, FileState>): CopyPlan {
-  const wanted = log.entries.flatMap((entry) => stateOf(log, entry) ?? []);
-  const names = new Set(wanted.map(({ name }) => name));
-  const copy = wanted.flatMap((file) => {
+/** Yields after each file, so that the caller can pause. */
+export function* planCopyInSteps(log: LogView, copied: ReadonlyMap<string, FileState>): Generator<void, CopyPlan> {
+  const names = new Set<string>();
+  const copy: CopyPlan["copy"][number][] = [];
+  for (const entry of log.entries) {
+    yield;
+    const file = stateOf(log, entry);
+    if (file === null) continue;
+    names.add(file.name);
     const has = copied.get(file.name);
-    if (has === undefined || !isSameVersion(has, file) || has.bytes > file.bytes) return [{ ...file, from: 0 }];
-    return has.bytes === file.bytes ? [] : [{ ...file, from: has.bytes }];
-  });
-  return {
-    remove: [...copied.keys()].filter((name) => !names.has(name)),
-    copy,
-    bytes: copy.reduce((sum, { from, bytes }) => sum + bytes - from, 0),
-  };
+    if (has === undefined || !isSameVersion(has, file) || has.bytes > file.bytes) copy.push({ ...file, from: 0 });
+    else if (has.bytes < file.bytes) copy.push({ ...file, from: has.bytes });
+  }
+  const remove: string[] = [];
+  for (const name of copied.keys()) {
+    yield;
+    if (!names.has(name)) remove.push(name);
+  }
+  return { remove, copy, bytes: copy.reduce((sum, { from, bytes }) => sum + bytes - from, 0) };
 }
 
 /** Null for a file that is no part of the log. */
@@ -62,7 +68,7 @@ function stateOf(log: LogView, { kind, name, bytes, modifiedMs }: DiskEntry): Fi
   if (suffix === "log")
     return segment === undefined ? null : { name, bytes: segment.bytes, version: [segment.file, segment.truncations] };
   if (INDEX_KINDS.includes(suffix) && segment === undefined) return null;
-  if ((suffix === "snapshot" || suffix === "producers") && !log.snapshots.includes(base)) return null;
+  if ((suffix === "snapshot" || suffix === "producers") && !log.snapshots.has(base)) return null;
   return { name, bytes, version: [segment?.file, log.cuts, bytes, modifiedMs] };
 }
 
