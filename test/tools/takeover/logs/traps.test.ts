@@ -1,6 +1,7 @@
 /** Each would lose or hide records without an error if a node were simply started on Kafka's folder. */
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
+import { readSmallFile } from "../../../../src/broker/log/files/small-files.js";
 import { OffsetIndex } from "../../../../src/broker/log/read/offset-index.js";
 import { offset } from "../../../../src/platform/base/ids.js";
 import { FIRST_BROKER_EPOCH } from "../../../../src/tools/takeover/types.js";
@@ -101,7 +102,7 @@ test("trap 10: Kafka's index with one entry for many batches is replaced by one 
   });
   await stage.takeOver();
   const { directory, log } = await stage.open();
-  const bytes = await directory.disk.readFile(log.parts.files.path(logName(0, "index")));
+  const bytes = readSmallFile(directory.disk, log.parts.files.path(logName(0, "index")));
   const index = bytes && OffsetIndex.decode(0, bytes);
   expect(Array.from({ length: index?.count ?? 0 }, (_, i) => index?.entry(i))).toEqual(
     all.slice(1).map((batch, i) => ({ offset: 2 * i + 3, position: (i + 1) * batch.length })),
