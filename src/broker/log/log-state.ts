@@ -17,6 +17,7 @@ import type { DirectoryServices } from "./directory/directory-services.js";
 import { Segment } from "./segment.js";
 import { RecentWrites } from "./read/recent-writes.js";
 import { StaleSearch, type Search } from "./read/search.js";
+import { Bookmarks } from "./read/bookmarks.js";
 
 /** What recovery has found in a log's folder. */
 export interface RecoveredLog {
@@ -43,6 +44,7 @@ export class LogState {
   readonly segments: Segment[];
   readonly epochs: LeaderEpochCache;
   readonly tail = new Tail();
+  readonly bookmarks = new Bookmarks();
   readonly recent: RecentWrites;
   producers: Producers;
   start: number;

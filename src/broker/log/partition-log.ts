@@ -33,7 +33,7 @@ import { LogCloser } from "./log-closer.js";
 import { LogLane } from "./log-lane.js";
 import { LogState, type RecoveredLog } from "./log-state.js";
 import type { AbortedTransaction } from "./producers/transactions.js";
-import { readLater, readNow } from "./read/log-reads.js";
+import { readNow } from "./read/log-reads.js";
 import { findAborted } from "./read/find-aborted.js";
 import { IndexChecks } from "./read/index-checks.js";
 import type { PlanOptions } from "./read/read-plan.js";
@@ -233,8 +233,7 @@ export class PartitionLog implements CheckpointedLog {
 
   /** Reads through the thread pool, for segments that may be cold. @throws LogError "corrupt-batch" */
   read(plan: ReadPlan): Promise<LentBytes> {
-    this.#state.recent.traffic.bytes += plan.bytes;
-    return readLater(plan, this.#services.buffers);
+    return this.#planner.read(plan);
   }
 
   /** Records, durably, that the batch at `at` is damaged: `intact` ends there, and the next start checks every batch. */

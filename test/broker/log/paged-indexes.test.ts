@@ -139,6 +139,19 @@ test("a read of tiny segments opens a limited number of them", async () => {
   expect([plan.ranges.length, plan.next, plan.full]).toEqual([64, 64, true]);
 });
 
+test("a sequential reader needs no header walk, until the log is truncated", async () => {
+  const { log } = await start(await stored(500), {}, 1 << 23);
+  const roughPlan = (from: number) =>
+    log.plan(offset(from), { maxBytes: 880, upTo: log.end, wholeFirstBatch: true, roughNext: true, defersCold: true });
+  await fetch(log, 100, roughPlan(100));
+  expect(roughPlan(110).ranges).toMatchObject([{ position: 110 * 88, hot: false }]);
+  expect(await fetch(log, 110, roughPlan(110))).toEqual(tenFrom(110));
+  await log.truncateTo(offset(115));
+  for (let i = 0; i < 200; i++) append(log, { valueBytes: 33 });
+  await synced(log);
+  expect((await fetch(log, 120, roughPlan(120)))?.[0]).toBe(120);
+});
+
 const FAULTS: Record<string, ((bytes: Buffer) => Buffer) | null> = {
   missing: null,
   empty: () => Buffer.alloc(0),

@@ -108,7 +108,7 @@ export class LogDirectory {
         largestBytes: READ_MAX_BYTES,
         share: cache,
       }),
-      searches: new Searches(disk),
+      searches: new Searches(disk, world.clock),
       indexes: new IndexFiles(disk, caches.indexPages),
       cacheTraffic: caches.cacheTraffic,
       checkpoints: this.#checkpoints,

@@ -44,6 +44,8 @@ export class LogSaver {
     const { active, end, segments } = this.state;
     await this.files.saveAborted(this.state);
     await this.files.saveEpochs(this.state);
+    const slice = this.services.world.slices.task("closing logs"); // a broker closes all of its logs concurrently
+    if (slice.isOver(100)) await slice.next();
     if (room.isFull) return; // the next start needs the ballast more
     active.noteMaxTimestamp();
     await ifRoom(() => {

@@ -13,13 +13,22 @@ import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
 const ENTRIES_IN_MEMORY_MAX = 1024;
 
 export class IndexChecks {
+  /** Searches and the preload go through the segments in the same order, so they share the load in progress. */
+  #loading: { readonly segment: Segment; readonly done: Promise<void> } | null = null;
+
   constructor(
     readonly state: LogState,
     readonly lane: LogLane,
   ) {}
 
   /** Afterwards `segment.max` is known, unless the segment has left the log. */
-  async loadMax(segment: Segment): Promise<void> {
+  loadMax(segment: Segment): Promise<void> {
+    if (this.#loading?.segment !== segment)
+      this.#loading = { segment, done: this.#load(segment).finally(() => (this.#loading = null)) };
+    return this.#loading.done;
+  }
+
+  async #load(segment: Segment): Promise<void> {
     const wasOpen = segment.file.isOpen;
     while (segment.max === undefined && this.#holds(segment)) await this.#check(segment, "partial");
     if (!wasOpen && segment.sealed && !segment.file.dirty) segment.file.close();

@@ -1,6 +1,7 @@
 /** Reads what a plan says into pooled memory. */
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { checkBatches } from "./checksums.js";
 import { LogError, type FileRange, type LentBytes, type ReadPlan } from "../types.js";
 
@@ -35,14 +36,21 @@ export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): 
   return inFiles.length > 0 ? lent : checked(plan, lent);
 }
 
-/** Through the thread pool. All reads start in this turn, while the files exist. */
-export async function readLater(plan: ReadPlan, pool: BufferPool): Promise<LentBytes> {
+/**
+ * Through the thread pool. All reads start in this turn, while the files exist.
+ * @param onNextHeader gets the header after the plan's bytes, if the last buffer has space for it
+ */
+export async function readLater(
+  plan: ReadPlan,
+  pool: BufferPool,
+  onNextHeader?: (header: Uint8Array) => void,
+): Promise<LentBytes> {
   const buffers: Buffer[] = [];
   const wanted = pieces(plan);
-  const reads = wanted.map(({ file, position, bytes }) => {
+  const reads = wanted.map(({ file, position, bytes }, i) => {
     const buffer = pool.take(bytes);
     buffers.push(buffer);
-    return file.read(position, buffer.subarray(0, bytes));
+    return file.read(position, buffer.subarray(0, i === wanted.length - 1 ? bytes + HEADER_BYTES : bytes));
   });
   const settled = await Promise.allSettled(reads); // all have ended: none writes into a released buffer
   const parts: Uint8Array[] = [];
@@ -54,6 +62,7 @@ export async function readLater(plan: ReadPlan, pool: BufferPool): Promise<LentB
       if (result?.status === "rejected") throw result.reason;
       throw new LogError("corrupt-batch", "a segment ends before its batches");
     }
+    if (result.value === bytes + HEADER_BYTES) onNextHeader?.((buffers[i] as Buffer).subarray(bytes));
     parts.push((buffers[i] as Buffer).subarray(0, bytes));
   }
   return checked(plan, lend(pool, buffers, parts));

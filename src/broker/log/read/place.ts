@@ -3,23 +3,20 @@ import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
 import { OrderedWalk } from "./ordered-walk.js";
 import type { Search } from "./search.js";
+import type { Place } from "./bookmarks.js";
 
 /** A walk that exceeds the index interval by this much shows that entries are missing or wrong. */
 const LONG_WALK = { bytes: 4 * 1024 * 1024, steps: 64 } as const;
 
-export interface Place {
-  readonly position: number;
-  readonly bytes: number;
-  readonly base: number;
-  readonly last: number;
-  readonly epoch: number;
-}
+export type { Place };
 
 /**
  * The first written batch of a segment that ends at or after `from`; with `skipsEmpty` the first of those that has records.
  * @throws LogError "corrupt-batch" for a damaged header on the way, which may lie below `from`
  */
 export function* placeIn(log: LogState, segment: Segment, from: number, skipsEmpty = false): Search<Place | null> {
+  const known = log.bookmarks.find(segment, from, log.layout);
+  if (known !== null) return known;
   const walk = new OrderedWalk(log.services.indexes, segment);
   const { batch } = walk;
   if (!(yield* walk.begin(from)) || !(yield* walk.seek(from))) return null;

@@ -2,11 +2,12 @@
 import { offset } from "../../../platform/base/ids.js";
 import type { LogState } from "../log-state.js";
 import type { Segment } from "../segment.js";
-import { LogError, type ReadPlan } from "../types.js";
+import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 import type { IndexChecks } from "./index-checks.js";
 import { segmentOf } from "./place.js";
 import { planNewest, planRead, type PlanOptions } from "./read-plan.js";
 import { StaleSearch } from "./search.js";
+import { readLater } from "./log-reads.js";
 
 /** Even cached files are not searched for longer on the event loop, as with a very large `index.interval.bytes`. */
 const HOT_READS_MAX = 64;
@@ -30,6 +31,13 @@ export class ReadPlanner {
     const plan = state.services.searches.within(readsMax, planRead(state, from, options));
     if (plan !== undefined) return plan;
     return this.#empty?.key === this.#keyOf(from, options) ? this.#empty.plan : this.#estimate(from, options);
+  }
+
+  /** Carries out a plan through the thread pool. */
+  read(plan: ReadPlan): Promise<LentBytes> {
+    const { services, bookmarks, layout } = this.state;
+    services.cacheTraffic.bytes += plan.bytes;
+    return readLater(plan, services.buffers, (header) => bookmarks.note(plan, header, layout));
   }
 
   #estimate(from: number, options: PlanOptions): ReadPlan {

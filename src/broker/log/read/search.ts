@@ -3,6 +3,7 @@
  * for recent data, and through the thread pool for data that may be cold.
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
+import type { Clock } from "../../../platform/world/clock.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { PooledFile } from "../files/file-pool.js";
 import { LogError } from "../types.js";
@@ -24,11 +25,18 @@ export class StaleSearch extends Error {
 
 /** Limits the file descriptors that the searches of one log directory hold. */
 const READS_MAX = 8;
+/** The kernel is assumed to cache the inodes of this many recent files for this long. */
+const LOOKUPS = { max: 1024, validMs: 5_000 } as const;
 
 export class Searches {
   readonly #reads = new Semaphore(READS_MAX);
+  readonly #lookedUp = new Set<string>();
+  #lookedUpSinceMs = 0;
 
-  constructor(readonly disk: Disk) {}
+  constructor(
+    readonly disk: Disk,
+    readonly clock: Pick<Clock, "nowMs">,
+  ) {}
 
   /** Blocks on the disk. */
   now<T>(search: Search<T>): T {
@@ -57,11 +65,10 @@ export class Searches {
     const check = () => {
       if (!isCurrent()) throw new StaleSearch("the log changed during a search");
     };
-    const lookedUp = new Set<string>();
     const read = async ({ file, position, bytes }: FileRead) => {
       const path = typeof file === "string" ? file : file.isOpen ? null : file.path;
       // Opening is synchronous. The lookup brings the directory entry and the inode into the kernel's caches first.
-      if (path !== null && !lookedUp.has(path)) await this.disk.exists(path).then(() => lookedUp.add(path));
+      if (path !== null && !this.#isLookedUp(path)) await this.disk.exists(path).then(() => this.#lookedUp.add(path));
       check();
       const into = Buffer.allocUnsafe(bytes);
       return into.subarray(0, await this.#use(file, (open) => open.read(position, into)));
@@ -75,6 +82,15 @@ export class Searches {
       step = search.next(bytes);
     }
     return step.value;
+  }
+
+  #isLookedUp(path: string): boolean {
+    const nowMs = this.clock.nowMs();
+    if (nowMs - this.#lookedUpSinceMs > LOOKUPS.validMs || this.#lookedUp.size > LOOKUPS.max) {
+      this.#lookedUp.clear();
+      this.#lookedUpSinceMs = nowMs;
+    }
+    return this.#lookedUp.has(path);
   }
 
   #use<T>(file: FileRead["file"], read: (file: DiskFile) => T): T | 0 {

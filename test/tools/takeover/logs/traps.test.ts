@@ -102,7 +102,7 @@ test("trap 10: Kafka's index with one entry for many batches is replaced by one 
   });
   await stage.takeOver();
   const { directory, log } = await stage.open();
-  const bytes = readSmallFile(directory.disk, log.parts.files.path(logName(0, "index")));
+  const bytes = readSmallFile(directory.disk, log.parts.files.path("00000000000000000000.index"));
   const index = bytes && OffsetIndex.decode(0, bytes);
   expect(Array.from({ length: index?.count ?? 0 }, (_, i) => index?.entry(i))).toEqual(
     all.slice(1).map((batch, i) => ({ offset: 2 * i + 3, position: (i + 1) * batch.length })),
