@@ -95,7 +95,13 @@ export class DiskPressure {
 
 type Yielding = PressedLog & { readonly replica: Replica };
 
-const closeAll = (logs: readonly Yielding[]) => Promise.all(logs.map(({ replica }) => replica.log.closeSegment()));
+/** A roll writes several files synchronously, so only a few share a turn of the event loop. */
+const ROLLS_MAX = 16;
+
+async function closeAll(logs: readonly Yielding[]): Promise<void> {
+  for (let i = 0; i < logs.length; i += ROLLS_MAX)
+    await Promise.all(logs.slice(i, i + ROLLS_MAX).map(({ replica }) => replica.log.closeSegment()));
+}
 
 class PressedDisk {
   readonly deletions: EarlyDeletions;

@@ -311,11 +311,14 @@ export class LocalReplicas {
     for (const [key, replica] of [...this.#held]) {
       if (slice.isOver(replica.log.segments.length)) await slice.next();
       if (this.#closed) return;
+      const active = replica.log.segments.at(-1);
       if (this.#held.get(key) === replica && !this.lanes.has(key))
         await this.parts.directories.attend(
           replica.log,
           replica.log.maintain({ nowMs: this.world.clock.wallMs(), upTo: replica.highWatermark }),
         );
+      // The files of a roll are written at the end of the turn, outside this slice.
+      if (replica.log.segments.at(-1) !== active) await slice.next();
     }
   }
 
