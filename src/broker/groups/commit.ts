@@ -21,8 +21,6 @@ export interface CommitOptions {
   readonly expireMs: number; // -1 for the broker's own retention
   /** Kafka's setting is named for bytes, but its brokers count UTF-16 code units, and so does this one. */
   readonly metadataMaxLength: number;
-  /** Without topic ids, as in Kafka. */
-  readonly inTransaction: boolean;
 }
 
 /** Each offset is checked by itself: an error does not affect the others. */
@@ -36,12 +34,11 @@ export function planCommit(
     const topic = image.topic(name);
     if (topic === null || topic.partition(partition) === null) return "UNKNOWN_TOPIC_OR_PARTITION";
     if (metadata.length > options.metadataMaxLength) return "OFFSET_METADATA_TOO_LARGE";
-    const { wallMs: commitMs, expireMs, inTransaction } = options;
-    const topicId = inTransaction ? null : topic.id;
+    const { wallMs: commitMs, expireMs } = options;
     items.push({
       topic: topic.name, // one string for all groups
       partition,
-      value: { offset, leaderEpoch, metadata, commitMs, expireMs, topicId },
+      value: { offset, leaderEpoch, metadata, commitMs, expireMs, topicId: topic.id },
     });
     return null;
   });

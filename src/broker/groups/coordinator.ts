@@ -232,7 +232,7 @@ export class GroupCoordinator {
     { retentionMs, notFound }: { readonly retentionMs: number | null; readonly notFound: ErrorName },
   ): Promise<readonly ErrorName[]> {
     const expireMs = retentionMs === null ? -1 : this.world.clock.wallMs() + retentionMs;
-    const { items, refusals } = this.#plan(offsets, { expireMs, inTransaction: false });
+    const { items, refusals } = this.#plan(offsets, { expireMs });
     const found = this.#runtime.find(groupId);
     const error = found.ok
       ? await new Promise<ErrorName>((resolve) =>
@@ -253,7 +253,7 @@ export class GroupCoordinator {
     { producer, addsGroup }: { readonly producer: TransactionalProducer; readonly addsGroup: boolean },
   ): Promise<readonly ErrorName[]> {
     if (groupId === "") return offsets.map(() => "INVALID_GROUP_ID");
-    const { items, refusals } = this.#plan(offsets, { expireMs: -1, inTransaction: true });
+    const { items, refusals } = this.#plan(offsets, { expireMs: -1 });
     const all = (error: ErrorName) => refusals.map((refusal) => refusal ?? error);
     if (items.length === 0) return all("NONE");
     const found = this.#runtime.find(groupId);
@@ -269,10 +269,9 @@ export class GroupCoordinator {
     );
   }
 
-  #plan(offsets: readonly OffsetToCommit[], options: Pick<CommitOptions, "expireMs" | "inTransaction">): CommitPlan {
+  #plan(offsets: readonly OffsetToCommit[], options: Pick<CommitOptions, "expireMs">): CommitPlan {
     return planCommit(offsets, this.#coordination.image, {
       expireMs: Math.min(options.expireMs, Number.MAX_SAFE_INTEGER), // clients send the longest retention for "never"
-      inTransaction: options.inTransaction,
       wallMs: this.world.clock.wallMs(),
       metadataMaxLength: this.#metadataMaxLength,
     });

@@ -1,6 +1,6 @@
 /**
  * Deletes the offsets of deleted topics, so that a new topic with the same name does not inherit them. A sweep visits
- * the groups in slices. Transactional offsets carry no topic id, so a group whose offsets are read or committed before
+ * the groups in slices. Older records may have no topic id, so a group whose offsets are read or committed before
  * the sweep reaches it has to catch up first.
  */
 import type { Uuid } from "../../platform/base/ids.js";

@@ -88,3 +88,14 @@ test("a large group is deleted batch by batch, and no member joins it halfway", 
   await sim.failover();
   expect(await deleteGroups(sim, ["0"])).toEqual(["GROUP_ID_NOT_FOUND"]);
 });
+
+test("a recreated topic inherits no transactional offset even if a failover interrupts the sweep", async () => {
+  const sim = await started();
+  const producer = new Producer(sim, new TransactionsOf(sim), 1n);
+  await producer.committed(7);
+  await sim.now(producer.end("commit"));
+  sim.deleteTopic("t");
+  await sim.failover();
+  sim.putTopic("t", 50);
+  expect(await fetchOffset(sim, "g")).toBe(-1);
+});

@@ -67,7 +67,7 @@ describe("offsets in a transaction", () => {
     expect(await seen()).toEqual([2, 3]);
   });
 
-  test("are written as Kafka does: a batch of the producer's without a sequence, values without a topic id", async () => {
+  test("are written as Kafka does: a batch of the producer's without a sequence; but values have a topic id", async () => {
     const { sim, producer } = await started();
     const plain = new Consumer(sim).commit(1);
     const inside = producer.commit(2);
@@ -87,7 +87,7 @@ describe("offsets in a transaction", () => {
       producerEpoch: 0,
       baseSequence: -1,
       transactional: true,
-      values: [[2n, true]],
+      values: [[2n, false]],
     });
     expect(written.filter((batch) => !batch.transactional).map(({ values, ...header }) => [header, values])).toEqual([
       [nobody, [[1n, false], [3n, false]]],
