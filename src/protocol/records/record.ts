@@ -129,6 +129,23 @@ export class RecordCursor {
     return headers;
   }
 
+  /** The value of the last header with this key. Unlike `headers`, it allocates nothing for the others. */
+  lastHeader(key: Buffer): Uint8Array | null {
+    let [foundAt, foundBytes] = [0, -1];
+    const after = this.#at;
+    this.#at = this.headersAt;
+    for (let i = 0; i < this.headerCount; i++) {
+      const keyBytes = this.#varint();
+      const isMatch = keyBytes === key.length && key.compare(this.section, this.#at, this.#at + keyBytes) === 0;
+      this.#at += keyBytes;
+      const valueBytes = this.#varint();
+      if (isMatch) [foundAt, foundBytes] = [this.#at, valueBytes];
+      this.#at += Math.max(0, valueBytes);
+    }
+    this.#at = after;
+    return foundBytes < 0 ? null : this.section.subarray(foundAt, foundAt + foundBytes);
+  }
+
   #skipHeaders(recordEnd: number): void {
     if (this.headerCount < 0 || this.headerCount > (recordEnd - this.#at) / 2) this.#fail("invalid header count");
     for (let i = 0; i < this.headerCount; i++) {

@@ -1,5 +1,5 @@
 /** Finds the schemas that a batch names, for a topic that demands them. Whether they are registered is asked elsewhere. */
-import { schemaIdAt, schemaIdHeader, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
+import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
 import { RecordCursor, RecordFault } from "./record.js";
 
 export interface SchemaUse {
@@ -11,6 +11,8 @@ export interface SchemaUse {
 
 /** Of one batch: each may cost a call to the registry. */
 export const SCHEMA_USES_MAX = 1_000;
+
+const HEADER_KEYS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) };
 
 export const validationSetting = (part: RecordPart) => `confluent.${part}.schema.validation`;
 
@@ -25,11 +27,10 @@ export function schemaUses(section: Uint8Array, count: number, parts: readonly R
   const uses: SchemaUse[] = [];
   while (cursor.next()) {
     const { index } = cursor;
-    const headers = cursor.headers();
     for (const part of parts) {
       const bytes = part === "key" ? cursor.keyBytes : cursor.valueBytes;
       if (bytes < 0) continue;
-      const header = headers.length === 0 ? null : schemaIdHeader(part, headers);
+      const header = cursor.lastHeader(HEADER_KEYS[part]);
       const at = part === "key" ? cursor.keyAt : cursor.valueAt;
       const id = header === null ? schemaIdAt(section, at, bytes) : schemaIdAt(header, 0, header.length);
       if (id === null) {

@@ -26,6 +26,13 @@ export const VALIDATE_JOB = "validate-produce";
 /** Compressing is several times slower than decompressing. */
 const INLINE_RECOMPRESSED_BYTES = INLINE_BYTES / 4;
 const BATCH_STEPS = 50;
+/** Re-encoded batches are held until the whole request is validated. The producer retries those that did not fit. */
+const GROWN_TOO_MUCH: Refused = {
+  ok: false,
+  error: "REQUEST_TIMED_OUT",
+  message: "the request's batches are too large in the topic's compression to be appended together",
+  recordErrors: [],
+};
 
 /**
  * Checks cheap batches here, and expensive ones in a worker thread.
@@ -62,9 +69,16 @@ export function requestValidator(
 ): (bytes: Uint8Array, rules: ProduceRules) => Promise<Validated> {
   const slice = world.slices.task("batch validation");
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
+  let growthLeftBytes = memoryBytes / 4;
   let previous: Promise<unknown> = Promise.resolve();
   return (bytes, rules) => {
-    const validate = () => validateBatch(world, bytes, { ...rules, memoryBytes });
+    const validate = async () => {
+      const result = await validateBatch(world, bytes, { ...rules, memoryBytes });
+      if (!result.ok || result.batch.length <= bytes.length) return result;
+      if (growthLeftBytes <= 0) return GROWN_TOO_MUCH;
+      growthLeftBytes -= result.batch.length - bytes.length;
+      return result;
+    };
     if (isExpensive(bytes, rules)) return validate();
     const validated = previous.then(() => (slice.isOver(BATCH_STEPS) ? slice.next().then(validate) : validate()));
     previous = validated;

@@ -15,6 +15,7 @@ import {
   withDecompressed,
 } from "../../../src/protocol/records/codecs.js";
 import { findTimestamp } from "../../../src/protocol/records/find-timestamp.js";
+import { RecordCursor } from "../../../src/protocol/records/record.js";
 import { validateCopied } from "../../../src/protocol/records/validate-copied.js";
 import { requestValidator } from "../../../src/protocol/records/validate-job.js";
 import { OFFLOAD_FROM_BYTES, type ProduceRules } from "../../../src/protocol/records/validate.js";
@@ -154,4 +155,22 @@ test("a full queue of the worker threads is a retriable error", async () => {
   const [world, batch] = [{ ...countingWorld(), offload }, zeros("zstd", 2 * MIB)];
   expect(await requestValidator(world)(batch, RULES)).toMatchObject({ error: "REQUEST_TIMED_OUT" });
   expect(await validateCopied(world, batch, MIB)).toMatchObject({ error: "REQUEST_TIMED_OUT" });
+});
+
+test("re-encoding grows a request by a sixteenth of the node's memory, and one batch", async () => {
+  const [validate, batch] = [requestValidator(countingWorld(16 * MIB)), zeros("zstd", 400_000)];
+  const results = await Promise.all([1, 2, 3, 4].map(() => validate(batch, { ...RULES, compression: "none" })));
+  expect(results.map((result) => result.ok || result.error)).toEqual([true, true, true, "REQUEST_TIMED_OUT"]);
+});
+
+test("one header is found without listing the others", () => {
+  const [one, two] = [Buffer.of(1), Buffer.of(2)];
+  const headers = [one, one, two, null].map((value, i) => ({ key: i % 2 === 0 ? "a" : "b", value }));
+  const cursor = new RecordCursor(
+    buildBatch([{ key: null, value: null, timestamp: 0, headers }]).subarray(HEADER_BYTES),
+    1,
+  );
+  cursor.next();
+  expect(["a", "b", "ab"].map((key) => cursor.lastHeader(Buffer.from(key)))).toEqual([two, null, null]);
+  expect(cursor.next()).toBe(false);
 });
