@@ -152,6 +152,19 @@ test("a sequential reader needs no header walk, until the log is truncated", asy
   expect((await fetch(log, 120, roughPlan(120)))?.[0]).toBe(120);
 });
 
+test("one retention check deletes all expired segments, a limited number at a time", async () => {
+  const disk = await stored(1_050, () => -1); // without timestamps, empty indexes are valid
+  const batches = disk.file(`${FIRST}.log`);
+  for (let base = 0; base < 1_000; base++) {
+    const path = `data/t-0/${String(base).padStart(20, "0")}`;
+    disk.put(`${path}.log`, batches.subarray(base * 88, (base + 1) * 88));
+    for (const suffix of ["index", "timeindex"]) disk.put(`${path}.${suffix}`, Buffer.alloc(0));
+  }
+  const { log, life } = await start(disk, { retentionMs: DAY_MS });
+  await log.maintain({ nowMs: NOW + 2 * DAY_MS, upTo: log.end });
+  expect(life.lines.filter((line) => "limit" in line).map((line) => line["segments"])).toEqual([1_000, 1]);
+});
+
 const FAULTS: Record<string, ((bytes: Buffer) => Buffer) | null> = {
   missing: null,
   empty: () => Buffer.alloc(0),

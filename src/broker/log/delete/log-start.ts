@@ -18,6 +18,9 @@ import type { Segment } from "../segment.js";
 import { deletions, expiredSegments } from "./retention.js";
 import type { IndexChecks } from "../read/index-checks.js";
 
+/** Retention drops this many segments in one turn of the event loop. */
+const ROUND_SEGMENTS_MAX = 1000;
+
 export class LogStart {
   /** Segments that left the log and are still on the disk. */
   readonly #dropped = new Set<Segment>();
@@ -164,7 +167,8 @@ export class LogStart {
       maxTimestampMs: retentionMs < 0 || segment.written < segment.bytes ? -1 : timeOf(segment),
     }));
     const { start: before } = this.state;
-    const expired = expiredSegments(facts, { ...options, retentionMs, retentionBytes, start: before });
+    const rule = { ...options, retentionMs, retentionBytes, start: before };
+    const expired = expiredSegments(facts, rule).slice(0, ROUND_SEGMENTS_MAX);
     const count = expired.length;
     if (count === 0) return;
     if (count === this.state.segments.length) await this.closeSegment(roll);
@@ -180,5 +184,6 @@ export class LogStart {
       if (where !== null)
         events.notePartition(where, { kind: "log-start-moved", from, to, cause: limit, limit: allowed });
     }
+    if (count === ROUND_SEGMENTS_MAX && !this.state.closed) await this.applyRetention(options, roll);
   }
 }
