@@ -11,7 +11,7 @@ export const FAST_MS = 1_000;
 /** While others wait for memory, a connection that holds some is closed after this long without progress. */
 export const STALLED_MS = 10_000;
 /** Heap for one decoded array element, with what its handler derives from it. */
-export const ELEMENT_BYTES = 512;
+export const ELEMENT_BYTES = 680;
 /** Decoding and handling are synchronous, so a larger heap does not allow more. */
 const ELEMENTS_MAX = 1 << 17;
 
@@ -68,7 +68,7 @@ export class ClientMemory {
     this.requestMax = {
       produceBytes: Math.floor(limits.processBytes / 8),
       otherBytes: Math.floor(heapBytes / 16),
-      elements: Math.min(ELEMENTS_MAX, Math.floor(heapBytes / 8 / ELEMENT_BYTES)),
+      elements: Math.min(ELEMENTS_MAX, Math.floor(heapBytes / 6 / ELEMENT_BYTES)),
     };
   }
 
