@@ -202,11 +202,12 @@ function servicesOf(reached: string[]): BrokerServices {
         const standing = { state: "Ongoing", timeoutMs: 1, startedMs: 1, producerId: 1n, producerEpoch: 0, partitions };
         return Promise.resolve({ ok: true, value: standing });
       },
-      list: () =>
-        Promise.resolve({
-          ok: true,
-          value: ["x", "y"].map((transactionalId) => ({ transactionalId, producerId: 1n, state: "Ongoing" })),
-        }),
+      listedBytes: 0,
+      collect: (_filter: unknown, create: () => unknown, add: (list: unknown, one: object) => boolean) => {
+        const list = create();
+        for (const transactionalId of ["x", "y"]) add(list, { transactionalId, producerId: 1n, state: "Ongoing" });
+        return Promise.resolve({ ok: true, value: [list] });
+      },
     },
     producerIds: { next: () => Promise.resolve({ ok: true, id: 1n }) },
     quotas: noQuotas({ nowMs: () => 0 }),
