@@ -9,7 +9,7 @@ export interface Figure {
 /** A column with a number in it is aligned to the right, with its title and a `-` for missing ones. */
 export function table(head: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const shown = rows.map((row) => row.map(cellText));
-  const widths = head.map((title, i) => Math.max(width(title), ...shown.map((row) => width(row[i] ?? ""))));
+  const widths = head.map((title, i) => shown.reduce((max, row) => Math.max(max, width(row[i] ?? "")), width(title)));
   const isNumeric = head.map((_, i) => rows.some((row) => isNumber(row[i])));
   const line = (cells: readonly string[]) =>
     cells

@@ -41,3 +41,8 @@ test("a figure with its unit is a number, too", () => {
     ).split("\n"),
   ).toEqual([" TIME  WHO", "0.5 s  a", "12 ms  b", "    -  c"]);
 });
+
+test("a table may have more rows than a function can have arguments", () => {
+  const rows = Array.from({ length: 200_000 }, () => ["g"]);
+  expect(table(["GROUP"], rows).split("\n")).toHaveLength(200_001);
+});
