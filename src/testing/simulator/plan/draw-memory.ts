@@ -7,6 +7,10 @@ import type { Plan } from "./plan.js";
 const TINY_BYTES: { readonly [Name in ShareName]?: readonly [min: number, max: number] } = {
   "index-cache": [1, 16_384],
   "record-cache": [1, 65_536],
+  compaction: [1, 65_536],
+  "group-history": [1, 16_384],
+  "group-progress": [1, 16_384],
+  "share-sessions": [1, 16_384],
   "fetch-sessions": [1, 16_384],
   requests: [1_024, 65_536],
   responses: [1_024, 65_536],
