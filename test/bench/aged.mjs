@@ -66,7 +66,8 @@ async function runSituations(cluster, results) {
     console.log(summaryLine(results.at(-1)));
     const down = cluster.ids.filter((id) => !cluster.isRunning(id));
     // Kafka's recovery would truncate the sparse active segments.
-    if (down.length > 0 && cluster.isKafka) throw new Error("Apache Kafka has crashed: raise --memory");
+    if (down.length > 0 && cluster.isKafka)
+      throw new Error("Apache Kafka has crashed: see its logs, and raise --memory if it ran out");
     await Promise.all(down.map((id) => cluster.launch(id)));
     await cluster.balance();
     if (down.length > 0) await steady?.report();

@@ -55,13 +55,16 @@ export function writeTopic(logDirectories, topic, shape, snapshots) {
   };
   // Only a partition's leader reads real records, so their replicas can share a file without sharing cached pages.
   for (let i = 0; i < segments; i++) append(isSparse ? byBroker : byPartition, segmentBytes);
+  const activeBase = end;
   append(
     replicas.map((directory) => [directory]),
     activeBytes,
   );
 
   for (const directory of replicas) {
-    for (const [suffix, bytes] of snapshots) writeFileSync(join(directory, fileName(end, suffix)), bytes);
+    // A roll leaves a snapshot too. Without it, Kafka's recovery would read all segments, including their holes.
+    for (const offset of segments > 0 ? [activeBase, end] : [end])
+      for (const [suffix, bytes] of snapshots) writeFileSync(join(directory, fileName(offset, suffix)), bytes);
     writeFileSync(join(directory, "leader-epoch-checkpoint"), "0\n1\n0 0\n");
   }
   for (const root of logDirectories)

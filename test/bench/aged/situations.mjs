@@ -222,7 +222,7 @@ export const SITUATIONS = {
     stops: 1,
     async run(run) {
       // Kafka's recovery reads active segments from their start, and would truncate them at the hole.
-      if ("active" in run.logs && run.cluster.isKafka) await deleteTopics(run, ["active"]);
+      if ("active" in run.logs && run.cluster.isKafka) await SITUATIONS.delete.run(run);
       const facts = await restart(run.cluster, 3, "SIGKILL");
       await verifyState(run);
       return facts;
