@@ -41,6 +41,7 @@ const REDIAL_HURRIED_MS = 5;
  * each fetch, there are more fetches and more syncs. It bounds how long one hanging file delays the other partitions.
  */
 const SYNC_WAIT_MS = 500;
+const BYTES_PER_STEP = 256;
 
 export interface FetcherParts extends FetchSessionParts {
   /** Listener that brokers use among themselves. */
@@ -267,9 +268,9 @@ export class Fetcher {
     }
     this.#respondedMs = this.parts.world.clock.nowMs();
     this.#session.onReply(reply.sessionId);
-    const synced = this.#process(reply);
+    const pending = await this.#process(reply);
     client.recycle(); // the logs have copied the records
-    if (synced !== null) await synced;
+    if (pending.length > 0) await this.#syncedSoon(Promise.all(pending));
     this.#session.onProcessed();
     return true;
   }
@@ -308,18 +309,22 @@ export class Fetcher {
     return tail;
   }
 
-  /** Appends everything; the syncs run together. @returns what the next fetch waits for; null for nothing */
-  #process(reply: FetchReply): Promise<void> | null {
+  /** Appends everything; the syncs run together. @returns what the next fetch waits for */
+  async #process(reply: FetchReply): Promise<readonly Promise<unknown>[]> {
+    const slice = this.parts.world.slices.task("appending fetched records");
     const pending: Promise<unknown>[] = [];
     for (const one of reply.partitions) {
+      if (slice.isOver(1 + (one.records?.length ?? 0) / BYTES_PER_STEP)) await slice.next();
       const wait = this.#processOne(one);
-      if (wait !== null) pending.push(wait);
+      if (wait === null) continue;
+      this.parts.world.own(wait, "syncing fetched records");
+      pending.push(wait);
     }
     for (const { key, records } of reply.partitions) {
       const served = records === null || records.length === 0 ? undefined : this.#partitions.get(key);
       if (served !== undefined) this.#session.markLast(served);
     }
-    return pending.length === 0 ? null : this.#syncedSoon(Promise.all(pending));
+    return pending;
   }
 
   #processOne(reply: PartitionReply): Promise<unknown> | null {
