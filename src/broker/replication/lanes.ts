@@ -39,7 +39,8 @@ export class Lanes {
   /** Runs work after which the replica has left its folder. */
   leave(key: string, topic: string, work: () => Promise<void>): void {
     const name = `${topic}-${key.slice(key.lastIndexOf("/") + 1)}`;
-    const gone: Promise<void> = this.run(key, work).then(() => {
+    // An earlier topic of this name may still be leaving, if this one never got to open the directory.
+    const gone: Promise<void> = Promise.all([this.#leaving.get(name), this.run(key, work)]).then(() => {
       if (this.#leaving.get(name) === gone) this.#leaving.delete(name);
     });
     this.#leaving.set(name, gone);

@@ -127,7 +127,7 @@ export class LocalReplicas {
   /** Keys of one topic's partitions that are here, or are being opened. */
   keysOf(topicId: Uuid, partitionCount: number): ReadonlySet<string> {
     const keys = Array.from({ length: partitionCount }, (_, partition) => keyOf(topicId, partition));
-    return new Set(keys.filter((key) => this.#held.has(key) || this.lanes.has(key)));
+    return new Set(keys.filter((key) => this.#held.has(key) || this.#found.has(key) || this.lanes.has(key)));
   }
 
   /** Opens all logs on the disk. @returns those that have lost synced records */
@@ -281,6 +281,18 @@ export class LocalReplicas {
         .idle()
         .then(() => this.lanes.pace())
         .then(() => directories.of(log).deleteLog(log)),
+    );
+  }
+
+  /** The same for a log that was found at startup, and lost its assignment before it became a replica. */
+  async removeFound(key: string): Promise<void> {
+    const log = this.#found.get(key);
+    if (log === undefined) return;
+    this.#found.delete(key);
+    const { directories } = this.parts;
+    await directories.attend(
+      log,
+      this.lanes.pace().then(() => directories.of(log).deleteLog(log)),
     );
   }
 

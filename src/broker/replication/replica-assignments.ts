@@ -147,6 +147,8 @@ export class ReplicaAssignments {
     if (!partition.replicas.includes(nodeId)) {
       this.disks.forget(key);
       if (present !== undefined) lanes.leave(key, present.topic, () => this.#remove(key));
+      else if (this.replicas.hasFound(partition.topicId, partition.index))
+        void lanes.run(key, () => this.replicas.removeFound(key));
       return;
     }
     const topic = coordination.image.topicById(partition.topicId);
@@ -249,7 +251,7 @@ export class ReplicaAssignments {
 
   async #remove(key: string): Promise<void> {
     const replica = this.replicas.get(key);
-    if (replica === undefined) return;
+    if (replica === undefined) return this.replicas.removeFound(key);
     this.#release(replica);
     await this.replicas.remove(replica);
   }

@@ -1,4 +1,5 @@
-import { afterEach, describe, expect, test } from "vitest";
+import { afterEach, describe, expect, test, vi } from "vitest";
+import { Lanes } from "../../../src/broker/replication/lanes.js";
 import { epoch, nodeId } from "../../../src/platform/base/ids.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { sessionToken } from "../../../src/controller/metadata/session-token.js";
@@ -186,6 +187,29 @@ describe("brokers that replicate", () => {
     expect(cluster.partition(id).isr).toEqual([1, 2]);
     cluster.unfence(3);
     await cluster.until(() => cluster.partition(id).isr.length === 3, "3 joins");
+  });
+
+  test("a topic that is recreated twice while a restarted broker opens its replicas starts empty", async () => {
+    cluster = await HandCluster.make([1, 2, 3]);
+    const old = cluster.topic("t", RF3);
+    await cluster.until(() => cluster.state(1).role === "leader", "leads");
+    expect((await cluster.produce(1, old, ["old"])).error).toBe("NONE");
+    cluster.kill(3);
+    cluster.fence(3);
+    const later = cluster.sim.sleep(5_000);
+    const paced = vi.spyOn(Lanes.prototype, "pace").mockReturnValue(later);
+    await cluster.start(3);
+    await cluster.until(() => paced.mock.calls.length > 0, "3 waits for its slice");
+    cluster.write([{ kind: "topic-deleted", topicId: old }]);
+    await cluster.sim.sleep(100);
+    paced.mockRestore();
+    cluster.write([{ kind: "topic-deleted", topicId: cluster.topic("t", RF3) }]);
+    const fresh = cluster.topic("t", RF3);
+    await later;
+    await cluster.until(() => cluster.state(1).role === "leader", "created again");
+    expect((await cluster.produce(1, fresh, ["new", "newer"])).error).toBe("NONE");
+    expect(await cluster.consume(1, fresh)).toEqual(["new", "newer"]);
+    await cluster.until(() => cluster.state(3).end === 2, "3 has the new records");
   });
 
   test("a topic created again under its name holds nothing of the old one; a replica that was away sets the old folder aside", async () => {
