@@ -23,6 +23,7 @@ const RETRIED: ReadonlySet<ErrorName> = new Set([
   "NOT_ENOUGH_REPLICAS",
   "CONCURRENT_TRANSACTIONS",
   "CORRUPT_MESSAGE",
+  "REQUEST_TIMED_OUT",
 ]);
 
 interface Refused {
