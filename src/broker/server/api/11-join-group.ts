@@ -17,6 +17,8 @@ import { handler } from "../handler.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 
+const NO_BYTES = new Uint8Array(0);
+
 export const joinGroup = handler("JoinGroup", async (services, request, context) => {
   const joined = await join(services, request, context);
   return {
@@ -53,5 +55,10 @@ async function join(
     sender: context.memoryClient,
   };
   const client = { clientId: context.clientId ?? "", clientHost: `/${context.connection.remoteHost}` };
-  return await services.groups.join(groupId, member, client);
+  const joined = services.groups.join(groupId, member, client);
+  // The group has copied and counted the member. The members that it waits for need this request's memory to join.
+  for (const protocol of protocols) Object.assign(protocol, { metadata: NO_BYTES });
+  context.recycle();
+  context.held?.release();
+  return await joined;
 }

@@ -38,7 +38,7 @@ export class ResponseAccount implements ReadMemory {
   #slowUntilMs = -Infinity;
   /** Kept when a wait times out, so that the next fetch has the same place in the queue. */
   #waitingSinceMs: number | null = null;
-  #endWait: (() => void) | null = null;
+  #waiting: { readonly isFetch: boolean; readonly end: () => void } | null = null;
   #isClosed = false;
 
   constructor(
@@ -129,12 +129,12 @@ export class ResponseAccount implements ReadMemory {
 
   close(): void {
     this.#isClosed = true;
-    this.endWait();
+    this.#waiting?.end();
   }
 
-  /** Ends a fetch's wait as if it had timed out. */
+  /** Ends a fetch's wait as if it had timed out. Other requests have no empty response, so they keep waiting. */
   endWait(): void {
-    this.#endWait?.();
+    if (this.#waiting?.isFetch === true) this.#waiting.end();
   }
 
   #takeExempt(bytes: number): Lease | null {
@@ -159,7 +159,7 @@ export class ResponseAccount implements ReadMemory {
     pool.group.share.attribute(this.owner.client(), bytes);
     return new Promise((resolve) => {
       const end = (lease: Lease | null = null) => {
-        this.#endWait = null;
+        this.#waiting = null;
         timer?.cancel();
         if (lease === null) leave();
         else if (timeoutMs !== null) this.#onLease(lease);
@@ -168,7 +168,7 @@ export class ResponseAccount implements ReadMemory {
       const timer = timeoutMs === null ? null : clock.after(timeoutMs, () => end());
       const sinceMs = timeoutMs === null ? clock.nowMs() : (this.#waitingSinceMs ??= clock.nowMs());
       const leave = pool.wait({ bytes, sinceMs, onGrant: end });
-      this.#endWait = end;
+      this.#waiting = { isFetch: timeoutMs !== null, end };
     });
   }
 
