@@ -22,11 +22,14 @@ async function start(disk: MemoryDisk, settings: Partial<LogSettings> = {}, cach
   const life = new Incarnation(disk);
   const share = life.world.memoryBudget.shares["index-cache"];
   share.limitBytes = cacheBytes;
-  const read = { indexBytes: 0, blocking: 0 };
+  const read = { indexBytes: 0, logBytes: 0, blocking: 0 };
   const open = life.view.open.bind(life.view);
   life.view.open = (path, options) => {
     const file = open(path, options);
-    const count = (into: Uint8Array) => (read.indexBytes += path.endsWith("index") ? into.length : 0);
+    const count = (into: Uint8Array) => {
+      if (path.endsWith("index")) read.indexBytes += into.length;
+      if (path.endsWith(".log")) read.logBytes += into.length;
+    };
     return override(file, {
       read: (at, into) => (count(into), file.read(at, into)),
       readAt: (at, into) => (count(into), (read.blocking += Number(/(index|log)$/.test(path))), file.readAt(at, into)),
@@ -208,6 +211,34 @@ test("retention keeps a young record among old ones whose time index entry is lo
   const { log } = await start(disk, { retentionMs: DAY_MS });
   await log.maintain({ nowMs: NOW, upTo: log.end });
   expect(log.start).toBe(0);
+});
+
+test.each(["nothing", "a restart", "a roll and a restart", "a truncation"])(
+  "retention keeps a young record whose lost time index entry is followed by new entries and %s",
+  async (then) => {
+    const settings = { retentionMs: DAY_MS };
+    const disk = await stored(900, (i) => (i === 850 ? NOW + DAY_MS : NOW + Math.min(i, 9)));
+    disk.damage(`${FIRST}.timeindex`, (bytes) => bytes.subarray(0, -12));
+    const first = await start(disk, settings);
+    await fill(first.log, 20, (i) => NOW + 100 + i);
+    if (then.includes("truncation")) await first.log.truncateTo(offset(910));
+    if (then.includes("roll")) await first.log.closeSegment();
+    if (then.includes("restart")) await first.stop();
+    const { log } = then.includes("restart") ? await start(disk, settings) : first;
+    await log.maintain({ nowMs: NOW + 2 * DAY_MS, upTo: log.end });
+    expect(log.start).toBe(0);
+    expect((await log.findTimestamp(NOW + 50, log.end))?.offset).toBe(850);
+    await log.maintain({ nowMs: NOW + 2 * DAY_MS + 1, upTo: log.end });
+    expect(log.start).toBe(log.end);
+  },
+);
+
+test("retention reads few batches of a segment whose timestamps rise", async () => {
+  const { log, read } = await start(await stored(3_000), { retentionMs: DAY_MS });
+  read.logBytes = 0;
+  await log.maintain({ nowMs: NOW + 2 * DAY_MS, upTo: log.end });
+  expect(log.start).toBe(3_000);
+  expect(read.logBytes).toBeLessThan(KIB); // of 258
 });
 
 test.each([0, 365])("segment.ms of 30 days counts across a restart, with timestamps %i days ahead", async (days) => {

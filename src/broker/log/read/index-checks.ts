@@ -5,7 +5,7 @@
 import type { LogLane } from "../log-lane.js";
 import type { LogState } from "../log-state.js";
 import { Segment } from "../segment.js";
-import { checkMax } from "./max-check.js";
+import { checkMax, checkMaxForDeletion } from "./max-check.js";
 import { OrderedWalk, type WalkedSegment } from "./ordered-walk.js";
 import { StaleSearch, unlessCorrupt, type Search } from "./search.js";
 
@@ -58,7 +58,8 @@ export class IndexChecks {
     function* check(): Search<void> {
       const max = known === undefined ? yield* times.lastSaved(indexes.source(segment, times)) : known;
       if (needsRebuild(segment)) return;
-      const verdict = yield* checkMax(new OrderedWalk(indexes, asWritten(segment)), max, depth);
+      const walk = new OrderedWalk(indexes, asWritten(segment));
+      const verdict = yield* depth === "complete" ? checkMaxForDeletion(walk, times, max) : checkMax(walk, max, depth);
       if (verdict === "wrong") times.needsRebuild = true;
       else {
         if (segment.max === undefined) segment.max = max;

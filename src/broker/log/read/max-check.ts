@@ -1,6 +1,7 @@
 /** Verifies a segment's largest timestamp, which comes from an index file without a checksum, against its batches. */
 import type { MaxCheck } from "../segment.js";
 import type { OrderedWalk } from "./ordered-walk.js";
+import type { IndexHit, PagedIndex } from "./paged-index.js";
 import { unlessCorrupt, type Search } from "./search.js";
 import type { TimeEntry } from "./time-index.js";
 
@@ -16,24 +17,68 @@ export function* checkMax(
   max: TimeEntry | null,
   depth: "complete" | "partial",
 ): Search<MaxCheck | "wrong"> {
-  return (yield* unlessCorrupt(compare(walk, max, depth))) ?? "unreadable";
+  const holds = yield* unlessCorrupt(holdsAfter(walk, max, depth));
+  return holds === null ? "unreadable" : holds ? "partial" : "wrong";
 }
 
-function* compare(walk: OrderedWalk, max: TimeEntry | null, depth: MaxCheck): Search<MaxCheck | "wrong"> {
+/**
+ * Also checks the batches before `max`. If a start has missed lost entries, later appends have added entries behind
+ * the gap, and their timestamps may be lower than the lost ones.
+ */
+export function* checkMaxForDeletion(
+  walk: OrderedWalk,
+  times: PagedIndex<TimeEntry>,
+  max: TimeEntry | null,
+): Search<MaxCheck | "wrong"> {
+  const after = yield* checkMax(walk, max, "complete");
+  if (after === "wrong") return after;
+  const holds = max === null || (yield* unlessCorrupt(holdsInGaps(walk, times, max)));
+  if (holds === false) return "wrong";
+  return holds === null || after === "unreadable" ? "unreadable" : "complete";
+}
+
+function* holdsAfter(walk: OrderedWalk, max: TimeEntry | null, depth: MaxCheck): Search<boolean> {
   const { batch, segment } = walk;
-  if (max !== null && !(yield* walk.hasTime(max))) return "wrong";
-  if (max === null && !(yield* walk.begin())) return "complete";
-  const skipsFrom = depth === "partial" ? batch.position + batch.bytes + PARTIAL_BYTES : Infinity;
-  let check: MaxCheck = "complete";
+  if (max !== null && !(yield* walk.hasTime(max))) return false;
+  if (max === null && !(yield* walk.begin())) return true;
+  let skipsFrom = depth === "partial" ? batch.position + batch.bytes + PARTIAL_BYTES : Infinity;
   do {
-    if (check === "complete" && batch.position > skipsFrom) {
-      check = "partial";
+    if (batch.position > skipsFrom) {
+      skipsFrom = Infinity;
       yield* walk.begin(segment.next - 1);
     }
-    if (batch.header.maxTimestamp > (max?.timestampMs ?? -1)) {
-      yield* walk.verify();
-      return "wrong";
-    }
+    if (yield* isNewer(walk, max)) return false;
   } while (yield* walk.next());
-  return check;
+  return true;
+}
+
+/** Reads the headers between time entries that are more than PARTIAL_BYTES apart. A start finds any shorter gap. */
+function* holdsInGaps(walk: OrderedWalk, times: PagedIndex<TimeEntry>, max: TimeEntry): Search<boolean> {
+  const { batch, indexes, segment } = walk;
+  const { offsets } = segment;
+  const offsetFile = indexes.source(segment, offsets);
+  const timeFile = indexes.source(segment, times);
+  for (let from = -1, rank = -1; from < max.offset;) {
+    const begin = (yield* offsets.findLast(offsetFile, ({ offset }) => offset <= from))?.entry.position ?? 0;
+    const near = yield* offsets.findLast(offsetFile, ({ position }) => position <= begin + PARTIAL_BYTES);
+    let next: IndexHit<TimeEntry> | null = yield* times.findLast(
+      timeFile,
+      ({ offset }) => offset <= (near?.entry.offset ?? -1),
+    );
+    if (next === null || next.entry.offset <= from) {
+      next = yield* times.findLast(timeFile, () => true, rank + 2);
+      if (next === null || next.entry.offset <= from) next = { entry: max, rank };
+      for (let more = yield* walk.begin(from); more && batch.last < next.entry.offset; more = yield* walk.next())
+        if (yield* isNewer(walk, max)) return false;
+    }
+    from = next.entry.offset;
+    rank = next.rank;
+  }
+  return true;
+}
+
+function* isNewer(walk: OrderedWalk, max: TimeEntry | null): Search<boolean> {
+  if (walk.batch.header.maxTimestamp <= (max?.timestampMs ?? -1)) return false;
+  yield* walk.verify();
+  return true;
 }
