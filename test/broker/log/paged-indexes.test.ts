@@ -233,6 +233,15 @@ test.each(["nothing", "a restart", "a roll and a restart", "a truncation"])(
   },
 );
 
+test("retention reads every batch of a file that is younger than retention.ms, and so finds a short gap", async () => {
+  const disk = await stored(1_500, (i) => NOW - 2 * DAY_MS + i);
+  const young = await stored(1_500, (i) => (i === 500 ? NOW : NOW - 2 * DAY_MS + i));
+  young.damage(`${FIRST}.timeindex`, () => Buffer.from(disk.file(`${FIRST}.timeindex`)));
+  const { log } = await start(young, { retentionMs: DAY_MS });
+  await log.maintain({ nowMs: NOW, upTo: log.end });
+  expect(log.start).toBe(0);
+});
+
 test("retention reads few batches of a segment whose timestamps rise", async () => {
   const { log, read } = await start(await stored(3_000), { retentionMs: DAY_MS });
   read.logBytes = 0;

@@ -148,7 +148,8 @@ export class LogStart {
       if (segment.max === undefined) await checks.loadMax(segment);
       const ageMs = nowMs - segment.timeMs(segment.max ?? null, expiryOf(services.world));
       if (ageMs <= retentionMs || !services.mayWait()) break;
-      await checks.verifyMax(segment);
+      // The index alone must not delete records that have been stored for less than retention.ms.
+      await checks.verifyMax(segment, nowMs - segment.lastAppendMs <= retentionMs ? "every-batch" : "complete");
       if (slice.isOver()) await slice.next();
     }
     return state.cuts === cuts;

@@ -35,8 +35,8 @@ export class IndexChecks {
   }
 
   /** Precedes a deletion by time. */
-  async verifyMax(segment: Segment): Promise<void> {
-    if (segment.maxCheck === "partial" && segment.written === segment.bytes) await this.#check(segment, "complete");
+  async verifyMax(segment: Segment, depth: "complete" | "every-batch"): Promise<void> {
+    if (segment.maxCheck === "partial" && segment.written === segment.bytes) await this.#check(segment, depth);
   }
 
   /** Loads the largest timestamps ahead of the first search by time, until `isWanted` returns false. */
@@ -52,14 +52,16 @@ export class IndexChecks {
     });
   }
 
-  async #check(segment: Segment, depth: "complete" | "partial"): Promise<void> {
+  async #check(segment: Segment, depth: "complete" | "every-batch" | "partial"): Promise<void> {
     const { indexes, searches } = this.state.services;
     const { times, max: known } = segment;
     function* check(): Search<void> {
       const max = known === undefined ? yield* times.lastSaved(indexes.source(segment, times)) : known;
       if (needsRebuild(segment)) return;
       const walk = new OrderedWalk(indexes, asWritten(segment));
-      const verdict = yield* depth === "complete" ? checkMaxForDeletion(walk, times, max) : checkMax(walk, max, depth);
+      const verdict = yield* depth === "partial"
+        ? checkMax(walk, max, depth)
+        : checkMaxForDeletion(walk, times, max, depth);
       if (verdict === "wrong") times.needsRebuild = true;
       else {
         if (segment.max === undefined) segment.max = max;

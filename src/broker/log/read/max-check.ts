@@ -29,10 +29,13 @@ export function* checkMaxForDeletion(
   walk: OrderedWalk,
   times: PagedIndex<TimeEntry>,
   max: TimeEntry | null,
+  depth: "complete" | "every-batch",
 ): Search<MaxCheck | "wrong"> {
   const after = yield* checkMax(walk, max, "complete");
   if (after === "wrong") return after;
-  const holds = max === null || (yield* unlessCorrupt(holdsInGaps(walk, times, max)));
+  const holds =
+    max === null ||
+    (yield* unlessCorrupt(depth === "complete" ? holdsInGaps(walk, times, max) : holdsBefore(walk, max)));
   if (holds === false) return "wrong";
   return holds === null || after === "unreadable" ? "unreadable" : "complete";
 }
@@ -49,6 +52,12 @@ function* holdsAfter(walk: OrderedWalk, max: TimeEntry | null, depth: MaxCheck):
     }
     if (yield* isNewer(walk, max)) return false;
   } while (yield* walk.next());
+  return true;
+}
+
+function* holdsBefore(walk: OrderedWalk, max: TimeEntry): Search<boolean> {
+  for (let more = yield* walk.begin(); more && walk.batch.last < max.offset; more = yield* walk.next())
+    if (yield* isNewer(walk, max)) return false;
   return true;
 }
 
