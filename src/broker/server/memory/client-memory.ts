@@ -13,7 +13,7 @@ export const STALLED_MS = 10_000;
 /** Heap for one decoded array element, with what its handler derives from it. */
 export const ELEMENT_BYTES = 680;
 /** Decoding and handling are synchronous, so a larger heap does not allow more. */
-const ELEMENTS_MAX = 1 << 17;
+const ELEMENTS_MAX = 1 << 20;
 
 export class ClientMemory {
   readonly requestGroup: PoolGroup;
