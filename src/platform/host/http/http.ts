@@ -102,7 +102,13 @@ async function answer(served: Served, request: http.IncomingMessage, response: h
   response.writeHead(status, head);
   if (request.method === "HEAD") response.end();
   else if (isWhole) response.end(body);
-  else await pipeline(body, response).catch(() => response.destroy()); // the client sees that it is incomplete
+  else await stream(body, response);
+}
+
+async function stream(body: StreamedAnswer["body"], response: http.ServerResponse): Promise<void> {
+  // The timeout is for a client that does not read. A busy node may take longer to produce the next piece.
+  response.on("timeout", () => void (response.writableLength > 0 && response.destroy()));
+  await pipeline(body, response).catch(() => response.destroy()); // the client sees that it is incomplete
 }
 
 async function judge(
