@@ -1,7 +1,8 @@
 /** Keeps a broker's memory budget in line with its cluster and its replicas, and logs rejections. */
-import { describeShare, REJECTING_MS } from "../broker/server/memory-pressure.js";
+import { describeShare, isOverLimit, REJECTING_MS } from "../broker/server/memory-pressure.js";
 import type { Coordination } from "../controller/coordination/coordination.js";
 import type { Timer } from "../platform/world/clock.js";
+import type { MemoryShare } from "../platform/world/memory.js";
 import type { World } from "../platform/world/world.js";
 
 /** Replicas are opened and closed some time after the metadata has changed. */
@@ -28,8 +29,15 @@ export function watchMemory(
     const heaps = coordination.image.brokers().map(({ heapBytes }) => heapBytes ?? Infinity);
     memoryBudget.adjust(Math.min(...heaps), replicaCount());
   };
+  let exceeded: readonly MemoryShare[] = [];
   const tick = () => {
     refresh();
+    const now = Object.values(memoryBudget.shares).filter(isOverLimit);
+    for (const share of now.filter((one) => !exceeded.includes(one))) {
+      const { isRejecting: _, ...facts } = describeShare(share, false);
+      logger.warn({ event: "memory-share-full", ...facts }, "stored state exceeds the memory budget");
+    }
+    exceeded = now;
     timer = clock.after(REFRESH_MS, tick);
   };
   let timer = clock.after(REFRESH_MS, tick);

@@ -41,10 +41,20 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
       : isRejecting && lastRejection !== null
         ? `no single client is known to have filled it; ${clientText(lastRejection.client)} was rejected last`
         : "";
-  const state = isRejecting ? "is exhausted, and requests that need more are rejected" : "is nearly exhausted";
+  const state = isRejecting ? "is exhausted, and requests that need more are rejected" : levelText(share);
   const detail = `memory for ${name} (${sizeText(limitBytes)}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
   const advice = ADVICE[name] === undefined ? MORE_MEMORY : `${ADVICE[name]}; or ${MORE_MEMORY}`;
   return { share: name, usedBytes, limitBytes, isRejecting, detail, advice };
+}
+
+function levelText(share: MemoryShare): string {
+  if (isOverLimit(share)) return `is exceeded by stored state (${sizeText(share.usedBytes)}), so the heap may run out`;
+  return share.fillRatio() < 1 ? "is nearly exhausted" : "is exhausted";
+}
+
+/** Stored state is loaded regardless of the limit, for example after the broker's memory was lowered. */
+export function isOverLimit({ name, usedBytes, limitBytes }: MemoryShare): boolean {
+  return (isReplicated(name) || name === "partitions") && usedBytes > limitBytes;
 }
 
 function clientText({ principal, clientId, host }: MemoryClient): string {

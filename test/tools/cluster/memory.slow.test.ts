@@ -22,6 +22,10 @@ test("status and explain name the client that leaks producer ids, and their advi
   expect(explained.cause).toBe("memory-full");
   expect(explained.evidence.join()).toMatch(culprit);
 
+  const share = stage.cluster.node(2).current?.broker?.services.world.memoryBudget.shares.producers;
+  if (share !== undefined) share.limitBytes = 1_000;
+  expect((await stage.ask((client) => status(client))).text).toMatch(/broker 2: .* is exceeded by stored state/);
+
   await stage.follow("kontiki brokers alter --config producer.id.expiration.ms=5000");
   for (let retries = 0; retries < 60 && (await write(id)) !== "NONE"; retries++) await stage.sim.sleep(1_000);
   expect(await write(id, 1)).toBe("NONE");
