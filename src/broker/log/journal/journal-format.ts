@@ -114,7 +114,7 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const empty = { redos, corrected, end: from, isTorn: false, lapNumber: -1 };
   if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isDamaged: false }; // its creation was interrupted
   const head = file.subarray(0, HEAD_BYTES);
-  const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown));
+  const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown)) ?? untornHeader(file);
   if (header === null) return { ...empty, isDamaged: true };
   assert(isKnown(header), "the journal was written by a newer build: run that one");
   const lap = header.subarray(0, LAP_ID_BYTES);
@@ -132,6 +132,24 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     at = frame === null ? file.indexOf(lap, at + 1) : end;
   }
   return { redos, corrected, end, isDamaged, isTorn, lapNumber: lap.readUIntBE(0, NUMBER_BYTES) };
+}
+
+/**
+ * Repairs a header that a power loss tore while a later one overwrote it. That write was never synced, so either header
+ * is right. The first frame shows what the old one was. Corruption cannot imitate this, since it takes part of a checksum.
+ */
+function untornHeader(file: Buffer): Buffer | null {
+  if (file.length < 2 * HEAD_BYTES) return null;
+  const [head, first] = [file.subarray(0, HEAD_BYTES), frameAt(file.subarray(HEAD_BYTES))];
+  const version = VERSIONS.find((one) => one === head.readUInt32BE(LENGTH_AT));
+  const lapsLater = head.readUIntBE(0, NUMBER_BYTES) - first.readUIntBE(0, NUMBER_BYTES);
+  if (version === undefined || !isIntact(first) || lapsLater < 1 || lapsLater > 2) return null;
+  const before = encodeHeader(first.subarray(0, LAP_ID_BYTES), version);
+  const after = encodeHeader(head.subarray(0, LAP_ID_BYTES), version);
+  for (let tear = CRC_AT; tear < LENGTH_AT; tear++)
+    if (head.equals(Buffer.concat([after.subarray(0, tear), before.subarray(tear)])))
+      return tear === CRC_AT ? before : after;
+  return null;
 }
 
 const isKnown = (header: Buffer): boolean => VERSIONS.some((one) => one === header.readUInt32BE(LENGTH_AT));
