@@ -1,13 +1,18 @@
 /** Compares the estimated size of groups with the memory that unloading them frees. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { expect, test } from "vitest";
+import { beforeAll, expect, test } from "vitest";
 import { commit, join, KINDS, range, shareOf, started } from "./crowd.js";
 import { Producer, TransactionsOf } from "./producer.js";
 import type { StreamsSim } from "./streams/sim.js";
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
+
+/** V8 frees unused bytecode only after several collections. That of earlier test files must not count as groups. */
+function flushBytecode(): void {
+  for (let i = 0; i < 10; i++) collect();
+}
 
 function liveBytes(): number {
   collect();
@@ -28,6 +33,8 @@ const CASES: readonly (readonly [string, number, Create])[] = [
   ],
   ...KINDS.map((kind) => [`${kind} groups`, 800, ((sim, id) => join(sim, kind, id, `${id}0`)) as Create] as const),
 ];
+
+beforeAll(flushBytecode, 60_000);
 
 test.each(CASES)("the estimate covers %s", async (_, count, create) => {
   const sim = await started();
