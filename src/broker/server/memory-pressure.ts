@@ -11,8 +11,9 @@ const NEARLY_FULL = 0.8;
 const MORE_MEMORY = "give every broker more memory";
 const ADVICE: { readonly [Name in ShareName]?: string } = {
   producers:
-    'reuse producers instead of creating one per request, and expire idle ones with "kontiki brokers alter --config producer.id.expiration.ms=600000"',
-  transactions: "reuse transactional ids, and restart the brokers with a lower transactional.id.expiration.ms",
+    'reuse producers instead of creating one per request, and expire those idle for ten minutes with "kontiki brokers alter --config producer.id.expiration.ms=600000"',
+  transactions:
+    "reuse transactional ids, and restart the brokers with lower values of transactional.id.expiration.ms and transaction.remove.expired.transaction.cleanup.interval.ms",
   groups: "reuse group ids, and delete the groups that are no longer used",
   "share-state": "delete the share groups that are no longer used",
   "share-sessions": "stop the share consumers that are not needed, or subscribe them to fewer partitions",
@@ -42,7 +43,8 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
         ? `no single client is known to have filled it; ${clientText(lastRejection.client)} was rejected last`
         : "";
   const state = isRejecting ? "is exhausted, and requests that need more are rejected" : levelText(share);
-  const detail = `memory for ${name} (${sizeText(limitBytes)}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
+  const lowered = share.loweredBy === null ? "" : `, lowered by ${share.loweredBy}`;
+  const detail = `memory for ${name} (${sizeText(limitBytes)}${lowered}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
   const advice = ADVICE[name] === undefined ? MORE_MEMORY : `${ADVICE[name]}; or ${MORE_MEMORY}`;
   return { share: name, usedBytes, limitBytes, isRejecting, detail, advice };
 }

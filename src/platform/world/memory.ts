@@ -6,6 +6,7 @@ import { ClientUsage, type MemoryClient } from "./client-usage.js";
 import {
   isReplicated,
   REPLICA_BYTES,
+  replicasMax,
   stateHeapBytes,
   usableHeapBytes,
   type MemoryLimits,
@@ -24,6 +25,8 @@ export class MemoryShare {
   peakBytes = 0;
   rejections = 0;
   waits = 0;
+  /** Why the limit is below what this node's memory would allow. */
+  loweredBy: string | null = null;
   /** Bookkeeping that all users of this share have in common. */
   ledger: object | null = null;
   /** 1 where new clients are rejected. An owner that rejects them below the limit replaces this. */
@@ -80,6 +83,9 @@ export class MemoryBudget {
       new MemoryShare(name, overrides[name] ?? shareBytes(name, limits)),
     ]);
     this.shares = Object.fromEntries(entries) as MemoryBudget["shares"];
+    const { partitions } = this.shares;
+    partitions.fillRatio = () =>
+      partitions.usedBytes / REPLICA_BYTES / Math.max(1, replicasMax(usableHeapBytes(limits), this.stateBytes));
   }
 
   /** The producer, coordinator and schema state that this broker holds. */
@@ -91,10 +97,14 @@ export class MemoryBudget {
   adjust(smallestHeapBytes: number, replicas: number): void {
     const { partitions } = this.shares;
     partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
-    const heapBytes = stateHeapBytes(Math.min(smallestHeapBytes, usableHeapBytes(this.limits)), replicas);
-    if (heapBytes === (this.#stateHeapBytes ?? usableHeapBytes(this.limits))) return;
+    const ownBytes = usableHeapBytes(this.limits);
+    const cause = smallestHeapBytes < ownBytes ? "a broker with less memory" : "the number of replicas";
+    const heapBytes = stateHeapBytes(Math.min(smallestHeapBytes, ownBytes), replicas);
+    if (heapBytes === (this.#stateHeapBytes ?? ownBytes)) return;
     this.#stateHeapBytes = heapBytes;
-    for (const name of SHARE_NAMES.filter(isReplicated))
+    for (const name of SHARE_NAMES.filter(isReplicated)) {
       this.shares[name].limitBytes = this.overrides[name] ?? shareBytes(name, { ...this.limits, heapBytes });
+      this.shares[name].loweredBy = heapBytes < ownBytes ? cause : null;
+    }
   }
 }

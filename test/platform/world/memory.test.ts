@@ -22,6 +22,7 @@ test("a large broker accepts only the state that the smallest one can hold, unti
   const [own, requests] = [limitsOf(large), large.shares.requests.limitBytes];
   large.adjust(256 * MIB, 100);
   expect([limitsOf(large), large.shares.requests.limitBytes]).toEqual([limitsOf(small()), requests]);
+  expect(large.shares.groups.loweredBy).toBe("a broker with less memory");
   large.adjust(Infinity, 100);
   expect(limitsOf(large)).toEqual(own);
 });
