@@ -2,7 +2,7 @@
  * The committed offsets of one group for one topic, in 24 bytes each instead of an object with boxed numbers.
  *
  * A page is an array of doubles without spare capacity, for up to 64 consecutive partitions: its first partition, then
- * a row for each offset, sorted by partition. A row is three numbers: a header (partition within the page, whether the
+ * a row for each offset, sorted by partition. A row is three numbers: a header (rank, partition within the page, whether the
  * offset has a topic id, leader epoch), the offset, and the commit time. An offset that needs more, such as one with
  * metadata, is also kept as an object.
  */
@@ -28,6 +28,9 @@ const PAGE_PARTITIONS = 64;
 const ROW = 3;
 const HAS_TOPIC_ID = 2 ** 32;
 const PARTITION_UNIT = 2 ** 33;
+/** The rank is the size of the table when the row was added. It takes the remaining bits of a safe integer. */
+const RANK_UNIT = PARTITION_UNIT * PAGE_PARTITIONS;
+const RANK_MAX = 2 ** 14 - 1;
 
 export const TABLE_BYTES = 112;
 export const PAGE_BYTES = 64;
@@ -100,12 +103,12 @@ export class OffsetTable {
     if (page?.[0] !== start) this.#pages = this.#pages.toSpliced(index, 0, (page = [start]));
     const row = findRow(page, partition);
     if (partitionAt(page, row) === partition) {
-      page[row] = header;
+      page[row] = rankAt(page, row) * RANK_UNIT + header;
       page[row + 1] = offset;
       page[row + 2] = commitMs;
       return;
     }
-    const added = [header, offset, commitMs];
+    const added = [Math.min(this.size, RANK_MAX) * RANK_UNIT + header, offset, commitMs];
     this.size++;
     this.#pages[index] = row === page.length ? page.concat(added) : page.slice(0, row).concat(added, page.slice(row));
   }
@@ -126,11 +129,25 @@ export class OffsetTable {
   *keys(): Generator<number> {
     for (const page of this.#pages) for (let row = 1; row < page.length; row += ROW) yield partitionAt(page, row);
   }
+
+  /** Partitions in the order of their first commits, in which released builds list them. */
+  inCommitOrder(): readonly number[] {
+    const rows: (readonly [rank: number, partition: number])[] = [];
+    for (const page of this.#pages)
+      for (let row = 1; row < page.length; row += ROW) rows.push([rankAt(page, row), partitionAt(page, row)]);
+    return rows.sort((a, b) => a[0] - b[0]).map(([, partition]) => partition);
+  }
+}
+
+function rankAt(page: readonly number[], row: number): number {
+  return Math.floor((page[row] as number) / RANK_UNIT);
 }
 
 /** NaN past the last row. */
 function partitionAt(page: readonly number[], row: number): number {
-  return row < page.length ? ((page[0] as number) + Math.floor((page[row] as number) / PARTITION_UNIT)) | 0 : NaN;
+  return row < page.length
+    ? ((page[0] as number) + (((page[row] as number) / PARTITION_UNIT) & (PAGE_PARTITIONS - 1))) | 0
+    : NaN;
 }
 
 /** The index at which the partition's page is, or would be inserted. */

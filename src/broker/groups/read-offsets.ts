@@ -50,7 +50,8 @@ export function readOffsets(
   const all: TopicOffsets[] = [];
   for (const [topic, committed] of store.find(groupId)?.book.topics ?? []) {
     const topicId = image.topic(topic)?.id ?? null;
-    const offsets = [...committed.keys()]
+    const offsets = committed
+      .inCommitOrder()
       .map((partition) => one(topic, topicId, partition))
       .filter(({ offset, error }) => offset >= 0n || error !== "NONE");
     if (offsets.length > 0) all.push({ topic, topicId, offsets });

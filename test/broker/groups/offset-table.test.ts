@@ -56,3 +56,12 @@ test("the bytes of a book return to zero after any commits, transactions and del
   for (const { topic, partition } of [...eachKnown(book)]) forget(book, topic, partition);
   expect(book).toEqual(newOffsetBook());
 });
+
+test("partitions are listed in the order of their first commits, and the highest rank alters no value", () => {
+  const table = new OffsetTable();
+  const value = { offset: 7n, leaderEpoch: -1, metadata: "", commitMs: 1, expireMs: -1, topicId: null, at: -1 };
+  for (const partition of [70, 1, 0, 1, 63]) table.set(partition, value, false);
+  expect(table.inCommitOrder()).toEqual([70, 1, 0, 63]);
+  for (let partition = 0; partition < 20_032; partition++) table.set(partition, value, false);
+  expect([table.size, table.get(20_031)]).toEqual([20_032, value]);
+});
