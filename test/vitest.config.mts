@@ -13,10 +13,10 @@ const files = readdirSync(import.meta.dirname, { recursive: true, encoding: "utf
 const ofKind = (kind: string) =>
   files.filter((file) => (/\.(smoke|slow|cluster|e2e)\.test\.ts$/.exec(file)?.[1] ?? "quick") === kind);
 
-/** Mocked modules, fake timers and the simulation's guard change a whole process, and so do parts of the host. */
+/** Mocked modules, fake timers, V8 flags and the simulation's guard change a whole process, and so do parts of the host. */
 const needsOwnProcess = (file: string) =>
   file.startsWith("test/platform/host/") ||
-  /\bvi\.(mock|doMock|useFakeTimers)\(|\braiseGuard\b/.test(
+  /\bvi\.(mock|doMock|useFakeTimers)\(|\braiseGuard\b|--expose-gc/.test(
     readFileSync(join(import.meta.dirname, "..", file), "utf8"),
   );
 
