@@ -117,7 +117,7 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(23);
+  expect(rules).toHaveLength(24);
   expect(used.size).toBeGreaterThan(20);
   // `up` is Prometheus' own, and this cluster has no share group and no follower that is catching up.
   const absent = [
