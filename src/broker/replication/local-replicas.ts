@@ -284,7 +284,7 @@ export class LocalReplicas {
     );
   }
 
-  /** The same for a log that was found at startup, and lost its assignment before it became a replica. */
+  /** Deletes a log that was found at startup, and lost its assignment before it became a replica. */
   async removeFound(key: string): Promise<void> {
     const log = this.#found.get(key);
     if (log === undefined) return;

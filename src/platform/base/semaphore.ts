@@ -15,7 +15,7 @@ export class Semaphore {
     }
   }
 
-  /** The same for a stream, which runs from its first item until its reader stops. */
+  /** Holds a permit for a stream from its first item until its reader stops. */
   async *stream<T>(open: () => Promise<AsyncIterable<T>>): AsyncGenerator<T> {
     if (this.#running >= this.limit) await new Promise<void>((resolve) => this.#waiting.push(resolve));
     else this.#running++;
