@@ -21,6 +21,12 @@ beforeAll(async () => {
   const admin = kafka.admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: "orders", numPartitions: PARTITIONS, replicationFactor: 3 }] });
+  // This producer is not idempotent: a partition that is not open yet would make it write to the others twice.
+  await until(
+    60_000,
+    "all partitions have a leader",
+    async () => sum(await all(), "kafka_server_replicamanager_leadercount") === PARTITIONS,
+  );
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
   await producer.send({

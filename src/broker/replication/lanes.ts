@@ -3,6 +3,8 @@ import type { World } from "../../platform/world/world.js";
 
 /** What it takes to begin opening or deleting a log. */
 const LOG_STEPS = 200;
+/** The partitions of a small topic open together: if only some are ready, kafkajs sends its whole request again. */
+const UNPACED_MAX = 50;
 
 export class Lanes {
   #paced: Promise<void> = Promise.resolve();
@@ -19,6 +21,7 @@ export class Lanes {
 
   /** Lets lanes continue in slices, since one change of the metadata can start thousands. */
   pace(): Promise<void> {
+    if (this.#lanes.size <= UNPACED_MAX) return Promise.resolve();
     const slice = this.world.slices.task("opening and deleting logs");
     return (this.#paced = this.#paced.then(() => (slice.isOver(LOG_STEPS) ? slice.next() : undefined)));
   }
