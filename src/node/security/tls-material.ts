@@ -7,6 +7,7 @@ import { decodeText } from "../../platform/base/text-file.js";
 import { readStoreFile } from "../../platform/host/disk/input-file.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
 import { SettingsError } from "../settings.js";
+import { decryptJksKey, readJks } from "./jks.js";
 import { readPkcs12 } from "./pkcs12.js";
 
 /** The value or the default; null if there is neither. */
@@ -27,6 +28,8 @@ interface Source {
   readonly at: string;
   readonly bytes: Uint8Array;
   readonly password: string | null;
+  /** Keys in a JKS file may have another password than the file. */
+  readonly keyPassword?: string | null;
 }
 
 /** @throws SettingsError */
@@ -78,18 +81,25 @@ function readLocation(
   const bytes = readStoreFile(path, inFolder);
   if ("wrong" in bytes) throw new SettingsError(`${store}.location: ${bytes.wrong}`);
   const own = store === "ssl.keystore" ? given(value, "ssl.key.password") : null;
-  return { at: `${store}.location: ${path}`, bytes, password: given(value, `${store}.password`) ?? own };
+  return {
+    at: `${store}.location: ${path}`,
+    bytes,
+    password: given(value, `${store}.password`) ?? own,
+    keyPassword: own,
+  };
 }
 
 /**
  * Keys and certificates in any format. The format is detected from the content, and not from ssl.keystore.type, which
  * is easily forgotten when the file changes.
  */
-function blocksIn({ at, bytes, password }: Source): readonly PemBlock[] {
+function blocksIn(source: Source, use: StoreUse): readonly PemBlock[] {
+  const { at, bytes, password } = source;
   const magic = Buffer.from(bytes.subarray(0, 4)).toString("hex");
-  if (magic === "feedfeed" || magic === "cececece")
+  if (magic === "feedfeed") return jksBlocks(source, use);
+  if (magic === "cececece")
     throw new SettingsError(
-      `${at} is a JKS key store, which only Java can read. Convert it: keytool -importkeystore -srckeystore OLD.jks -destkeystore NEW.p12 -deststoretype PKCS12`,
+      `${at} is a JCEKS key store, which is not supported. Convert it: keytool -importkeystore -srcstoretype JCEKS -srckeystore OLD.jceks -destkeystore NEW.p12 -deststoretype PKCS12`,
     );
   const text = pemBlocks(decodeText(bytes).text);
   if (text.length > 0 || bytes[0] !== 0x30) return text;
@@ -104,22 +114,42 @@ function blocksIn({ at, bytes, password }: Source): readonly PemBlock[] {
   ];
 }
 
+type StoreUse = "keys" | "trust";
+
+function jksBlocks({ at, bytes, password, keyPassword }: Source, use: StoreUse): readonly PemBlock[] {
+  const entries = readJks(bytes, password);
+  if ("wrong" in entries) throw new SettingsError(`${at}: ${entries.wrong}`);
+  const blocks = (label: string, items: readonly Buffer[]) =>
+    items.flatMap((der) => pemBlocks(`-----BEGIN ${label}-----${der.toString("base64")}-----END ${label}-----`));
+  // Java trusts the certificate of a key entry, but not its issuers.
+  if (use === "trust") return entries.flatMap(({ chain }) => blocks("CERTIFICATE", chain.slice(0, 1)));
+  const found = entries.flatMap(({ encryptedKey, chain }) => {
+    const key = encryptedKey && decryptJksKey(encryptedKey, keyPassword ?? password ?? "");
+    return key === null ? [] : [...blocks("PRIVATE KEY", [key]), ...blocks("CERTIFICATE", chain)];
+  });
+  if (found.length > 0 || entries.every(({ encryptedKey }) => encryptedKey === null)) return found;
+  const setting = password === null ? "ssl.keystore.password" : "ssl.key.password";
+  throw new SettingsError(`${at}: the private key cannot be decrypted: set ${setting} to its password`);
+}
+
+/** Uses the first key whose certificate has not expired: a renewal often leaves the old entry in the store. */
 function readOwn(source: Source, nowMs: number): { readonly key: string; readonly chain: string } {
   const { at } = source;
-  const blocks = blocksIn(source);
+  const blocks = blocksIn(source, "keys");
   const keys = blocks.filter(({ label }) => label.endsWith("PRIVATE KEY"));
   if (keys.length === 0) throw new SettingsError(`${at}: no private key found`);
   const certificates = certificatesIn(blocks, at);
+  let problem = "the private key does not match any certificate there";
   for (const { text } of keys) {
     const key = readKey(text, source);
-    const leaf = certificates.find((certificate) => certificate.checkPrivateKey(key));
+    const matching = certificates.filter((certificate) => certificate.checkPrivateKey(key));
+    const leaf = matching.find(({ validTo }) => Date.parse(validTo) >= nowMs);
+    if (matching[0] !== undefined) problem = `the certificate expired on ${matching[0].validTo}: renew it`;
     if (leaf === undefined) continue;
-    const until = Date.parse(leaf.validTo);
-    if (until < nowMs) throw new SettingsError(`${at}: the certificate expired on ${leaf.validTo}: renew it`);
     const chain = chainFrom(leaf, certificates).map(String).join("");
     return { key: key.export({ type: "pkcs8", format: "pem" }).toString(), chain };
   }
-  throw new SettingsError(`${at}: the private key does not match any certificate there`);
+  throw new SettingsError(`${at}: ${problem}`);
 }
 
 function readKey(pem: string, { at, password }: Source): KeyObject {
@@ -136,7 +166,7 @@ function readKey(pem: string, { at, password }: Source): KeyObject {
 }
 
 function readAuthorities(source: Source): string {
-  return certificatesIn(blocksIn(source), source.at).map(String).join("");
+  return certificatesIn(blocksIn(source, "trust"), source.at).map(String).join("");
 }
 
 function certificatesIn(blocks: readonly PemBlock[], at: string): readonly X509Certificate[] {

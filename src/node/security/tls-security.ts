@@ -35,7 +35,7 @@ export function checkServing(tls: ListenerTls, listener: string): ListenerTls {
   const { own, authorities } = tls.current();
   if (own === null)
     throw new SettingsError(
-      `listener ${listener}: TLS needs a certificate: set ssl.keystore.location to a PEM or PKCS#12 file with the certificate and its key`,
+      `listener ${listener}: TLS needs a certificate: set ssl.keystore.location to a PEM, PKCS#12 or JKS file with the certificate and its key`,
     );
   if (tls.clients !== "none" && authorities === null)
     throw new SettingsError(

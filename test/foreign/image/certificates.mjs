@@ -12,7 +12,8 @@ export function makeCertificates(folder) {
     cp kafka.keystore.pem kafka.truststore.pem
     openssl pkcs12 -export -inkey kafka.keystore.key -in kafka.keystore.pem -passout pass:${PASSWORD} -out kafka.keystore.p12
     cp kafka.keystore.p12 kafka.keystore.jks # as keytool writes it since Java 9
-    printf '\\376\\355\\376\\355\\0\\0\\0\\2\\0\\0\\0\\0' > old.keystore.jks
+    keytool -importkeystore -noprompt -srckeystore kafka.keystore.p12 -srcstorepass ${PASSWORD} \\
+      -destkeystore old.keystore.jks -deststoretype JKS -deststorepass ${PASSWORD}
     echo ${PASSWORD} > credentials; chmod 644 *`;
   execFileSync("sh", ["-ec", script], { cwd: folder, stdio: "pipe" });
   const read = (name) => readFileSync(join(folder, name));

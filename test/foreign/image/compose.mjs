@@ -25,11 +25,7 @@ const EXPECTED = {
     change: [[/KAFKA_BROKER_ID/g, "KONTIKI_CONTROLLER_ACCEPTS: PLAINTEXT\n      $&"]],
   },
   11: { tls: "server" },
-  12: {
-    tls: "server",
-    refused: /JKS key store.*keytool -importkeystore/,
-    change: [["old.keystore.jks", "kafka.keystore.p12"]],
-  },
+  12: { tls: "server" },
   13: { logins: ["scram-sha-512"] },
   14: { data: "/bitnami/kafka/data" },
   15: { data: "/bitnami/kafka/data" },

@@ -6,6 +6,7 @@ import * as os from "node:os";
 import * as path from "node:path";
 import * as tls from "node:tls";
 import { afterAll, describe, expect, test } from "vitest";
+import { readJks } from "../../../src/node/security/jks.js";
 import { materialOf, readTlsSource } from "../../../src/node/security/tls-material.js";
 import { Authority, pkcs12 } from "../../protocol/security/certificates.js";
 
@@ -141,8 +142,46 @@ describe("key stores in PKCS#12", () => {
     expect(authorities).toContain(root.certificate);
     expect(authorities).toContain(rsaRoot.certificate);
     keytool(jks ?? "", "-importcert", "-noprompt", "-alias", "a", "-file", file(root.certificate), "-storetype", "JKS");
-    expect(() => read({ ...settings, "ssl.truststore.location": jks ?? "" })).toThrow("keytool -importkeystore");
+    expect(read({ ...settings, "ssl.truststore.location": jks ?? "" }).authorities).toBe(root.certificate);
     expect(() => read({ ...settings, "ssl.truststore.password": "wrong" })).toThrow("the password is wrong");
+  });
+});
+
+describe("JKS stores made by keytool", () => {
+  const store = (name: string) => path.join(__dirname, "../../fixtures/jks", name);
+  const keys = (location: string, more: Readonly<Record<string, string>> = {}) =>
+    read({ "ssl.keystore.location": location, "ssl.keystore.password": "store-secret", ...more }).own;
+  const trusted = (location: string, password = "") =>
+    subjects(read({ "ssl.truststore.location": location, "ssl.truststore.password": password }).authorities ?? "");
+
+  test.each([
+    ["rsa", "rsa.jks", { "ssl.key.password": "key-secret" }],
+    ["ec", "aliases.jks", { "ssl.keystore.type": "PKCS12" }],
+    ["ed25519", "aliases.jks", { "ssl.key.password": "key-secret" }],
+  ])("the %s key of %s is the unexpired one that its password decrypts", (type, name, more) => {
+    const own = keys(store(name), more);
+    expect([createPrivateKey(own?.key ?? "").asymmetricKeyType, subjects(own?.chain)]).toEqual([type, [`CN=${type}`]]);
+  });
+
+  test("a trust store needs no password, and does not trust the issuers of its keys", () => {
+    expect([trusted(store("trust.jks")), trusted(store("rsa.jks"), "store-secret")]).toEqual([["CN=ca"], ["CN=rsa"]]);
+  });
+
+  test("errors name the password or key that is missing", () => {
+    expect(() => keys(store("rsa.jks"))).toThrow("set ssl.key.password");
+    expect(() => keys(store("rsa.jks"), { "ssl.keystore.password": "" })).toThrow("set ssl.keystore.password");
+    expect(() => keys(store("rsa.jks"), { "ssl.keystore.password": "x" })).toThrow("store password is wrong");
+    expect(() => keys(store("trust.jks"))).toThrow("no private key found");
+    expect(() => keys(file(Buffer.from("cececece", "hex")))).toThrow("keytool -importkeystore");
+  });
+
+  test("every truncation and every changed byte is detected", () => {
+    const bytes = fs.readFileSync(store("aliases.jks"));
+    for (let i = 0; i < bytes.length; i++) {
+      const changed = Buffer.from(bytes).fill(bytes.readUInt8(i) ^ 0xff, i, i + 1);
+      expect(readJks(changed, "store-secret")).toHaveProperty("wrong");
+      expect(readJks(bytes.subarray(0, i), null)).toHaveProperty("wrong");
+    }
   });
 });
 
