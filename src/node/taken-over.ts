@@ -48,6 +48,8 @@ export interface TakenOver {
   readonly overlay: Overlay;
   /** No other node took part. */
   readonly isAlone?: true;
+  /** Losses that were accepted or explained in the takeover, and do not stop `finish`. */
+  readonly settledLosses?: readonly string[] | undefined;
 }
 
 type Values = Map<string, string>;

@@ -24,6 +24,7 @@ const WITHOUT = "kontiki.takeover.without";
 
 export interface HostOptions extends SetupOptions {
   readonly without?: readonly number[] | undefined;
+  readonly acceptLoss?: readonly string[] | undefined;
   readonly onPrepared?: (config: NodeConfig) => Promise<void>;
   readonly onProgress: OnProgress;
   readonly onWaiting: (text: string) => void;
@@ -52,7 +53,7 @@ export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverRe
 export const cameLaterHere = (from: From): Promise<boolean> =>
   inHostWorld(NO_RPC, (world) => cameLater(world, sourceOf(from)));
 
-async function inHostWorld<T>(rpc: Carrier, run: (world: World) => Promise<T>): Promise<T> {
+export async function inHostWorld<T>(rpc: Carrier, run: (world: World) => Promise<T>): Promise<T> {
   let reject: (cause: unknown) => void = () => undefined;
   const halted = new Promise<never>((_, given) => (reject = given));
   const world = makeWorld({
@@ -82,6 +83,7 @@ function prepared<T>(
     await line.start(config, null);
     return run(world, found, {
       without: (options.without ?? withoutIn(config)).map(nodeId),
+      acceptLoss: [...(options.acceptLoss ?? []), ...config.settings.list("kontiki.takeover.accept.loss")],
       build: VERSION,
       nodeSettings,
       listen: () => line.start(config, setup.roles.controller ? config.controllerListener : null),
@@ -110,7 +112,7 @@ function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusa
 }
 
 /** Dials other nodes from the beginning, and listens only once Kafka is known to have left the controller's port. */
-class NodeLine implements Carrier {
+export class NodeLine implements Carrier {
   readonly #hubs: RpcHub[] = [];
   readonly #said = new Set<string>();
 

@@ -32,6 +32,8 @@ export interface LogEnd {
   readonly start: number;
   readonly end: number;
   readonly bytes: number;
+  /** The replica could lead first, so its records above the high watermark count too. Older builds do not write it. */
+  readonly isInSync?: boolean;
 }
 
 /** @throws TakeoverRefused if it is damaged */

@@ -52,6 +52,9 @@ export interface KafkaCluster extends Findings {
   readonly brokers: readonly { readonly id: NodeId; readonly rack: string | null }[];
   /** Without those whose deletion was asked for. */
   readonly topics: readonly KafkaTopic[];
+  /** Topics whose deletion this copy records: by id in KRaft, by name in ZooKeeper. Older deletions leave no trace. */
+  readonly deleted?: readonly string[];
+  readonly delegationTokens?: number;
   /** Dynamic settings by Kafka's names, unfiltered; ACLs, users and quotas as in kept-names.ts. */
   readonly kept: readonly Kept[];
   readonly nextProducerId: bigint;
@@ -142,7 +145,19 @@ export interface FolderSurvey extends Findings {
   readonly clusterId: string | null;
   readonly nodeId: NodeId | null;
   readonly stoppedCleanly: boolean;
+  /** When Kafka last wrote its high watermark checkpoint, which it does every few seconds while it runs. */
+  readonly activeMs?: number | undefined;
   readonly logs: readonly LogSurvey[];
+}
+
+/** Surveys from older builds lack the optional fields, here and in the other survey types. */
+export interface SegmentSurvey {
+  readonly base: number;
+  /** The offset after its last batch. */
+  readonly next?: number;
+  readonly bytes: number;
+  readonly newestMs: number;
+  readonly modifiedMs?: number;
 }
 
 export interface LogSurvey {
@@ -161,7 +176,10 @@ export interface LogSurvey {
   readonly highestProducerId: bigint;
   readonly bytes: number;
   /** Oldest first: what retention goes by. */
-  readonly segments: readonly { readonly base: number; readonly bytes: number; readonly newestMs: number }[];
+  readonly segments: readonly SegmentSurvey[];
+  readonly highWatermark?: number;
+  /** The offset in the cleaner's checkpoint; 0 if the log was never compacted. */
+  readonly cleanedTo?: number;
   /** The producers whose transactions are open in it. */
   readonly openProducers: readonly bigint[];
   /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
@@ -183,6 +201,8 @@ export interface TakeoverPlan {
   /** Of the first image, where it is not this build's. */
   readonly featureLevel?: number;
   readonly report?: TakeoverReport;
+  /** Names of losses (losses.ts) that the operator has accepted, or that the metadata explains. */
+  readonly settledLosses?: readonly string[];
 }
 
 export interface PlannedTopic {
@@ -196,6 +216,8 @@ export interface PlannedTopic {
 export interface PlannedPartition {
   readonly replicas: readonly NodeId[];
   readonly isr: readonly NodeId[];
+  /** Replicas that lack a segment. Their logs are not built, so they fetch the whole partition from the leader. */
+  readonly refetched?: readonly NodeId[];
   /** Above every epoch in the metadata and in the logs. */
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;

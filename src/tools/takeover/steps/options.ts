@@ -5,6 +5,8 @@ import type { OnProgress, TakeoverReport, Values } from "../types.js";
 export interface TakeoverOptions {
   /** Dead nodes, for which nobody waits. The founder's list counts; others need it only to know the founder. */
   readonly without: readonly NodeId[];
+  /** Names of losses (losses.ts). The lists of all nodes count. */
+  readonly acceptLoss?: readonly string[];
   /** Kontiki's version, which all nodes must share. */
   readonly build: string;
   /** As they are given, after the overlay. */
