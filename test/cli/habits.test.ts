@@ -40,7 +40,8 @@ test.each([
   ],
   ["brokers --describe --entity-type brokers --entity-name 2 --all", "brokers config 2 --all"],
   ["brokers --alter --entity-name 2 --add-config a=1", "brokers alter --broker 2 --config a=1"],
-  ["groups --describe --group -odd --members", "groups describe -- -odd"],
+  ["groups --describe --group -odd --members", "groups describe --members -- -odd"],
+  ["groups --delete-offsets --group g --topic t:0,1", "groups delete g --topic t:0,1"],
   ["groups --delete --group a --group b", "groups delete a b"],
   [
     "groups --reset-offsets --group g --topic t --to-earliest --execute",
@@ -78,7 +79,7 @@ test.each([
   ["topics --alter --entity-type users --entity-name t", "this command is for topics"],
   ["topics describe --topic", "option '--topic' argument missing"],
   ["topics list --nothing", `unknown option '--nothing': "kontiki topics list --help" lists the options`],
-  ["groups --delete-offsets --group g --topic t", "not those of one topic"],
+  ["groups --delete-offsets --group g", "--delete-offsets needs --topic"],
   ["acls --remove --allow-principal User:a --topic t --force", "matches every operation"],
   ["acls add --allow-principal a --deny-principal b --allow-host h --topic t", "run one command for each"],
   ["consume -t t -X security.protocol=SSL", "--command-config FILE"],

@@ -53,9 +53,10 @@ export function groupsCommands(program: Command): void {
     .description(
       "Show committed offsets, lag and members of a group. For a share group also the records that are held: by whom, for how long, and how often they have failed.",
     )
-    .examples("kontiki groups describe billing")
-    .onCluster("read", async (client, group: string) =>
-      (await import("../../tools/groups/show.js")).describeGroup(client, group),
+    .option("--members", "List all members and their assignments instead of the partitions")
+    .examples("kontiki groups describe billing", "kontiki groups describe billing --members")
+    .onCluster("read", async (client, group: string, options: { readonly members?: boolean }) =>
+      (await import("../../tools/groups/show.js")).describeGroup(client, group, options),
     );
 
   groups
@@ -114,13 +115,32 @@ export function groupsCommands(program: Command): void {
 
   groups
     .command("delete <groups...>")
-    .summary("Delete groups and their offsets")
-    .description("Delete groups, with all offsets that they have committed. They must have no members.")
+    .summary("Delete groups, or their offsets of a topic")
+    .description(
+      "Delete groups, with all offsets that they have committed. They must have no members. With --topic, delete only the offsets of one group in a topic that none of its members is subscribed to.",
+    )
+    .option(
+      "--topic <name[:partitions]>",
+      "Only the offsets of this topic, or orders:0,2-5 of it; repeatable",
+      repeated(parsed(topicChoice)),
+    )
     .option("--dry-run", "Show what would be deleted, and delete nothing")
-    .examples("kontiki groups delete billing-test billing-old --dry-run")
-    .onCluster("leaders", async (client, names: readonly string[], { dryRun = false }: { dryRun?: boolean }) =>
-      (await import("../../tools/groups/delete.js")).deleteGroups(client, names, { dryRun }),
-    );
+    .examples(
+      "kontiki groups delete billing-test billing-old --dry-run",
+      "kontiki groups delete billing --topic refunds",
+    )
+    .preparedOnCluster("leaders", (names: readonly string[], given: Pick<ResetGiven, "topic" | "dryRun">) => {
+      const { topic: topics, dryRun = false } = given;
+      const [group = ""] = names;
+      if (topics !== undefined && names.length > 1)
+        throw new UsageError("--topic needs exactly one group; repeat --topic for several topics");
+      return async (client) =>
+        topics === undefined
+          ? (await import("../../tools/groups/delete.js")).deleteGroups(client, names, { dryRun })
+          : (await import("../../tools/groups/delete-offsets.js")).deleteGroupOffsets(client, group, topics, {
+              dryRun,
+            });
+    });
 }
 
 /** @throws UsageError */

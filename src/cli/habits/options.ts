@@ -27,9 +27,7 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string | I
     "--alter": "alter",
     "--reset-offsets": "reset",
     "--delete": "delete",
-    "--delete-offsets": instead(
-      '"kontiki groups delete GROUP" deletes all offsets of a group, but not those of one topic',
-    ),
+    "--delete-offsets": "delete",
   },
   brokers: { "--list": "list", "--describe": "config", "--alter": "alter" },
   acls: {
@@ -191,7 +189,7 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
   copy: { "--to": renamed("--bootstrap"), "--topics": renamed("--topic"), ...REPLICAS },
   "groups describe": {
     ...GROUP,
-    ...each(["--offsets", "--members", "--state", "--verbose"], IMPLIED),
+    ...each(["--offsets", "--state", "--verbose"], IMPLIED),
     "--all-groups": instead('"kontiki groups list" shows all groups'),
   },
   "groups alter": { ...GROUP, ...settingsOf("groups"), "--entity-name": ARGUMENT },

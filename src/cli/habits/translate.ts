@@ -52,6 +52,9 @@ function subcommandIn(group: Command, path: string, words: readonly string[]): S
     const command = group.defaultSubcommand();
     return command === null ? null : { command, rest: words, isDefault: true };
   }
+  // Without a topic, our command would delete the whole group.
+  if (flag === "--delete-offsets" && !words.some((word) => splitOption(word)[0] === "--topic"))
+    group.error("error: --delete-offsets needs --topic");
   const action = actions.get(flag);
   if (typeof action === "object") return refuse(group, flag, action);
   const command = named(action);

@@ -198,7 +198,14 @@ function noMembers(facts: GroupFacts): Finding | null {
 function unassigned({ group, membership }: GroupFacts, readings: readonly Reading[]): Finding | null {
   const left = readings.filter((one) => one.owner === null && lagOf(one) > 0);
   if (left.length === 0 || membership?.state !== "Stable") return null;
-  const topics = someNames([...new Set(left.map(({ topic }) => topic))], 3);
+  const names = [...new Set(left.map(({ topic }) => topic))];
+  const topics = someNames(names, 3);
+  // A coordinator keeps the offsets of a topic for as long as a member reads any of its partitions.
+  const assigned = new Set(readings.filter(({ owner }) => owner !== null).map(({ topic }) => topic));
+  const options = names
+    .filter((name) => !assigned.has(name))
+    .slice(0, 3)
+    .map((name) => `--topic ${name}`);
   return {
     cause: "unassigned",
     severity: "warning",
@@ -206,9 +213,15 @@ function unassigned({ group, membership }: GroupFacts, readings: readonly Readin
     brief: `no member reads ${topics}`,
     evidence: lagLines(left),
     remedies: [
-      remedy(
-        `subscribe its consumers to ${topics} again; offsets of a topic that it no longer reads expire by themselves`,
-      ),
+      remedy(`subscribe its consumers to ${topics} again`),
+      ...(options.length === 0
+        ? []
+        : [
+            remedy(
+              "or delete the offsets of a topic that it no longer needs",
+              commandOn("groups delete", group, ...options, "--dry-run"),
+            ),
+          ]),
     ],
   };
 }

@@ -11,7 +11,7 @@ import { commitOffsets, deleteOffsets } from "../../client/admin/committed-offse
 import { type GroupDescription, isAbsent } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, deleteShareGroupOffsets, memberHasJoined } from "../../client/admin/share-groups.js";
 import { withCoordinator } from "../../client/cluster/cluster-client.js";
-import { isRefusedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
+import { answered, isRefusedWith, UnknownTopic, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
@@ -22,7 +22,7 @@ import { lookUpGroup } from "./coordinator.js";
 import { type Bounds, boundsOf } from "./lag.js";
 import { lagWithoutMarkers } from "./marker-lag.js";
 import { askedOffset, type Change, type Goal, resetOffset, type TopicChoice, type Wanted } from "./reset-plan.js";
-import { unknownGroup } from "./show.js";
+import { similarGroup, unknownGroup } from "./show.js";
 
 export interface ResetOptions {
   readonly goal: { readonly to: StartAt } | { readonly shift: number } | { readonly wanted: Wanted };
@@ -60,6 +60,10 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const forgotten = isShare ? forgottenTopics(changes, committed) : [];
   const many = counted(moved.length, "partition");
   const cut = changes.filter((one) => one.cutFrom !== null);
+  if (isNew && moved.length > 0) {
+    const similar = (await answered(similarGroup(client, group))) ?? "";
+    options.note(`group ${group} does not exist, so this reset creates it${similar}`);
+  }
   if (cut.length > 0) options.note(cutText(cut));
   if (options.dryRun) return { text: `${shown}\n${many} of ${group} would change; nothing was changed`, data };
   if (moved.length === 0) {

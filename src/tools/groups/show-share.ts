@@ -19,6 +19,7 @@ import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
 import { givenUpText, type OpenGivenUp, sumGivenUp } from "./given-up.js";
 import { knownBounds } from "./lag.js";
+import { membersData } from "./members.js";
 
 /** Rows of the second table; --json has all. */
 const RANGES_SHOWN = 20;
@@ -85,11 +86,10 @@ export async function describeShareGroup(
     ...rangesText(partitions),
     ...(notes.length === 0 ? [] : ["", ...notes.map((one) => `note: ${one}`)]),
   ].join("\n");
-  const listed = members.map(({ id, name }) => ({ id, member: releasedName(name) }));
   const released = partitions.map((one) => {
     return { ...one, members: one.members.map(releasedName), ranges: one.ranges?.map(withReleasedName) ?? null };
   });
-  return { text, data: { group, type: "share", state, members: listed, partitions: released } };
+  return { text, data: { group, type: "share", state, members: membersData(members), partitions: released } };
 }
 
 export const withReleasedName = <Row extends { readonly member: string | null }>(row: Row): Row => ({

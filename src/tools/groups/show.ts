@@ -2,7 +2,13 @@
 import { counted } from "../../platform/base/counted.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
-import { describeGroupRights, isAbsent, listGroups as listGroupsAt, ownersOf } from "../../client/admin/groups.js";
+import {
+  describeGroupRights,
+  type GroupDescription,
+  isAbsent,
+  listGroups as listGroupsAt,
+  ownersOf,
+} from "../../client/admin/groups.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-client.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
@@ -14,9 +20,10 @@ import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../
 import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
 import { settingsResult } from "./alter.js";
-import { lookUpGroup } from "./coordinator.js";
+import { type GroupState, lookUpGroup } from "./coordinator.js";
 import { knownBounds, type Progress, progress } from "./lag.js";
 import { lagWithoutMarkers } from "./marker-lag.js";
+import { membersData, membersTable } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup, withReleasedName } from "./show-share.js";
 
@@ -43,14 +50,19 @@ export function allGroups(client: KafkaClient) {
   });
 }
 
+/** @returns "; did you mean ...?", or "" */
+export async function similarGroup(client: KafkaClient, group: string): Promise<string> {
+  const known = (await allGroups(client)).groups.map((one) => one.group);
+  return didYouMean(group, known);
+}
+
 /** For a group that does not exist. */
 export async function unknownGroup(client: KafkaClient, group: string): Promise<UserError> {
   if ((await settingsOf(client, group)).size > 0)
     return new UserError(
       `group ${group} does not exist apart from its settings: it has no members or offsets; "${commandOn("groups describe", group)}" shows the settings`,
     );
-  const known = (await allGroups(client)).groups.map((one) => one.group);
-  const near = didYouMean(group, known);
+  const near = await similarGroup(client, group);
   return new UserError(
     `group ${group} does not exist${near === "" ? ";" : near} "kontiki groups list" shows all groups`,
   );
@@ -76,12 +88,32 @@ async function describeAbsent(client: KafkaClient, group: string): Promise<Comma
   const { text, data } = settingsResult(group, settings);
   return {
     text: `${group}  has only settings: no members and no offsets\n${text}`,
-    data: { ...data, type: null, state: null, partitions: [] },
+    data: { ...data, type: null, state: null, partitions: [], members: [] },
   };
 }
 
-export async function describeGroup(client: KafkaClient, group: string): Promise<CommandResult> {
-  const { membership, committed } = await lookUpGroup(client, group);
+/** @param options.members the text lists the members instead of the partitions. The data always has both */
+export async function describeGroup(
+  client: KafkaClient,
+  group: string,
+  options: { readonly members?: boolean } = {},
+): Promise<CommandResult> {
+  const found = await lookUpGroup(client, group);
+  const result = await describePartitions(client, group, found);
+  if (options.members !== true || isAbsent(found.membership)) return result;
+  return { ...result, text: `${heading(group, found.membership)}\n${membersTable(found.membership.members)}` };
+}
+
+function heading(group: string, { type, state, protocolType = "" }: GroupDescription): string {
+  const protocol = type !== "classic" ? type : protocolType === "consumer" ? "" : protocolType;
+  return `${group}  ${state ?? "members unknown"}${protocol && `  ${protocol} protocol`}`;
+}
+
+async function describePartitions(
+  client: KafkaClient,
+  group: string,
+  { membership, committed }: GroupState,
+): Promise<CommandResult> {
   const { type, state, members } = membership;
   if (type === "share") return describeShareGroup(client, group, membership);
   const owners = ownersOf(membership);
@@ -107,14 +139,22 @@ export async function describeGroup(client: KafkaClient, group: string): Promise
   ]);
   const tasks = members.flatMap(({ id, name, tasks }) => (tasks === undefined ? [] : { id, member: name, ...tasks }));
   const taskRows = tasks.map((one) => [one.member, one.active.join(" ") || "-", one.standby.join(" ") || "-"]);
+  // A member without partitions, such as an idle consumer or a Connect worker, is in no row of the first table.
+  const hasUnlisted = members.some((member) => member.partitions.length === 0 && member.tasks === undefined);
+  const tables = [
+    ...(rows.length === 0 && hasUnlisted
+      ? []
+      : [table(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"], rows)]),
+    ...(hasUnlisted ? [membersTable(members)] : []),
+  ];
   const text = [
-    `${group}  ${state ?? "members unknown"}${type === "classic" ? "" : `  ${type} protocol`}`,
-    table(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "MEMBER"], rows),
+    heading(group, membership),
+    tables.join("\n\n"),
     ...(tasks.length === 0 ? [] : ["", table(["MEMBER", "ACTIVE TASKS", "STANDBY TASKS"], taskRows)]),
     ...outOfRangeNotes(group, partitions),
   ].join("\n");
   const data = { group, type, state, partitions: partitions.map(withReleasedName) };
-  return { text, data: { ...data, ...(type === "streams" && { members: tasks.map(withReleasedName) }) } };
+  return { text, data: { ...data, members: membersData(members) } };
 }
 
 const NAMED = 3;

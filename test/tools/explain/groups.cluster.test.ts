@@ -176,7 +176,11 @@ test("offsets of a topic that no member reads, and a member that never commits",
   const [a] = await stage.members("orders", { a: 10 });
   if (a !== undefined) a.state = "blocked";
   await stage.sim.sleep(11_000);
-  expectCauses(await stage.group(), "no-commits", "unassigned");
+  const found = await stage.group();
+  expectCauses(found, "no-commits", "unassigned");
+  const [, command = ""] = /(kontiki groups delete \S+ --topic former) --dry-run/.exec(JSON.stringify(found)) ?? [];
+  await stage.follow(command);
+  expectCauses(await stage.group(), "no-commits");
 });
 
 test("retention that overtook a group, and how many records it has lost", async () => {

@@ -51,6 +51,13 @@ test("a group's members, what it has committed and how far behind it is", async 
   const member = expect.stringMatching(/^till \/?127\.0\.0\.1$/) as string;
   expect(live.data).toEqual({
     group: "shop",
+    members: [
+      {
+        id: expect.any(String) as string,
+        member,
+        partitions: [0, 1].map((partition) => ({ topic: "sales-eu", partition })),
+      },
+    ],
     type: "classic",
     state: "Stable",
     partitions: [

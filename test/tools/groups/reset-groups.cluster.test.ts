@@ -6,6 +6,8 @@ import { startCluster, type Cluster } from "../../../src/node/cluster.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
+import { deleteGroupOffsets } from "../../../src/tools/groups/delete-offsets.js";
+import { JoinGroupRequest, JoinGroupResponse } from "../../../src/protocol/wire/messages/11-join-group.js";
 import { readPlan, resetOffset, topicChoice, type Change } from "../../../src/tools/groups/reset-plan.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
 import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
@@ -21,7 +23,11 @@ import { partitionKey } from "../../../src/client/cluster/topic-partition.js";
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, settings: { "offsets.topic.num.partitions": "2" } });
+  cluster = await startCluster({
+    nodes: 1,
+    settings: { "offsets.topic.num.partitions": "2", "group.initial.rebalance.delay.ms": "0" },
+  });
+  await run((client) => createTopic(client, "former", { partitions: 2, replicas: 1, configs: [] }));
   await run((client) => createTopic(client, "sales", { partitions: 2, replicas: 1, configs: [] }));
   const lines = async function* () {
     yield await Promise.resolve(Buffer.from("1\n2\n3\n"));
@@ -107,12 +113,12 @@ async function classicMember(groupId: string): Promise<() => Promise<void>> {
   return () => consumer.disconnect();
 }
 
-async function newMember(groupId: string): Promise<() => Promise<void>> {
+async function newMember(groupId: string, memberId = "member-of-a-newer-client"): Promise<() => Promise<void>> {
   const beat = (memberEpoch: number) =>
     run((client) =>
       client.ask(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, {
         groupId,
-        memberId: "member-of-a-newer-client",
+        memberId,
         memberEpoch,
         ...(memberEpoch === 0
           ? { rebalanceTimeoutMs: 60_000, subscribedTopicNames: ["sales"], topicPartitions: [] }
@@ -133,6 +139,50 @@ test.each(["classic", "consumer"])("members keep a %s group where it is", async 
   await leave();
   await reset(group, { to: "beginning" });
   expect(await committed(group)).toEqual([0, 0]);
+});
+
+test("a dry run for a misspelled group says that it does not exist", async () => {
+  const [notes, topics] = [[] as string[], [topicChoice("sales")]];
+  await reset("billing", { to: 0 }, { topics });
+  await reset("biling", { to: 0 }, { topics, dryRun: true, note: (text) => void notes.push(text) });
+  expect(notes).toEqual(["group biling does not exist, so this reset creates it; did you mean billing?"]);
+});
+
+test("members without partitions are described: idle consumers and Connect workers", async () => {
+  for (const id of ["busy", "idle"]) await newMember("crowded", id);
+  for (const members of [false, true]) {
+    const { text, data } = await run((client) => describeGroup(client, "crowded", { members }));
+    expect(text).toMatch(/ busy +2 +sales:0,1\n.* idle +0 +-/);
+    expect(text.includes("COMMITTED")).toBe(!members);
+    expect(data).toMatchObject({ members: [{ id: "busy" }, { id: "idle", partitions: [] }] });
+  }
+
+  const protocols = [{ name: "sessioned", metadata: Buffer.from("worker") }];
+  const join = { groupId: "workers", memberId: "", protocolType: "connect", protocols, sessionTimeoutMs: 30_000 };
+  const { memberId } = await run((client) =>
+    client.ask(JoinGroupRequest, JoinGroupResponse, { ...join, rebalanceTimeoutMs: 30_000 }, 3),
+  );
+  const { text, data } = await run((client) => describeGroup(client, "workers"));
+  expect(text).toMatch(new RegExp(`connect protocol\nMEMBER .*\n.* ${memberId} `));
+  expect(data).toMatchObject({ members: [{ id: memberId }] });
+});
+
+test("offsets of a topic that a running group has left are deleted, and the output restores them", async () => {
+  await reset("moved", { to: 1 }, { topics: ["former", "sales"].map(topicChoice) });
+  const remove = (topics: readonly string[], dryRun = false) =>
+    run((client) => deleteGroupOffsets(client, "moved", topics.map(topicChoice), { dryRun }));
+  const leave = await newMember("moved");
+  await expect(remove(["former", "sales"])).rejects.toThrow("are subscribed to sales");
+  await expect(remove(["former", "sale"])).rejects.toThrow("has no offsets in topic sale, only in former");
+  await expect(remove(["former:1-2"])).rejects.toThrow("has no offset in partition 2 of former");
+  expect((await remove(["former:1"], true)).text).toContain("in 1 partition would be deleted");
+  expect(await committed("moved")).toEqual([0, 0, 1, 0]);
+
+  const { text } = await remove(["former"]);
+  expect(await committed("moved")).toEqual([1, 0]);
+  await leave();
+  await reset("moved", { wanted: readPlan("deleted.txt", Buffer.from(text), "moved", "before") });
+  expect(await committed("moved")).toEqual([0, 0, 1, 0]);
 });
 
 test("a wrong name among several deletes none of them", async () => {

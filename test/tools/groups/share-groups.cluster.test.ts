@@ -4,6 +4,7 @@ import { applyFile } from "../../../src/tools/apply/apply.js";
 import { exportCluster } from "../../../src/tools/apply/export.js";
 import { alterGroup } from "../../../src/tools/groups/alter.js";
 import { deleteGroups } from "../../../src/tools/groups/delete.js";
+import { deleteGroupOffsets } from "../../../src/tools/groups/delete-offsets.js";
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
 import { describeGroup, listGroups } from "../../../src/tools/groups/show.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
@@ -55,6 +56,12 @@ test("describe shows what is held, by whom and how often it failed; reset and de
 
   await reset(kafka, group, { goal: { to: 4 }, share: true, topics: [{ topic, partitions: null }] });
   expect(await rest()).toEqual(["4/1"]);
+
+  const remove = (partitions: readonly number[] | null) =>
+    withClient(kafka, (one) => deleteGroupOffsets(one, group, [{ topic, partitions }], { dryRun: false }));
+  await expect(remove([0])).rejects.toThrow("only lose the offsets of a whole topic");
+  await remove(null);
+  expect((await described(kafka, group)).data).toMatchObject({ partitions: [] });
 });
 
 test("a backup and a copy keep the start offset, and say what they do not keep", async () => {

@@ -1,0 +1,100 @@
+/** `kontiki groups delete --topic`: deletes the offsets of topics that a group no longer reads (KIP-496). */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { table } from "../../platform/base/table.js";
+import { someNames } from "../../platform/format/lists.js";
+import { deleteOffsets } from "../../client/admin/committed-offsets.js";
+import { isAbsent } from "../../client/admin/groups.js";
+import { deleteShareGroupOffsets } from "../../client/admin/share-groups.js";
+import { withCoordinator } from "../../client/cluster/cluster-client.js";
+import { isRefusedWith, UserError } from "../../client/cluster/errors.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
+import type { CommandResult } from "../common/result.js";
+import { lookUpGroup } from "./coordinator.js";
+import { refuseMembers } from "./reset.js";
+import type { Change, TopicChoice } from "./reset-plan.js";
+import { unknownGroup } from "./show.js";
+
+const NOTHING = "nothing was deleted";
+
+export interface OffsetDeletion {
+  readonly group: string;
+  readonly isShare: boolean;
+  /** They have the form of a reset, so that `groups reset --undo` reads them. */
+  readonly partitions: readonly Change[];
+}
+
+export async function deleteGroupOffsets(
+  client: KafkaClient,
+  group: string,
+  topics: readonly TopicChoice[],
+  { dryRun }: { readonly dryRun: boolean },
+): Promise<CommandResult> {
+  const plan = await planOffsetDeletion(client, group, topics);
+  const { partitions } = plan;
+  const rows = partitions.map(({ topic, partition, before }) => [topic, partition, before ?? "-", "-"]);
+  const shown = table(["TOPIC", "PARTITION", "BEFORE", "AFTER"], rows);
+  const offsets = `the offsets of ${group} in ${counted(partitions.length, "partition")}`;
+  const data = { group, partitions, deleted: !dryRun };
+  if (dryRun) return { text: `${shown}\n${offsets} would be deleted; ${NOTHING}`, data };
+  await applyOffsetDeletion(client, plan);
+  const undo = commandOn("groups reset", group, "--undo FILE", ...(plan.isShare ? ["--share"] : []));
+  return { text: `${shown}\ndeleted ${offsets}; "${undo}", with this output in FILE, restores them`, data };
+}
+
+/** Checks all topics, so that a wrong name deletes nothing. @throws UserError */
+export async function planOffsetDeletion(
+  client: KafkaClient,
+  group: string,
+  topics: readonly TopicChoice[],
+): Promise<OffsetDeletion> {
+  const { membership, committed } = await lookUpGroup(client, group);
+  if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
+  const isShare = membership.type === "share";
+  // A coordinator knows the subscriptions only of members that use the consumer protocol.
+  if (isShare || (membership.protocolType ?? "consumer") !== "consumer")
+    refuseMembers(group, membership, `; ${NOTHING}`);
+  const all = [...committed].map(([key, before]): Change => ({ ...partitionOf(key), before, after: null }));
+  const byTopic = groupBy(all, ({ topic }) => topic);
+  const chosen = topics.flatMap(({ topic, partitions }) => {
+    const ofTopic = byTopic.get(topic);
+    if (ofTopic === undefined) {
+      const others = byTopic.size === 0 ? "" : `, only in ${someNames([...byTopic.keys()])}`;
+      throw new UserError(`group ${group} has no offsets in topic ${topic}${others}; ${NOTHING}`);
+    }
+    if (membership.members.some((member) => member.partitions.some((one) => one.topic === topic)))
+      throw stillSubscribed(group, topic).append(`; ${NOTHING}`);
+    if (partitions === null) return ofTopic;
+    if (isShare) throw new UserError(`a share group can only lose the offsets of a whole topic; ${NOTHING}`);
+    const missing = partitions.find((partition) => !committed.has(partitionKey({ topic, partition })));
+    if (missing !== undefined)
+      throw new UserError(`group ${group} has no offset in partition ${missing} of ${topic}; ${NOTHING}`);
+    return ofTopic.filter(({ partition }) => partitions.includes(partition));
+  });
+  return { group, isShare, partitions: [...new Set(chosen)].sort(byPartition) };
+}
+
+/** Sends a request for each topic, so that an error can say which are deleted. */
+export async function applyOffsetDeletion(client: KafkaClient, plan: OffsetDeletion): Promise<void> {
+  const { group, isShare } = plan;
+  const done: string[] = [];
+  for (const [topic, partitions] of groupBy(plan.partitions, (one) => one.topic)) {
+    try {
+      await withCoordinator(client, group, (coordinator) =>
+        isShare
+          ? deleteShareGroupOffsets(coordinator, group, [topic])
+          : deleteOffsets(coordinator, group, partitions, (name) => `cannot delete the offsets of ${name}`),
+      );
+    } catch (error) {
+      const cause = isRefusedWith(error, "GROUP_SUBSCRIBED_TO_TOPIC") ? stillSubscribed(group, topic) : error;
+      if (!(cause instanceof UserError) || done.length === 0) throw cause;
+      throw cause.append(`; the offsets in ${someNames(done)} are deleted`);
+    }
+    done.push(topic);
+  }
+}
+
+const stillSubscribed = (group: string, topic: string): UserError =>
+  new UserError(`members of group ${group} are subscribed to ${topic}: unsubscribe or stop them first`);
