@@ -74,6 +74,7 @@ test("a group's members, what it has committed and how far behind it is", async 
   expect(left.data).toEqual({
     group: "shop",
     type: "classic",
+    members: [],
     state: "Empty",
     partitions: [
       { topic: "sales-eu", partition: 0, committed: 1, start: 0, end: 3, lag: 2, outOfRange: false, member: null },
