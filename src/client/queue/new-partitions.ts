@@ -1,16 +1,41 @@
 /**
- * Warns of partitions that appear while a loop runs: added ones, and those of a topic that was made anew. With `latest` a group begins at their end
- * when it first fetches, as in Kafka, and so skips the jobs that were sent until then.
+ * Warns of jobs skipped in partitions that appear while a loop runs: added ones, and those of a recreated topic. With
+ * `latest`, a group starts at the partition's end when it first fetches, as in Kafka.
+ *
+ * No API reports that first start offset. Every later start offset and every delivered offset is an upper limit for it.
  */
 import { quoted } from "../../platform/format/shell.js";
+import { fetchStartOffsets } from "../admin/share-groups.js";
 import type { Brokers } from "./brokers.js";
 import type { Context } from "./context.js";
+import type { Fetched } from "./held.js";
 import { QueueError } from "./queue-error.js";
 import { RESET, startSetting } from "./start.js";
+
+const POLL_MS = 500;
+/** If the group has not fetched from all new partitions by then, the warning has no count. */
+const COUNT_TIMEOUT_MS = 20_000;
+
+interface Change {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly text: string;
+  /** The lowest offset seen in each new partition; Infinity before the first. */
+  readonly lowest: Map<number, number>;
+  /** The group's setting, or null if it is unknown. */
+  reset: string | null;
+}
+
+const skippedMax = ({ lowest }: Change) => [...lowest.values()].reduce((sum, offset) => sum + offset, 0);
+
+function noteOffset({ lowest }: Change, partition: number, offset: number): void {
+  if (offset < (lowest.get(partition) ?? 0)) lowest.set(partition, offset);
+}
 
 export class NewPartitions {
   /** By topic id, because a broker that is behind may still report an earlier topic of the same name. */
   readonly #counts = new Map<string, number>();
+  readonly #unreported = new Set<Change>();
 
   /** @param brokers have looked up the topics */
   constructor(
@@ -23,30 +48,60 @@ export class NewPartitions {
   /** After each lookup. */
   check(): void {
     const { world, settings } = this.context;
-    for (const { topic, text } of this.#changes())
-      if (settings.from !== "earliest") world.own(this.#warn(topic, text), "warning of new partitions");
+    for (const change of this.#changes())
+      if (settings.from !== "earliest") world.own(this.#countSkipped(change), "warning of new partitions");
   }
 
-  #changes(): readonly { readonly topic: string; readonly text: string }[] {
+  noteDelivered(jobs: readonly Fetched[]): void {
+    for (const change of this.#unreported)
+      for (const { lock } of jobs)
+        if (lock.place.topicId === change.topicId) noteOffset(change, lock.place.partition, lock.first);
+  }
+
+  /** Reports the changes that are still being counted. */
+  close(): void {
+    for (const change of this.#unreported) this.#report(change);
+  }
+
+  #changes(): readonly Change[] {
     return this.context.settings.topics.flatMap((topic) => {
       const found = this.brokers.metadata.topic(topic);
       const known = this.#counts.get(found?.id ?? "") ?? 0;
       if (found == null || found.partitions.length <= known) return [];
       this.#counts.set(found.id, found.partitions.length);
-      return [{ topic, text: known === 0 ? "was deleted and created again" : "has new partitions" }];
+      const lowest = new Map(found.partitions.slice(known).map((_, i) => [known + i, Infinity]));
+      const text = known === 0 ? "was deleted and created again" : "has new partitions";
+      return [{ topic, topicId: found.id, text, lowest, reset: null }];
     });
   }
 
-  async #warn(topic: string, change: string): Promise<void> {
+  async #countSkipped(change: Change): Promise<void> {
+    const { clock } = this.context.world;
+    const { group } = this.context.settings;
+    this.#unreported.add(change);
+    change.reset = await this.brokers.lookUp((client) => startSetting(client, this.context)).catch(() => null);
+    if (change.reset !== null && change.reset !== "latest") this.#unreported.delete(change);
+    const deadlineMs = clock.nowMs() + COUNT_TIMEOUT_MS;
+    while (this.#unreported.has(change) && skippedMax(change) === Infinity && clock.nowMs() < deadlineMs) {
+      await clock.sleep(POLL_MS);
+      const starts = this.brokers.cluster.atCoordinator(group, (client) => fetchStartOffsets(client, group), 0);
+      for (const { topic, partition, offset } of await starts.catch(() => []))
+        if (topic === change.topic) noteOffset(change, partition, offset);
+    }
+    this.#report(change);
+  }
+
+  #report(change: Change): void {
     const { settings, warn } = this.context;
-    const start = await this.brokers.lookUp((client) => startSetting(client, this.context)).catch(() => null);
-    if (start !== null && start !== "latest") return;
-    const reset = `kontiki groups reset ${quoted(settings.group)} --topic ${quoted(topic)} --to earliest`;
-    warn(
-      new QueueError(
-        "skipped",
-        `topic ${topic} ${change}, and ${start === null ? "if" : "because"} its ${RESET} is latest, group ${settings.group} skips jobs that were sent there before its first fetch; from: "earliest" prevents that, and while no worker runs "${reset}" delivers all jobs of the topic, also those that are done`,
-      ),
-    );
+    const count = skippedMax(change);
+    if (!this.#unreported.delete(change) || count === 0) return;
+    const counted = `skipped up to ${count} ${count === 1 ? "job" : "jobs"}`;
+    const reset = `kontiki groups reset ${quoted(settings.group)} --topic ${quoted(change.topic)} --to earliest`;
+    const message =
+      `topic ${change.topic} ${change.text}, and ${change.reset === null ? "if" : "because"} its ${RESET} is latest, ` +
+      `group ${settings.group} ${count === Infinity ? "skips any jobs" : counted} that arrived before its first fetch. ` +
+      `from: "earliest" prevents this. To deliver all jobs of the topic, including finished ones, stop the workers ` +
+      `and run "${reset}"`;
+    warn(new QueueError("skipped", message));
   }
 }

@@ -52,7 +52,10 @@ export class Sessions {
       isUnsettled: () => this.#isUnsettled(),
       wake: () => this.wake(),
       suspect: () => this.#suspect(),
-      deliver: customer.deliver,
+      deliver: (jobs) => {
+        this.#newPartitions.noteDelivered(jobs);
+        customer.deliver(jobs);
+      },
     };
     context.world.own(this.#membership.run(), "heartbeats");
   }
@@ -82,6 +85,7 @@ export class Sessions {
   /** Needs no World. */
   abandon(why: string): void {
     this.#isClosing = true;
+    this.#newPartitions.close();
     for (const { held } of this.#sessions.values()) held.loseAll(why);
   }
 

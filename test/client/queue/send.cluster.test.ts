@@ -1,5 +1,6 @@
 /** `queue.send()` on test clusters that fail. */
 import { expect, onTestFinished, test } from "vitest";
+import { fetchStartOffsets } from "../../../src/client/admin/share-groups.js";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
 import { type Job, openQueue } from "../../../src/queue.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
@@ -82,5 +83,27 @@ test("a sender follows a topic that is made anew, and a worker without from warn
   expect(await queue.send(topic, "after")).toMatchObject({ offset: 0 });
   await expect
     .poll(() => queue.warnings.find(({ code }) => code === "skipped")?.message, { timeout: 30_000 })
-    .toContain("was deleted and created again, and because");
+    .toMatch(/was deleted and created again, and because .* skipped up to 1 job that/);
+});
+
+test("a worker is not warned of a recreated topic in which no job was skipped", async () => {
+  const kafka = await cluster({ settings: QUICK });
+  const { topic, group, worker } = await jobs(kafka, []);
+  const queue = worker({ from: "latest" });
+  const loop = queue.take(topic);
+  const next = loop.next();
+  const recreate = () =>
+    withClient(kafka, async (client) => {
+      await deleteTopics(client, [topic]);
+      await createTopic(client, topic, { partitions: 2, replicas: 1, configs: [] });
+    });
+  const started = () => withClient(kafka, (client) => fetchStartOffsets(client, group)).catch(() => []);
+  await expect.poll(started, { timeout: 30_000 }).toHaveLength(1);
+  await recreate();
+  await expect.poll(started, { timeout: 30_000 }).toHaveLength(2);
+  for (const partition of [0, 1]) await queue.send(topic, "after", { partition });
+  await ((await next).value as Job).done();
+  await ((await loop.next()).value as Job).done();
+  await queue.close();
+  expect(queue.warnings.filter(({ code }) => code === "skipped")).toEqual([]);
 });
