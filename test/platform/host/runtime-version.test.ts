@@ -24,6 +24,10 @@ test.each([
   expect(releaseToUse(version)).toBe(instead),
 );
 
+test.each(["bun", "deno"])("%s is not told to upgrade the version of Node that it reports", (name) =>
+  expect(releaseToUse("v24.3.0", { [name]: "2.0.0" })).toBeNull(),
+);
+
 test("what is recommended has no known fault, and is what README and the image name", () => {
   expect(releaseToUse(RECOMMENDED)).toBeNull();
   expect(readFileSync(join(REPOSITORY, "README.md"), "utf8")).toContain(`Node ${RECOMMENDED}`);

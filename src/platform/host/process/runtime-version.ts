@@ -15,9 +15,11 @@ export const RECOMMENDED = "24.22.3";
 
 /**
  * @param version as `process.version` has it
+ * @param components Bun and Deno report a version of Node, but have their own HTTP/2
  * @returns the release to upgrade to, of the same line if possible; null if the version is fine
  */
-export function releaseToUse(version: string): string | null {
+export function releaseToUse(version: string, components: object = process.versions): string | null {
+  if ("bun" in components || "deno" in components) return null;
   const [major = 0, minor = 0, patch = 0] = version.replace(/^v/, "").split(/[.-]/).map(Number);
   if (major > Math.max(...FIXED.map(([line]) => line))) return null;
   const fixed = FIXED.find(([line]) => line === major);
