@@ -65,6 +65,8 @@ export const ROWS = [
   mocha("Mocha, a test fails", ["fails.test.js"], ON_PURPOSE),
   rowsOf("bun", "bun", ["test"])("Bun", [`--timeout=${TEST_MAX_MS}`]),
   rowsOf("deno", "deno", ["test"])("Deno", ["--allow-all", "--no-check"]),
+  rowsOf("esbuild", "node", [])("esbuild", ["bundle-and-run.mjs"]),
+  rowsOf("yarn", "node", [])("Yarn 4", ["install-and-run.mjs"]),
   tsc("Types, node16", ["--module", "node16", "shop.mts", "shop.cts"]),
   tsc("Types, bundler", ["--module", "esnext", "--moduleResolution", "bundler", "shop.ts"]),
   tsc("Types, node10", ["--module", "commonjs", "--moduleResolution", "node10", "shop.ts"]),

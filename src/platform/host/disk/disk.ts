@@ -20,7 +20,7 @@ import { FileDescriptors } from "./file-descriptors.js";
 import { space } from "./space.js";
 import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
-import { fileQuirks, makeFolder, retryWhileOpen } from "./file-quirks.js";
+import { fileQuirks, makeFolder, retryWhileOpen, syncHandle } from "./file-quirks.js";
 import type { Life } from "../process/life.js";
 import { loopTime } from "../process/loop-time.js";
 
@@ -177,7 +177,7 @@ export class HostDisk implements Disk {
         if (!QUIRKS.syncsFolders) return;
         const handle = await fs.promises.open(full, "r");
         try {
-          await handle.sync();
+          await syncHandle(handle);
         } finally {
           await handle.close();
         }

@@ -3,6 +3,11 @@ import * as fs from "node:fs";
 import { errorCode } from "../../base/realm.js";
 import { sleep } from "../real-timers.js";
 
+/** Yarn's Plug'n'Play replaces file handles with its own, which do not implement `sync()`. */
+export function syncHandle({ fd }: { readonly fd: number }): Promise<void> {
+  return new Promise((resolve, reject) => fs.fsync(fd, (error) => (error === null ? resolve() : reject(error))));
+}
+
 export interface FileQuirks {
   /** Windows cannot sync a folder: NTFS writes metadata in order, with the next file that is synced. */
   readonly syncsFolders: boolean;

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import { errorCode } from "../../base/realm.js";
-import { makeFolder } from "./file-quirks.js";
+import { makeFolder, syncHandle } from "./file-quirks.js";
 
 const READ_BYTES = 1024 * 1024;
 /** A removal may take an empty folder away just after it was created. */
@@ -42,7 +42,7 @@ export class PrivateFolder {
     return {
       append: (bytes) => file.writeFile(bytes),
       async commit() {
-        await file.sync();
+        await syncHandle(file);
         await file.close();
         await fs.rename(temporary, target);
         // Each level: another writer may have created one, and not synced it yet.
@@ -130,7 +130,7 @@ async function syncFolder(folder: string): Promise<void> {
   if (process.platform === "win32") return; // it cannot open a folder
   const handle = await fs.open(folder, "r");
   try {
-    await handle.sync();
+    await syncHandle(handle);
   } catch (error) {
     if (!["EINVAL", "ENOTSUP"].includes(errorCode(error))) throw error; // some network file systems cannot sync a folder
   } finally {
