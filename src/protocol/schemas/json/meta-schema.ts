@@ -3,8 +3,9 @@ import type { Ajv, AnySchemaObject, Options, ValidateFunction } from "ajv";
 import { assert } from "../../../platform/base/assert.js";
 import { lazy } from "../../../platform/base/lazy.js";
 import { SchemaError } from "../format.js";
-import { isJsonArray, isJsonObject, JsonNumber, type Json } from "../json-text.js";
+import { isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../json-text.js";
 import { draftOf, type Draft } from "./draft.js";
+import { subschemas } from "./references.js";
 
 type AjvModule = { readonly default: new (options: Options) => Ajv };
 
@@ -22,7 +23,7 @@ const VALIDATORS: { readonly [draft in Draft]: () => ValidateFunction } = {
 export function checkMetaSchema(root: Json): void {
   const draft = draftOf(root);
   const validate = VALIDATORS[draft]();
-  if (validate(plain(root))) return;
+  if (validate(checkedPart(root))) return;
   // Of the alternatives that failed, the one that got furthest is the one that was meant.
   const [error] = (validate.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length);
   const allowed: unknown = error?.params["allowedValues"];
@@ -54,8 +55,38 @@ function draft4(): AnySchemaObject {
   return { ...draft6(), properties };
 }
 
-function plain(json: Json): unknown {
-  if (json instanceof JsonNumber) return json.value;
-  if (isJsonArray(json)) return json.map(plain);
-  return isJsonObject(json) ? Object.fromEntries([...json].map(([key, value]) => [key, plain(value)])) : json;
+/** Converts the schema to plain values, without the keywords that are accepted although the meta-schema forbids them. */
+function checkedPart(root: Json): unknown {
+  const schemas = new Set([root]);
+  for (const schema of schemas)
+    if (isJsonObject(schema)) for (const child of subschemas(schema, "all")) schemas.add(child);
+  const namesDraft = isJsonObject(root) && root.has("$schema");
+  const plain = (json: Json): unknown => {
+    if (json instanceof JsonNumber) return json.value;
+    if (isJsonArray(json)) return json.map(plain);
+    if (!isJsonObject(json)) return json;
+    const checked = [...json].filter(([key]) => !schemas.has(json) || !isTolerated(json, key, namesDraft));
+    return Object.fromEntries(checked.map(([key, value]) => [key, plain(value)]));
+  };
+  return plain(root);
+}
+
+/** Generators write these forms, and their meaning is clear. */
+function isTolerated(schema: JsonObject, keyword: string, namesDraft: boolean): boolean {
+  const value = schema.get(keyword);
+  switch (keyword) {
+    case "examples":
+    case "$comment":
+      return true;
+    case "enum":
+    case "items":
+    case "prefixItems":
+      return isJsonArray(value) && value.length === 0;
+    case "exclusiveMinimum":
+    case "exclusiveMaximum":
+      // OpenAPI 3.0 names no draft, and has draft 4's flags.
+      return !namesDraft && typeof value === "boolean" && schema.has(keyword.replace("exclusiveM", "m"));
+    default:
+      return false;
+  }
 }

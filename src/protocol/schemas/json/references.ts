@@ -125,7 +125,7 @@ export class References {
   }
 }
 
-function* subschemas(schema: JsonObject, which: "all" | "applied"): Generator<Json> {
+export function* subschemas(schema: JsonObject, which: "all" | "applied"): Generator<Json> {
   for (const [keyword, value] of schema) {
     if (APPLICATORS.has(keyword)) yield* isJsonArray(value) ? value : [value];
     const isNamed = BY_NAME.has(keyword) || (which === "all" && DEFINITIONS.has(keyword));

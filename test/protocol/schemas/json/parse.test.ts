@@ -16,6 +16,9 @@ test("the stored form is compact and exact, and the normalized one is sorted", (
 
 test.each([
   true,
+  { examples: "x", $comment: ["a"], properties: { a: { enum: [] }, b: { items: [], maxItems: 0 } } },
+  { $schema: DRAFT_2020, $defs: { a: { prefixItems: [] } } },
+  { items: { minimum: 0, exclusiveMinimum: true } },
   { $schema: DRAFT_4, minimum: 0, exclusiveMinimum: true, items: { maximum: 1, exclusiveMaximum: false } },
   { $schema: DRAFT_6, exclusiveMinimum: 0, if: 1 },
   { $schema: DRAFT_2019, items: [STRING], $recursiveAnchor: true, additionalItems: { $recursiveRef: "#" } },
@@ -28,6 +31,8 @@ test.each([
 ])("%j is a schema", (schema) => void parse(schema));
 
 test.each([
+  [{ properties: { examples: "x" } }, "#/properties/examples must be"],
+  [{ $schema: DRAFT_6, minimum: 0, exclusiveMinimum: true }, "#/exclusiveMinimum must be number"],
   ["{", "line 1, column 2"],
   ["[]", "an object, true or false, not an array"],
   [{ properties: { a: { type: "text" } } }, "draft 7: #/properties/a/type must be one of array, boolean"],
