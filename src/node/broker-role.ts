@@ -40,6 +40,7 @@ import { JOURNAL_HALVES_LEVEL, JOURNAL_LEVEL } from "../controller/metadata/reco
 import { listOf } from "../controller/metadata/setting-value.js";
 import { initCodecs } from "../protocol/records/codecs.js";
 import { RegisteredSchemas } from "../broker/schemas/registered-schemas.js";
+import { VERSION } from "../client/connection/version.js";
 import { RegistryRouter } from "../broker/schemas/router.js";
 import { DeadLetterWriter } from "../broker/share/dead-letters/writer.js";
 import { SharePartitions } from "../broker/share/share-partitions.js";
@@ -190,6 +191,7 @@ export async function startBroker(
   const authorizer = createAuthorizer(world, config.access, coordination, admission);
   const schemas: RegistryRouter = new RegistryRouter(world, {
     nodeId,
+    softwareVersion: VERSION,
     coordination,
     settings,
     replicas,

@@ -24,8 +24,8 @@ export const REGISTRY_LIMITS = {
   answerMs: 20_000,
 } as const;
 
-/** A cached pair of fingerprints with its key. */
-export const FINGERPRINT_BYTES = 288;
+/** The cached fingerprints of a text, with their key. */
+export const FINGERPRINT_BYTES = 360;
 const FINGERPRINTS_MAX = 10_000;
 /** Some schemas can be registered under any limit. */
 const SHARE_MIN_BYTES = MIB;

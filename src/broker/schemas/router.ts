@@ -13,6 +13,7 @@ import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import { InternalTopicCreation } from "../shards/internal-topic.js";
+import { serverInfo } from "./api/server-info.js";
 import { createRegistryLeader } from "./leader.js";
 import { RegistryMetrics } from "./metrics.js";
 import type { RegistryGroups } from "./other-writers.js";
@@ -44,6 +45,7 @@ export type Attempt = RegistryResponse | Miss;
 
 export interface RouterParts {
   readonly nodeId: NodeId;
+  readonly softwareVersion: string;
   readonly coordination: Coordination;
   readonly settings: { number(name: string): number };
   readonly replicas: Pick<ReplicaManager, "onLeadership" | "leaderLog">;
@@ -125,8 +127,10 @@ export class RegistryRouter implements SchemaRegistry {
   }
 
   async #attempt(call: RegistryCall, caller: Caller): Promise<Attempt> {
-    const { admission, nodeId } = this.parts;
+    const { admission, coordination, nodeId, softwareVersion } = this.parts;
     if (!admission.isOpen) return notRun(`Broker ${nodeId} has not joined its cluster.`);
+    const info = serverInfo(call, coordination.image.clusterId, softwareVersion);
+    if (info !== null) return info;
     // Another broker may have created the topic a moment ago.
     if (this.#topic === null && !this.#closed && !(await this.#lease.run())) return this.#unconfirmed;
     if (this.#closed) return notRun(`Broker ${nodeId} is stopping.`);

@@ -57,8 +57,14 @@ export interface RecordCodec {
 }
 
 export interface SchemaFormat<Schema = unknown> {
-  /** "lenient" is for what a registry has stored already, which may have invalid names and defaults. @throws SchemaError */
-  parse(source: SchemaSource, how: "strict" | "lenient"): Schema;
+  /**
+   * @param how "lenient" is for what a registry has stored already, which may have invalid names and defaults
+   * @param earlier a strict Avro parser tolerates the invalid names and defaults that this version has too
+   * @throws SchemaError
+   */
+  parse(source: SchemaSource, how: "strict" | "lenient", earlier?: SchemaSource): Schema;
+  /** Returns a schema that prints without references, or the argument if it has none. Only Avro can do this. */
+  inlineReferences?(schema: Schema): Schema;
   /** Parsing the result and printing it again gives the same text. */
   print(schema: Schema, form: SchemaForm): string;
   /** Empty if `reader` can read all that `writer` can write. */

@@ -1,5 +1,6 @@
 /** The schema registry of a test cluster. */
 import { expect, onTestFinished, test, vi } from "vitest";
+import { VERSION } from "../../../src/client/connection/version.js";
 import { startTestCluster } from "../../../src/testing.js";
 import { writeFramed } from "../../../src/protocol/schemas/framing.js";
 import { ask, refused, register, subjectsOf } from "../../node/registry-calls.js";
@@ -12,6 +13,8 @@ test("it outlives its leader, and snapshots include it, while timers are fake an
   onTestFinished(() => void vi.useRealTimers());
   const kafka = await cluster({ schemas: true, nodes: 3, clock: "manual" });
   expect(await register(kafka.registry, "a-value")).toMatchObject({ status: 200, json: { id: 1 } });
+  expect((await ask(`${kafka.registry}/v1/metadata/version`)).json).toMatchObject({ version: VERSION });
+  expect(JSON.stringify((await ask(`${kafka.registry}/v1/metadata/id`)).json)).toMatch(/"kafka-cluster":"[^"]+"/);
   const snapshot = await kafka.snapshot();
   await kafka.broker(await leaderOf(kafka, "_schemas")).kill();
   expect(await register(kafka.registry, "b-value")).toMatchObject({ status: 200, json: { id: 2 } });

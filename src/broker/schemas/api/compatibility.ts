@@ -1,10 +1,9 @@
 /** Whether a schema may follow a subject's versions, by the subject's level. */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import type { Incompatibility } from "../../../protocol/schemas/format.js";
-import { refuse } from "../refusal.js";
 import { configInForce } from "../state/settings.js";
 import type { Version } from "../state/state.js";
-import { type Posted, readPosted } from "./posted.js";
+import { checkValid, findText, type Posted, readPosted } from "./posted.js";
 import { type ApiRequest, demand, flag, ok, refuseVersion, versionNumber } from "./request.js";
 
 /** Without a version it checks what a registration would. */
@@ -16,8 +15,7 @@ export async function checkCompatibility(
   demand(request, "read", subject);
   const versions = versionsToCheck(request, subject, number);
   const posted = readPosted(request, subject);
-  const { flaw } = await posted.print();
-  if (flaw !== null) refuse("invalidSchema", `Invalid schema: ${flaw}`);
+  await checkValid(request, posted);
   const messages = await incompatibilities(request, posted, versions);
   return ok({ is_compatible: messages.length === 0, messages: flag(request, "verbose") ? messages : undefined });
 }
@@ -35,7 +33,8 @@ export async function incompatibilities(
   const level = configInForce(request.state, posted.subject).compatibilityLevel;
   if (level === "NONE") return [];
   const directions = { backward: !level.startsWith("FORWARD"), forward: !level.startsWith("BACKWARD") };
-  for (const { content, version } of versions.slice(level.endsWith("_TRANSITIVE") ? 0 : -1).reverse()) {
+  for (const old of versions.slice(level.endsWith("_TRANSITIVE") ? 0 : -1).reverse()) {
+    const { content, version } = old;
     const reasons: string[] = [];
     if (content.type === posted.content.type) {
       const answer = await request.parser.compare(request, posted, content, directions);
@@ -52,7 +51,9 @@ export async function incompatibilities(
           `The new schema is ${posted.content.type}, and the old schema is ${content.type}`,
         ),
       );
-    if (reasons.length > 0) return [...reasons, `{oldSchemaVersion: ${version}}`, `{compatibility: '${level}'}`];
+    // A schema reads its own data even if it cannot be resolved, such as when an alias names another Avro field.
+    if (reasons.length > 0 && (await findText(request, posted, [old])) === undefined)
+      return [...reasons, `{oldSchemaVersion: ${version}}`, `{compatibility: '${level}'}`];
   }
   return [];
 }

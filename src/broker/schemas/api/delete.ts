@@ -49,12 +49,13 @@ function decideVersionDeletion(
     refuse("versionNotSoftDeleted", `${name} was not deleted first before being permanently deleted`);
   checkUnreferenced(state, [found], how);
 
-  if (how === "permanent") return { records: [tombstone(subject, version)], response: ok(version) };
-  const settings = state.liveVersions(subject).length === 1 ? settingsTombstones(state, subject) : [];
-  return {
-    records: [{ type: "SCHEMA", subject, version, value: { ...found, deleted: true } }, ...settings],
-    response: ok(version),
-  };
+  if (how === "soft")
+    return {
+      records: [{ type: "SCHEMA", subject, version, value: { ...found, deleted: true } }],
+      response: ok(version),
+    };
+  const settings = state.versions(subject).length === 1 ? settingsTombstones(state, subject) : [];
+  return { records: [tombstone(subject, version), ...settings], response: ok(version) };
 }
 
 function decideSubjectDeletion(state: RegistryState, subject: string, how: Deletion): Decision {
@@ -77,8 +78,8 @@ function decideSubjectDeletion(state: RegistryState, subject: string, how: Delet
           ...state.clearedVersions(subject).map((version) => tombstone(subject, version)),
           { type: "DELETE_SUBJECT", subject, version: last.version },
         ]
-      : numbers.map((version) => tombstone(subject, version));
-  return { records: [...records, ...settingsTombstones(state, subject)], response: ok(numbers) };
+      : [...numbers.map((version) => tombstone(subject, version)), ...settingsTombstones(state, subject)];
+  return { records, response: ok(numbers) };
 }
 
 /** A soft-deleted schema is still read by its id, so what it refers to is not deleted for good either. */
@@ -98,7 +99,7 @@ function checkUnreferenced(state: RegistryState, versions: readonly Version[], h
   }
 }
 
-/** A subject's level and mode go with it. */
+/** A subject's level and mode stay until its last version is deleted permanently. */
 function settingsTombstones(state: RegistryState, subject: string): readonly RegistryRecord[] {
   return (["CONFIG", "MODE"] as const)
     .filter((type) => state.setting(type, subject) !== undefined)

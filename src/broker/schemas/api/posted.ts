@@ -1,6 +1,7 @@
 /** A schema in a request's body, and the search for it among a subject's versions. */
 import { SCHEMA_LIMITS } from "../../../protocol/schemas/format.js";
 import { REGISTRY_LIMITS } from "../limits.js";
+import type { Fingerprints } from "../parsing/job.js";
 import type { Candidate, PostedSchema } from "../parsing/parser.js";
 import { refuse } from "../refusal.js";
 import {
@@ -17,7 +18,9 @@ import {
 import { importsOf, refuseReference } from "../state/imports.js";
 import { configInForce } from "../state/settings.js";
 import type { Version } from "../state/state.js";
+import { versionProperty, withVersionProperty } from "../state/version-property.js";
 import { type ApiRequest, bodyOf, demand, flag, plainSubject } from "./request.js";
+import { checkSchemaFields } from "./unsupported.js";
 
 export interface Posted extends Candidate, PostedSchema {
   readonly subject: string;
@@ -25,10 +28,18 @@ export interface Posted extends Candidate, PostedSchema {
   /** What the caller wants them to be. */
   readonly id: number | null;
   readonly version: number | null;
+  /** The request has only metadata or rules. The text is that of the latest version. */
+  readonly inheritsText: boolean;
 }
 
-export function readPosted(request: ApiRequest, subject: string): Posted {
-  const body = bodyOf(request);
+export function readPosted(request: ApiRequest, subject: string, sent = bodyOf(request)): Posted {
+  checkSchemaFields(sent);
+  const base =
+    lacksText(sent) && (sent["metadata"] ?? sent["ruleSet"]) != null
+      ? request.state.latest(subject)?.content
+      : undefined;
+  const body =
+    base === undefined ? sent : { ...sent, schema: base.text, schemaType: base.type, references: base.references };
   const { schema: text } = body;
   const type = body["schemaType"] === "" ? "AVRO" : (body["schemaType"] ?? "AVRO");
   if (!isSchemaType(type)) refuse("invalidSchema", "Invalid schema type: it must be AVRO, PROTOBUF or JSON");
@@ -46,7 +57,41 @@ export function readPosted(request: ApiRequest, subject: string): Posted {
   };
   const form = normalize ? "normalized" : "stored";
   const numbers = { id: numberOf(body, "id"), version: numberOf(body, "version") };
-  return { ...candidate, ...request.parser.posted(request, candidate, form), ...numbers, subject, form };
+  return {
+    ...candidate,
+    ...request.parser.posted(request, candidate, form),
+    ...numbers,
+    subject,
+    form,
+    inheritsText: base !== undefined,
+  };
+}
+
+export const lacksText = (body: JsonObject): boolean => (body["schema"] ?? "") === "";
+
+export const isDescriptor = ({ content }: Posted): boolean =>
+  content.type === "PROTOBUF" && /^[\w+/=]+$/.test(content.text);
+
+/** By default an Avro schema may keep the flaws of the latest version, which a less strict registry accepted. */
+export async function checkValid(request: ApiRequest, posted: Posted): Promise<void> {
+  const { state, parser } = request;
+  const { type } = posted.content;
+  const { flaw } = await posted.print();
+  const { validateNewSchemas } = configInForce(state, posted.subject);
+  if (posted.inheritsText || validateNewSchemas === false) return;
+  const foreign = posted.imports.find(({ version }) => version.content.type !== type);
+  if (foreign !== undefined)
+    refuse(
+      "invalidSchema",
+      `Invalid schema: it is ${type}, and its reference ${foreign.name} is ${foreign.version.content.type}`,
+    );
+  if (flaw === null) return;
+  if (type !== "AVRO") refuse("invalidSchema", `Invalid schema: ${flaw}`);
+  const latest = validateNewSchemas === true ? undefined : state.latest(posted.subject)?.content;
+  const added = latest?.type === type ? await parser.newFlaw(request, posted, latest) : flaw;
+  if (added === null) return;
+  const advice = `To accept it, send {"validateNewSchemas":false} to PUT /config/${encodeURIComponent(posted.subject)}`;
+  refuse("invalidSchema", `Invalid schema: ${added}. ${advice}`);
 }
 
 export function checkSchemaSize(text: string): void {
@@ -61,27 +106,56 @@ export async function findPosted(
   posted: Posted,
   versions: readonly Version[],
 ): Promise<Version | undefined> {
-  const { type, text, references, metadata, ruleSet } = posted.content;
-  const names = (all: readonly Reference[]) => (all.length === 0 ? "" : JSON.stringify(sortedReferences(all)));
-  const wanted = { references: names(references), metadata: canonical(metadata), ruleSet: canonical(ruleSet) };
-  const alike = versions
-    .filter(
-      ({ content }) =>
-        content.type === type &&
-        names(content.references) === wanted.references &&
-        (metadata === undefined || canonical(content.metadata) === wanted.metadata) &&
-        (ruleSet === undefined || canonical(content.ruleSet) === wanted.ruleSet),
-    )
-    .reverse();
-  const exact = alike.find(({ content }) => content.text === text);
-  if (exact !== undefined || alike.length === 0) return exact;
+  const { metadata, ruleSet } = posted.content;
+  const [rules, exact] = [canonical(ruleSet), canonical(metadata)];
+  const withRules = versions.filter(({ content }) => ruleSet === undefined || canonical(content.ruleSet) === rules);
+  if (metadata === undefined) return findText(request, posted, withRules);
+  const found = await findText(
+    request,
+    posted,
+    withRules.filter(({ content }) => canonical(content.metadata) === exact),
+  );
+  // The registry rewrites `confluent:version`, so it is ignored unless it asks for the next version.
+  const next = (request.state.versions(posted.subject).at(-1)?.version ?? 0) + 1;
+  if (found !== undefined || versionProperty(metadata) === String(next)) return found;
+  const rest = canonical(withVersionProperty(metadata));
+  const numbered = withRules.filter(({ content }) => versionProperty(content.metadata) !== undefined);
+  return findText(
+    request,
+    posted,
+    numbered.filter(({ content }) => canonical(withVersionProperty(content.metadata)) === rest),
+  );
+}
 
-  const fingerprint = (await posted.fingerprints())[posted.form];
-  for (const version of alike) {
-    const stored = await request.parser.fingerprintsOf(request, version.content);
-    if (stored?.[posted.form] === fingerprint) return version;
-  }
-  return undefined;
+/**
+ * Compares only texts and references. The closest match wins, so that a producer keeps its id where a subject has
+ * several equivalent versions.
+ */
+export async function findText(
+  request: ApiRequest,
+  posted: Posted,
+  versions: readonly Version[],
+): Promise<Version | undefined> {
+  const { type, text, references } = posted.content;
+  const names = (all: readonly Reference[]) => (all.length === 0 ? "" : JSON.stringify(sortedReferences(all)));
+  const wanted = names(references);
+  const ofType = versions.filter(({ content }) => content.type === type).reverse();
+  const alike = ofType.filter(({ content }) => names(content.references) === wanted);
+  const search = async (among: readonly Version[], matches: (own: Fingerprints, old: Fingerprints) => boolean) => {
+    for (const version of among) {
+      const [own, old] = [await posted.fingerprints(), await request.parser.fingerprintsOf(request, version.content)];
+      if (old !== null && matches(own, old)) return version;
+    }
+    return undefined;
+  };
+  const same =
+    alike.find(({ content }) => content.text === text) ??
+    (await search(alike, (own, old) => own[posted.form] === old[posted.form]));
+  if (same !== undefined || type === "PROTOBUF") return same;
+  // Karapace stores a JSON Schema with its keys sorted.
+  if (type === "JSON") return search(alike, (own, old) => own.normalized === old.stored);
+  // Avro's equality ignores the order of properties, and generated classes inline their references.
+  return search(wanted === "" ? ofType : alike, (own, old) => own.resolved !== null && own.resolved === old.resolved);
 }
 
 /** Version -1 becomes the number of the latest. */

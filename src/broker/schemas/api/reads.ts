@@ -1,7 +1,9 @@
 /** The routes that read subjects, versions and schemas. */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { fieldsOf } from "../../../protocol/schemas/unsupported.js";
 import { refuse } from "../refusal.js";
 import type { JsonObject } from "../state/content.js";
+import { importsOf } from "../state/imports.js";
 import type { Version } from "../state/state.js";
 import {
   type Answer,
@@ -16,14 +18,16 @@ import {
   refuseSubject,
   refuseVersion,
   versionNumber,
+  wantsDeletedOnly,
 } from "./request.js";
+import { forProducer } from "./unsupported.js";
 
 export const listSubjects = (request: ApiRequest): Answer => request.list(() => subjectList(request));
 export const listSchemas = (request: ApiRequest): Answer => request.list(() => schemaList(request));
 
 async function subjectList(request: ApiRequest): Promise<RegistryResponse> {
   const { state } = request;
-  const [deletedOnly, withDeleted] = [flag(request, "deletedOnly"), flag(request, "deleted")];
+  const [deletedOnly, withDeleted] = [wantsDeletedOnly(request), flag(request, "deleted")];
   const isWanted = (subject: string) =>
     state.latest(subject) === undefined ? deletedOnly || withDeleted : !deletedOnly;
   return ok(page(request, await fromSubjects(request, (subject) => (isWanted(subject) ? [subject] : []))));
@@ -56,11 +60,27 @@ async function schemaList(request: ApiRequest): Promise<RegistryResponse> {
 }
 
 export function getVersion(request: ApiRequest, subject: string, number: string): Answer {
-  return versionResponse(request, findVersion(request, subject, number));
+  const found = findVersion(request, subject, number);
+  return versionResponse(request, versionNumber(number) === "latest" ? forProducer(request.state, found) : found);
 }
 
-export function versionResponse(request: ApiRequest, version: Version): Answer {
-  return withText(request, version, (text) => ok(versionFields(version, text)));
+/** Finds the newest version whose metadata has all the given properties. */
+export function getByMetadata(request: ApiRequest, subject: string): Answer {
+  demand(request, "read", subject);
+  const { state, query } = request;
+  const [keys, values] = [query.getAll("key"), query.getAll("value")];
+  if (keys.length !== values.length) refuse("badRequest", "Each parameter key needs a parameter value");
+  const versions = state.versions(subject).filter(deletionFilter(request));
+  if (versions.length === 0) refuseSubject(subject);
+  const found = versions.findLast(
+    ({ content: { metadata } }) =>
+      metadata !== undefined && keys.every((key, i) => fieldsOf(metadata["properties"])[key] === values[i]),
+  );
+  return versionResponse(request, forProducer(state, found ?? refuse("noSchema", "Schema not found")));
+}
+
+export function versionResponse(request: ApiRequest, version: Version, defaultFormat = ""): Answer {
+  return withText(request, version, (text) => ok(versionFields(version, text)), defaultFormat);
 }
 
 export function getVersionText(request: ApiRequest, subject: string, number: string): Answer {
@@ -94,7 +114,8 @@ export function listVersionsOfId(request: ApiRequest, id: string): Answer {
 
 export function getByGuid(request: ApiRequest, guid: string): Answer {
   const version = firstReadable(request, request.state.withGuid(guid.toLowerCase()), guid);
-  return withText(request, version, (text) => ok(schemaFields(version, text)));
+  // A version can have several GUIDs, and clients cache the response under the one that it states.
+  return withText(request, version, (text) => ok({ ...schemaFields(version, text), guid: guid.toLowerCase() }));
 }
 
 export function listIdsOfGuid(request: ApiRequest, guid: string): Answer {
@@ -121,11 +142,21 @@ function versionFields(found: Version, text?: string): JsonObject {
   return { subject, version, id, ...schemaFields(found, text), deleted: deleted ? true : undefined };
 }
 
-/** Only Protobuf has a second form, and only that needs the parser. */
-function withText(request: ApiRequest, { content }: Version, respond: (text: string) => Answer): Answer {
-  if (content.type !== "PROTOBUF" || request.query.get("format")?.toLowerCase() !== "serialized")
-    return respond(content.text);
-  return request.parser.serialized(request, content).then(respond);
+/** A format applies to one schema type. Clients also send it for the other types, where it has no meaning. */
+function withText(
+  request: ApiRequest,
+  { content }: Version,
+  respond: (text: string) => Answer,
+  defaultFormat = "",
+): Answer {
+  const format = request.query.get("format")?.toLowerCase() || defaultFormat;
+  if (content.type === "PROTOBUF" && format === "ignore_extensions")
+    refuse("notPermitted", `This registry does not implement format=${format}.`);
+  if (content.type === "PROTOBUF" && format === "serialized")
+    return request.parser.formatted(request, content, format).then(respond);
+  if (content.type !== "AVRO" || format !== "resolved" || content.references.length === 0) return respond(content.text);
+  importsOf(request.state, content.references, (subject) => demand(request, "read", subject));
+  return request.parser.formatted(request, content, format).then(respond);
 }
 
 /** The items of all subjects that match the prefix and may be read. */
@@ -157,8 +188,12 @@ function findVersion(
   return version !== undefined && (withDeleted || !version.deleted) ? version : refuseVersion(number);
 }
 
-function withId({ state }: ApiRequest, id: string): readonly Version[] {
-  return /^-?\d+$/.test(id) ? state.withId(Number(id)) : refuse("noRoute", "HTTP 404 Not Found");
+function withId({ state, query }: ApiRequest, text: string): readonly Version[] {
+  const id = /^-?\d+$/.test(text) ? Number(text) : refuse("noRoute", "HTTP 404 Not Found");
+  const [versions, subject] = [state.withId(id), plainSubject(query.get("subject") ?? "")];
+  if (state.isContextId(id, subject) && !versions.some((version) => version.subject === subject))
+    refuse("noSchema", `Schema ${id} of subject '${subject}' is in a context. This registry does not serve contexts.`);
+  return versions;
 }
 
 /** A schema may be read if one of its subjects may, also a soft-deleted one: its records are still there. */

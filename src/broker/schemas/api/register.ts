@@ -6,19 +6,33 @@ import { canonical, guidOf, isSameContent } from "../state/content.js";
 import { refuseReference } from "../state/imports.js";
 import { checkWritable, modeInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
+import { withVersionProperty } from "../state/version-property.js";
 import { incompatibilities } from "./compatibility.js";
-import { checkSchemaSize, findPosted, type Posted, readPosted } from "./posted.js";
+import { checkSchemaSize, checkValid, findPosted, isDescriptor, lacksText, type Posted, readPosted } from "./posted.js";
 import { schemaFields, versionResponse } from "./reads.js";
-import { type ApiRequest, checkSubjectName, type Decision, demand, flag, ok, refuseSubject } from "./request.js";
+import {
+  type ApiRequest,
+  bodyOf,
+  checkSubjectName,
+  type Decision,
+  demand,
+  flag,
+  ok,
+  refuseSubject,
+} from "./request.js";
+import { checkNewVersion, forProducer } from "./unsupported.js";
 
 export async function lookUp(request: ApiRequest, subject: string): Promise<RegistryResponse> {
   demand(request, "read", subject);
   const live = request.state.liveVersions(subject);
   const deleted = flag(request, "deleted") ? request.state.versions(subject).filter((version) => version.deleted) : [];
   if (live.length + deleted.length === 0) refuseSubject(subject);
-  const posted = readPosted(request, subject);
+  const body = bodyOf(request);
+  if (lacksText(body)) refuse("noSchema", "Schema not found");
+  const posted = readPosted(request, subject, body);
   const found = (await findPosted(request, posted, live)) ?? (await findPosted(request, posted, deleted));
-  return versionResponse(request, found ?? refuse("noSchema", "Schema not found"));
+  const version = forProducer(request.state, found ?? refuse("noSchema", "Schema not found"));
+  return versionResponse(request, version, isDescriptor(posted) ? "serialized" : "");
 }
 
 /** Producers register at every start. What the subject has is answered in every mode, and waits for no write. */
@@ -27,7 +41,7 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
   const { state } = request;
   const first = readPosted(request, subject);
   const known = await findKnown(request, first);
-  if (known !== undefined) return registered(known);
+  if (known !== undefined) return alreadyRegistered(state, first, known);
   checkSubjectName(subject);
   checkMode(state, first);
   // A schema that is slow to parse holds up no other write.
@@ -35,15 +49,15 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
 
   return request.write(async () => {
     const isCurrent = first.imports.every(({ version }) => state.version(version.subject, version.version) === version);
-    const posted = isCurrent ? first : readPosted(request, subject);
+    const posted = isCurrent && !first.inheritsText ? first : readPosted(request, subject);
     const meanwhile = await findKnown(request, posted);
-    if (meanwhile !== undefined) return { records: [], response: registered(meanwhile) };
+    if (meanwhile !== undefined) return { records: [], response: alreadyRegistered(state, posted, meanwhile) };
     checkMode(state, posted);
-    const { text, flaw } = await posted.print();
+    const { text } = posted.inheritsText ? posted.content : await posted.print();
     checkSchemaSize(text);
     if (posted.id !== null) return decideImport(state, posted, posted.id, text);
 
-    if (flaw !== null) refuse("invalidSchema", `Invalid schema: ${flaw}`);
+    await checkValid(request, posted);
     const reasons = await incompatibilities(request, posted, state.liveVersions(subject));
     if (reasons.length > 0) {
       const details = `details: [${reasons.join(", ")}]`;
@@ -83,21 +97,26 @@ function decideRegistration(state: RegistryState, posted: Posted, text: string):
   // A client that knows nothing of rules must not drop them, such as one that encrypts a field.
   const latest = state.latest(subject)?.content;
   const { metadata = latest?.metadata, ruleSet = latest?.ruleSet } = posted.content;
-  const content = { ...posted.content, text, metadata: unlessEmpty(metadata), ruleSet: unlessEmpty(ruleSet) };
+  const content = {
+    ...posted.content,
+    text,
+    metadata: unlessEmpty(withVersionProperty(metadata, version)),
+    ruleSet: unlessEmpty(ruleSet),
+  };
+  checkNewVersion(state, subject, content);
   const guid = guidOf(content);
   const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
   const id = twin?.id ?? state.highestId + 1;
   if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
-  return added({ subject, version, id, content, guid, unknown: undefined }, twin);
+  return added(posted, { subject, version, id, content, guid, unknown: undefined }, twin);
 }
 
 /** Takes the caller's id and version, and never changes what either stands for. */
 function decideImport(state: RegistryState, posted: Posted, id: number, printed: string): Decision {
   const { subject, form } = posted;
   // The text stays as it is, and with it the GUID that records may carry. A descriptor is stored as text.
-  const isDescriptor = posted.content.type === "PROTOBUF" && /^[\w+/=]+$/.test(posted.content.text);
   const asPrinted = { ...posted.content, text: printed };
-  const given = isDescriptor || form === "normalized" ? asPrinted : posted.content;
+  const given = isDescriptor(posted) || form === "normalized" ? asPrinted : posted.content;
 
   const [twin] = state.withId(id);
   if (twin !== undefined && ![posted.content, asPrinted].some((content) => isSameContent(twin.content, content)))
@@ -110,7 +129,7 @@ function decideImport(state: RegistryState, posted: Posted, id: number, printed:
       `Version ${version} of subject '${subject}' has id ${taken.id} instead of input id ${id}. Delete it permanently first.`,
     );
   const content = twin?.content ?? given;
-  return added({ subject, version, id, content, guid: guidOf(content), unknown: taken?.unknown }, twin);
+  return added(posted, { subject, version, id, content, guid: guidOf(content), unknown: taken?.unknown }, twin);
 }
 
 function nextVersion(state: RegistryState, subject: string): number {
@@ -119,7 +138,7 @@ function nextVersion(state: RegistryState, subject: string): number {
 }
 
 /** @param twin a version that has this id already */
-function added(fields: Omit<Version, "deleted">, twin: Version | undefined): Decision {
+function added(posted: Posted, fields: Omit<Version, "deleted">, twin: Version | undefined): Decision {
   const { subject, version, guid: ownGuid } = fields;
   const guid = twin?.guid ?? ownGuid;
   // A GUID that another registry gave is written down, since it must outlive the twin.
@@ -129,11 +148,17 @@ function added(fields: Omit<Version, "deleted">, twin: Version | undefined): Dec
     deleted: false,
     unknown: guid === ownGuid ? fields.unknown : { ...fields.unknown, guid },
   };
-  return { records: [{ type: "SCHEMA", subject, version, value }], response: registered(value) };
+  return { records: [{ type: "SCHEMA", subject, version, value }], response: registered(posted, value) };
 }
 
-function registered(found: Version): RegistryResponse {
-  return ok({ id: found.id, version: found.version, ...schemaFields(found) });
+function alreadyRegistered(state: RegistryState, posted: Posted, found: Version): RegistryResponse {
+  return registered(posted, posted.id === null ? forProducer(state, found) : found);
+}
+
+function registered(posted: Posted, found: Version): RegistryResponse {
+  // A serializer that posts a descriptor caches the response for its deserializer, which cannot parse text.
+  const { text } = posted.id === null && isDescriptor(posted) ? posted.content : found.content;
+  return ok({ id: found.id, version: found.version, ...schemaFields(found, text) });
 }
 
 function unlessEmpty<Value>(value: Value): Value | undefined {

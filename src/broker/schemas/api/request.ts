@@ -1,13 +1,14 @@
 /** A call as a route sees it, and the parts that many routes read from it. */
 import type { Slices } from "../../../platform/world/slices.js";
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
+import { isInContext } from "../../../protocol/schemas/unsupported.js";
 import { HIGHEST_NUMBER, REGISTRY_LIMITS } from "../limits.js";
 import type { SchemaParser } from "../parsing/parser.js";
 import type { PendingCall } from "../queue.js";
 import { refuse } from "../refusal.js";
 import type { RegistryAction, Rights } from "../registry.js";
 import { type JsonObject, parseObject } from "../state/content.js";
-import { isInContext, type RegistryRecord } from "../state/records.js";
+import type { RegistryRecord } from "../state/records.js";
 import type { RegistryState, Version } from "../state/state.js";
 
 export interface Decision {
@@ -79,7 +80,7 @@ function hasMoreValues(json: string, most: number): boolean {
   return false;
 }
 
-/** The part that `offset` and `limit` ask for. A negative limit is none. */
+/** The part that `offset` and `limit` ask for. A limit of 0 or less means all. */
 export function page<Item>({ query }: ApiRequest, items: readonly Item[]): readonly Item[] {
   const [offset = 0, limit = -1] = ["offset", "limit"].map((name) => {
     const text = query.get(name) ?? "";
@@ -87,25 +88,29 @@ export function page<Item>({ query }: ApiRequest, items: readonly Item[]): reado
     return /^-?\d+$/.test(text) ? Number(text) : refuse("badRequest", `The parameter ${name} is not a whole number`);
   });
   const start = Math.max(0, offset);
-  return items.slice(start, limit < 0 ? undefined : start + limit);
+  return items.slice(start, limit <= 0 ? undefined : start + limit);
 }
+
+/** Confluent's Python client sends the second spelling. */
+export const wantsDeletedOnly = (request: ApiRequest): boolean =>
+  flag(request, "deletedOnly") || flag(request, "deleted_only");
 
 /** Which versions `deleted` and `deletedOnly` ask for. */
 export function deletionFilter(request: ApiRequest): (version: Version) => boolean {
-  if (flag(request, "deletedOnly")) return ({ deleted }) => deleted;
+  if (wantsDeletedOnly(request)) return ({ deleted }) => deleted;
   return flag(request, "deleted") ? () => true : ({ deleted }) => !deleted;
 }
 
 /** Clients may name the default context, which is the only one here. */
 export function plainSubject(subject: string): string {
-  return subject.replace(/^:[.*]:/, "");
+  const plain = subject.replace(/^:[.*]:|^:\.$/, "");
+  if (isInContext(plain)) refuse("invalidSubject", `The subject '${plain}' names a context. This registry has none.`);
+  return plain;
 }
 
 /** For subjects that are about to be written. One that another registry wrote can be read whatever its name. */
 export function checkSubjectName(subject: string): void {
   const { subjectChars } = REGISTRY_LIMITS;
-  if (isInContext(subject))
-    refuse("invalidSubject", `The subject '${subject}' names a context. This registry has none.`);
   if (subject === "" || subject.length > subjectChars || /\p{Cc}/u.test(subject))
     refuse("invalidSubject", `A subject has 1 to ${subjectChars} characters, and no control characters.`);
   if (subject === "__GLOBAL" || subject === "__EMPTY")

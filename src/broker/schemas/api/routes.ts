@@ -7,6 +7,7 @@ import * as reads from "./reads.js";
 import { lookUp, register } from "./register.js";
 import { type Answer, type ApiRequest, ok, plainSubject } from "./request.js";
 import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from "./settings.js";
+import { checkParameters } from "./unsupported.js";
 
 type Handler = (request: ApiRequest, ...parameters: string[]) => Answer;
 type Methods = { readonly [method: string]: Handler };
@@ -27,6 +28,7 @@ const PATHS: { readonly [path: string]: Methods } = {
   "schemas/guids/:guid/ids": { GET: reads.listIdsOfGuid },
   subjects: { GET: reads.listSubjects },
   "subjects/:subject": { POST: lookUp, DELETE: deleteSubject },
+  "subjects/:subject/metadata": { GET: reads.getByMetadata },
   "subjects/:subject/versions": { GET: reads.listVersions, POST: register },
   "subjects/:subject/versions/:version": { GET: reads.getVersion, DELETE: deleteVersion },
   "subjects/:subject/versions/:version/schema": { GET: reads.getVersionText },
@@ -56,6 +58,7 @@ export function route(request: ApiRequest, method: string, path: string): Answer
   const name = method === "HEAD" ? "GET" : method;
   const handler = Object.hasOwn(found.methods, name) ? found.methods[name] : undefined;
   if (handler === undefined) refuse("wrongMethod", "HTTP 405 Method Not Allowed");
+  checkParameters(request.query);
   const parameters = found.parts.flatMap((part, i) => {
     if (!part.startsWith(":")) return [];
     const value = decoded(given[i] ?? "");

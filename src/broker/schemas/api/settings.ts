@@ -1,14 +1,19 @@
 /** The routes of /config and /mode. A subject of null stands for the whole registry. */
 import { refuse } from "../refusal.js";
 import { LEVELS } from "../../../protocol/schemas/levels.js";
-import { checkWritable, configInForce, modeInForce, MODES } from "../state/settings.js";
+import { isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
+import type { JsonObject } from "../state/content.js";
+import { checkWritable, configInForce, modeInForce, MODES, unsupportedInForce } from "../state/settings.js";
 import { type Answer, type ApiRequest, bodyOf, checkSubjectName, demand, flag, ok, refuseSubject } from "./request.js";
+
+const FLAGS = ["normalize", "validateNewSchemas"] as const;
+const CONFIG_FIELDS: readonly string[] = ["subject", "compatibility", "compatibilityLevel", ...FLAGS];
 
 export function getConfig(request: ApiRequest, subject: string | null = null): Answer {
   demand(request, "read", subject);
   if (!hasSetting(request, "CONFIG", subject) && !flag(request, "defaultToGlobal"))
     refuse("noLevel", `Subject '${subject}' does not have subject-level compatibility configured`);
-  return ok(configInForce(request.state, subject));
+  return ok({ ...configInForce(request.state, subject), ...unsupportedInForce(request.state, subject) });
 }
 
 export function putConfig(request: ApiRequest, subject: string | null = null): Answer {
@@ -17,30 +22,55 @@ export function putConfig(request: ApiRequest, subject: string | null = null): A
   if (!isProducer) demand(request, "configure", subject);
   if (subject !== null) checkSubjectName(subject);
   const body = bodyOf(request);
-  const [given, normalize] = [body["compatibility"] ?? undefined, body["normalize"] ?? undefined];
-  const level = oneOf(LEVELS, given);
-  if (normalize !== undefined && typeof normalize !== "boolean")
-    refuse("badRequest", 'The field "normalize" is not true or false');
-  if (level === undefined && (given !== undefined || normalize === undefined))
+  const level = oneOf(LEVELS, body["compatibility"]);
+  const current = configInForce(state, subject).compatibilityLevel;
+  if (isProducer && level !== current) demand(request, "configure", subject);
+  const others = otherChanges(body, unsupportedInForce(state, subject));
+  const hasOthers = Object.keys(others).length > 0;
+  // GET calls the level "compatibilityLevel". Clients may send that back, but it sets nothing.
+  const isEcho = hasOthers && body["compatibilityLevel"] === current;
+  if (level === undefined && (body["compatibility"] != null || (body["compatibilityLevel"] != null && !isEcho)))
     refuse("invalidLevel", `Invalid compatibility level. Valid values of "compatibility" are ${LEVELS.join(", ")}`);
-  const response = ok({ compatibility: level, normalize });
+  const response = ok({ compatibility: level, ...others });
 
   if (isProducer) {
     // kafkajs sets the level after a subject's first version. Nothing is written: the subject would keep that level
     // when the registry's changes.
-    if (normalize === undefined && level === configInForce(state, subject).compatibilityLevel) return response;
+    if (!hasOthers) return response;
     demand(request, "configure", subject);
   }
+  if (level === undefined && !hasOthers) return response;
   return request.write(() => {
     checkWritable(state, subject);
     const old = state.setting("CONFIG", subject);
     const value = {
       ...old,
       compatibilityLevel: level ?? old?.["compatibilityLevel"],
-      normalize: normalize ?? old?.["normalize"],
+      ...others,
     };
     return { records: [{ type: "CONFIG", subject, value }], response };
   });
+}
+
+/** Reads the settings other than the level. An unsupported setting can only be turned off. */
+function otherChanges(body: JsonObject, unsupported: JsonObject): JsonObject {
+  const unknown = Object.keys(body).find((name) => !CONFIG_FIELDS.includes(name) && !isOff(body[name]));
+  if (unknown !== undefined) {
+    const advice = /(RuleSet|Metadata)$/.test(unknown)
+      ? ' Register each schema with its "ruleSet" and "metadata".'
+      : "";
+    refuse(
+      "notPermitted",
+      `This registry does not implement the setting ${unknown.slice(0, 100)}. Nothing was changed.${advice}`,
+    );
+  }
+  const changes: { [name: string]: unknown } = {};
+  for (const name of FLAGS.filter((one) => body[one] != null)) {
+    if (typeof body[name] !== "boolean") refuse("badRequest", `The field "${name}" is not true or false`);
+    changes[name] = body[name];
+  }
+  for (const name of Object.keys(unsupported)) if (body[name] != null) changes[name] = UNSUPPORTED_SETTINGS[name];
+  return changes;
 }
 
 export function deleteConfig(request: ApiRequest, subject: string | null = null): Answer {

@@ -17,6 +17,8 @@ export const SCHEMA_JOB = "schema";
 export interface Fingerprints {
   readonly stored: string;
   readonly normalized: string;
+  /** Covers the normalized form with its references inlined. Null if the schema has no such form. */
+  readonly resolved: string | null;
 }
 
 export interface Printed {
@@ -37,8 +39,10 @@ export interface PrintQuestion {
   readonly ask: "print";
   readonly type: SchemaType;
   readonly source: SchemaSource;
-  readonly form: SchemaForm | null;
+  readonly form: SchemaForm | "resolved" | null;
   readonly how: "strict" | "lenient";
+  /** The subject's latest version, whose flaws are tolerated. */
+  readonly earlier?: SchemaSource;
 }
 
 export interface CompareQuestion {
@@ -69,10 +73,10 @@ export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
   };
 }
 
-function print(format: SchemaFormat, { source, form, how }: PrintQuestion): Printed {
+function print(format: SchemaFormat, { source, form, how, earlier }: PrintQuestion): Printed {
   let [schema, flaw]: [unknown, string | null] = [null, null];
   try {
-    schema = format.parse(source, how);
+    schema = format.parse(source, how, earlier);
   } catch (error) {
     if (how === "lenient") throw error;
     // A subject may have this schema from a registry that was less strict.
@@ -80,8 +84,24 @@ function print(format: SchemaFormat, { source, form, how }: PrintQuestion): Prin
     schema = format.parse(source, "lenient");
   }
   const forms = { stored: format.print(schema, "stored"), normalized: format.print(schema, "normalized") };
-  const text = form === null ? "" : form === "serialized" ? format.print(schema, form) : forms[form];
-  return { fingerprints: { stored: sha256(forms.stored), normalized: sha256(forms.normalized) }, text, flaw };
+  const inlined = format.inlineReferences?.(schema);
+  const [stored, normalized] = [sha256(forms.stored), sha256(forms.normalized)];
+  const resolved = inlined === schema ? normalized : resolvedFingerprint(format, inlined);
+  const textIn = (wanted: SchemaForm | "resolved") => {
+    if (wanted === "resolved") return format.print(inlined ?? schema, "stored");
+    return wanted === "serialized" ? format.print(schema, wanted) : forms[wanted];
+  };
+  return { fingerprints: { stored, normalized, resolved }, text: form === null ? "" : textIn(form), flaw };
+}
+
+/** A valid schema can be nested too deeply once its references are inlined. */
+function resolvedFingerprint(format: SchemaFormat, inlined: unknown): string | null {
+  try {
+    return inlined === undefined ? null : sha256(format.print(inlined, "normalized"));
+  } catch (error) {
+    if (isErrorNamed(error, "SchemaError")) return null;
+    throw error;
+  }
 }
 
 function compare(format: SchemaFormat, question: CompareQuestion): Compared {

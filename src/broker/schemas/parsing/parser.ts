@@ -1,11 +1,11 @@
 /** What decisions need to know of a schema's text. It remembers fingerprints, so that a known schema needs no thread. */
-import type { SchemaForm, SchemaType } from "../../../protocol/schemas/format.js";
+import type { SchemaType } from "../../../protocol/schemas/format.js";
 import type { PendingCall } from "../queue.js";
 import { refuse, RegistryRefusal } from "../refusal.js";
 import { type Content, isSchemaType } from "../state/content.js";
 import { type Import, importsOf, sourceOf } from "../state/imports.js";
 import type { RegistryState } from "../state/state.js";
-import { type Compared, type Fingerprints, type JobAnswer, type Printed, sha256 } from "./job.js";
+import { type Compared, type Fingerprints, type JobAnswer, type Printed, type PrintQuestion, sha256 } from "./job.js";
 import type { ParserThread } from "./thread.js";
 
 /** A schema from a request, with what its references lead to. */
@@ -77,8 +77,19 @@ export class SchemaParser {
     }
   }
 
-  async serialized(call: PendingCall, content: Content): Promise<string> {
-    return valueOf(await this.#printStored(call, content, "serialized")).text;
+  async formatted(call: PendingCall, content: Content, form: "serialized" | "resolved"): Promise<string> {
+    return valueOf(await this.#printStored(call, content, form)).text;
+  }
+
+  /** Finds the first flaw of the candidate that the old schema does not have. */
+  async newFlaw(call: PendingCall, { content, imports }: Candidate, old: Content): Promise<string | null> {
+    const sources = {
+      source: sourceOf(content, imports),
+      earlier: sourceOf(old, importsOf(this.state, old.references)),
+    };
+    return valueOf(
+      await this.thread.ask(call, { ask: "print", type: content.type, ...sources, form: null, how: "strict" }),
+    ).flaw;
   }
 
   compare(
@@ -91,7 +102,7 @@ export class SchemaParser {
     return this.thread.ask(call, { ask: "compare", type: content.type, ...sources, ...directions });
   }
 
-  async #printStored(call: PendingCall, content: Content, form: SchemaForm | null): Promise<JobAnswer<Printed>> {
+  async #printStored(call: PendingCall, content: Content, form: PrintQuestion["form"]): Promise<JobAnswer<Printed>> {
     const { type, references } = content;
     if (!isSchemaType(type)) return { invalid: `Invalid schema type ${type}` };
     const source = sourceOf(content, importsOf(this.state, references));

@@ -1,5 +1,5 @@
 /** What an id belongs to: a schema's text with its references, metadata and rules. */
-import { createHash } from "node:crypto";
+import { createHash, type Hash } from "node:crypto";
 import { SCHEMA_TYPES, type SchemaType } from "../../../protocol/schemas/format.js";
 import { HIGHEST_NUMBER } from "../limits.js";
 
@@ -24,16 +24,22 @@ export interface Content {
 const METADATA_DEPTH = 32;
 
 /** The content's MD5 as a UUID. Without metadata and rules it is the one that Confluent's registry gives. */
-export function guidOf({ text, references, metadata, ruleSet }: Content): string {
+export function guidOf(content: Content): string {
+  const hash = hashText(content);
+  const [data, rules] = [canonical(content.metadata), canonical(content.ruleSet)];
+  if (data !== "" || rules !== "") hash.update(`\u0001${data}\u0001${rules}`);
+  return asGuid(hash.digest());
+}
+
+/** Starts a GUID's hash with the text and the references. */
+export function hashText({ text, references }: Content): Hash {
   const hash = createHash("md5").update(text);
   for (const { name, subject, version } of references) {
     const number = Buffer.alloc(4);
     number.writeInt32BE(version);
     hash.update(name).update(subject).update(number);
   }
-  const [data, rules] = [canonical(metadata), canonical(ruleSet)];
-  if (data !== "" || rules !== "") hash.update(`\u0001${data}\u0001${rules}`);
-  return asGuid(hash.digest());
+  return hash;
 }
 
 export function asGuid(md5: Buffer): string {

@@ -77,17 +77,12 @@ function schemaFields({ subject, version, id, content, deleted, unknown }: Schem
 }
 
 /** @returns "skipped" for what is well-formed and has no meaning here: NOOP, and types of later registries */
-export function readRecord(
-  keyText: string,
-  valueText: string | null,
-): RegistryRecord | "skipped" | "unreadable" | "in a context" {
+export function readRecord(keyText: string, valueText: string | null): RegistryRecord | "skipped" | "unreadable" {
   const key = parseObject(keyText);
   if (key === null) return "unreadable";
   const { keytype: type, subject = null, version } = key;
   if (subject !== null && typeof subject !== "string") return "unreadable";
   if (type === "NOOP" && subject !== HIGHEST_ID_SUBJECT) return "skipped";
-  // Each context counts its own ids, so its schemas would be taken for others.
-  if (subject !== null && isInContext(subject)) return "in a context";
   const value = valueText === null ? null : parseObject(valueText);
   if (valueText !== null && (value === null || !isShallow(value, 64))) return "unreadable";
 
@@ -141,8 +136,4 @@ export function statedGuid({ unknown }: SchemaValue): string | null {
   if (typeof guid === "string") return guid.toLowerCase();
   const bytes = typeof md5 === "string" ? Buffer.from(md5, "base64") : null;
   return bytes?.length === 16 ? asGuid(bytes) : null;
-}
-
-export function isInContext(subject: string): boolean {
-  return subject.startsWith(":.");
 }

@@ -1,6 +1,8 @@
 /** Levels of compatibility and modes: a subject's own, else the registry's, else the default. */
 import { LEVELS, type Level } from "../../../protocol/schemas/levels.js";
+import { GLOBAL_CONTEXT, isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
 import { refuse } from "../refusal.js";
+import type { JsonObject } from "./content.js";
 import type { RegistryState } from "./state.js";
 
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
@@ -8,16 +10,31 @@ export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as
 export interface Config {
   readonly compatibilityLevel: Level;
   readonly normalize: boolean | undefined;
+  readonly validateNewSchemas: boolean | undefined;
 }
 
 export function configInForce(state: RegistryState, subject: string | null): Config {
-  const [own, shared] = [state.setting("CONFIG", subject), state.setting("CONFIG", null)];
-  const level = own?.["compatibilityLevel"] ?? shared?.["compatibilityLevel"];
-  const normalize = own?.["normalize"] ?? shared?.["normalize"];
+  const level = valueInForce(state, subject, "compatibilityLevel");
+  const flag = (name: string) => {
+    const value = valueInForce(state, subject, name);
+    return typeof value === "boolean" ? value : undefined;
+  };
   return {
     compatibilityLevel: LEVELS.find((known) => known === level) ?? "BACKWARD",
-    normalize: typeof normalize === "boolean" ? normalize : undefined,
+    normalize: flag("normalize"),
+    validateNewSchemas: flag("validateNewSchemas"),
   };
+}
+
+/** The settings that another registry stored and that this one does not implement. */
+export function unsupportedInForce(state: RegistryState, subject: string | null): JsonObject {
+  const all = Object.keys(UNSUPPORTED_SETTINGS).map((name) => [name, valueInForce(state, subject, name)] as const);
+  return Object.fromEntries(all.filter(([, value]) => !isOff(value)));
+}
+
+function valueInForce(state: RegistryState, subject: string | null, name: string): unknown {
+  const at = (scope: string | null) => state.setting("CONFIG", scope)?.[name];
+  return at(subject) ?? at(null) ?? at(GLOBAL_CONTEXT);
 }
 
 /** It may be a mode that only another registry knows. */

@@ -3,7 +3,9 @@ import { stringBytes } from "../../shards/memory.js";
 import type { SchemaValue } from "./records.js";
 
 /** A version with its GUID, its fingerprints and its entries in the indexes. */
-const VERSION_BYTES = 768;
+const VERSION_BYTES = 840;
+/** The second GUID of a version with metadata or rules, with its index entry. */
+const GUID_BYTES = 160;
 /** A reference's entry in the index of referrers. */
 const REFERRER_BYTES = 128;
 const OBJECT_BYTES = 64;
@@ -12,7 +14,8 @@ const MEMBER_BYTES = 48;
 export function versionBytes({ subject, content, unknown }: SchemaValue): number {
   const { text, references, metadata, ruleSet } = content;
   const referrers = references.reduce((sum, one) => sum + REFERRER_BYTES + stringBytes(one.subject), 0);
-  return VERSION_BYTES + referrers + jsonBytes([subject, text, metadata, ruleSet, unknown, ...references]);
+  const guid = metadata === undefined && ruleSet === undefined ? 0 : GUID_BYTES;
+  return VERSION_BYTES + guid + referrers + jsonBytes([subject, text, metadata, ruleSet, unknown, ...references]);
 }
 
 export function settingBytes(subject: string | null, value: object | null | undefined): number {

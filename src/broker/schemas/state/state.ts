@@ -1,6 +1,9 @@
 /** What the records of `_schemas` add up to. It changes by `replay` alone, and parses no schema. */
 import { unreachable } from "../../../platform/base/assert.js";
+import { GLOBAL_CONTEXT, isInContext } from "../../../protocol/schemas/unsupported.js";
+import { confluentGuid } from "./confluent-guid.js";
 import { guidOf, isSameContent, type JsonObject } from "./content.js";
+import { ContextIds } from "./context-ids.js";
 import { keyOf, readRecord, type RegistryRecord, type SchemaValue, statedGuid } from "./records.js";
 import { settingBytes, versionBytes } from "./sizes.js";
 
@@ -12,6 +15,7 @@ interface Entry extends Version {
   deleted: boolean;
   /** By our own count, which finds the content again. It differs from `guid` only if another registry stated that. */
   readonly ownGuid: string;
+  readonly otherGuid: string | null;
   readonly bytes: number;
 }
 
@@ -31,13 +35,14 @@ export class RegistryState {
   readonly #cleared = new Map<string, number[]>();
   /** Kept in order, because sorting all subjects for a listing would block the event loop. */
   readonly #sortedSubjects: string[] = [];
+  readonly #contextIds = new ContextIds();
   #highestId = 0;
   #storedHighestId = 0;
   #bytes = 0;
 
   /** The heap that settings and versions take, including soft-deleted versions. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#bytes + this.#contextIds.bytes;
   }
 
   /** Of all that were ever given, deleted or not. */
@@ -76,6 +81,11 @@ export class RegistryState {
     return this.#byId.get(id) ?? NONE;
   }
 
+  /** Whether a subject of this name uses the id in some context. */
+  isContextId(id: number, subject: string): boolean {
+    return this.#contextIds.has(id, subject);
+  }
+
   withGuid(guid: string): readonly Version[] {
     return this.#byGuid.get(guid) ?? NONE;
   }
@@ -101,12 +111,23 @@ export class RegistryState {
     const record = readRecord(key, value);
     if (record === "skipped") return null;
     if (typeof record === "string") return record;
+    if (this.#skipInContext(record)) return "in a context";
     const ownKey = keyOf(record);
     if (key !== ownKey) {
       drop(this.#spellings, ownKey, key);
       if (value !== null) add(this.#spellings, ownKey, key);
     }
     return this.#apply(record) ? null : "its id has another schema";
+  }
+
+  /** Each context numbers its own schemas, so they would be mistaken for those of the default context. */
+  #skipInContext(record: RegistryRecord): boolean {
+    if (record.type === "HIGHEST_ID" || record.subject === null || !isInContext(record.subject)) return false;
+    if (record.type !== "SCHEMA") return record.type !== "CONFIG" || record.subject !== GLOBAL_CONTEXT;
+    this.#contextIds.set(record.subject, record.version, record.value?.id ?? null);
+    // Records carry this id, so no new schema may get it.
+    this.#highestId = Math.max(this.#highestId, record.value?.id ?? 0);
+    return true;
   }
 
   #apply(record: RegistryRecord): boolean {
@@ -149,7 +170,8 @@ export class RegistryState {
     const isShared = twin !== undefined && isSameContent(twin.content, value.content);
     const [content, ownGuid] = isShared ? [twin.content, twin.ownGuid] : [value.content, guidOf(value.content)];
     const guid = statedGuid(value) ?? (isShared ? twin.guid : ownGuid);
-    const entry: Entry = { subject, version, id, content, deleted, unknown, guid, ownGuid, bytes };
+    const otherGuid = confluentGuid(value.content);
+    const entry: Entry = { subject, version, id, content, deleted, unknown, guid, ownGuid, otherGuid, bytes };
 
     const versions = this.#subjects.get(subject);
     if (versions === undefined) {
@@ -187,6 +209,7 @@ export class RegistryState {
     change(this.#byId, entry.id, entry);
     change(this.#byGuid, entry.ownGuid, entry);
     if (entry.guid !== entry.ownGuid) change(this.#byGuid, entry.guid, entry);
+    if (entry.otherGuid !== null && entry.otherGuid !== entry.guid) change(this.#byGuid, entry.otherGuid, entry);
     for (const reference of entry.content.references) change(this.#referrers, placeOf(reference), entry);
   }
 }

@@ -17,6 +17,8 @@ import type { AvroSchema } from "./types.js";
 
 export const AVRO: SchemaFormat<AvroSchema> = {
   parse: parseAvro,
+  inlineReferences: (schema) =>
+    schema.importedNames.size === 0 ? schema : { ...schema, importedRoots: new Set(), importedNames: new Set() },
   print: printAvro,
   incompatibilities: (reader, writer) => avroIncompatibilities(reader.root, writer.root),
   codec: ({ root }) => ({

@@ -117,7 +117,7 @@ class Comparison {
     this.#spend(1 + field.aliases.length, place);
     const [written, other] = [field.name, ...field.aliases].flatMap((name) => writer.fields.get(name) ?? []);
     if (written !== undefined && other !== undefined) {
-      const both = `as '${written.name}' and by its alias '${other.name}'`;
+      const both = `as '${written.name}' and by its alias '${other.name}'; remove that alias`;
       throw new Undecidable(
         finding("AMBIGUOUS_FIELD", place, `in the reader's schema is twice in the writer's schema: ${both}`),
       );

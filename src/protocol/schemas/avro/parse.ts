@@ -49,19 +49,36 @@ interface Scope {
   readonly place: string;
 }
 
-export function parseAvro(source: SchemaSource, how: "strict" | "lenient"): AvroSchema {
+/** Receives an invalid name or default. Null skips these checks. */
+type OnFlaw = ((scope: Scope, reason: string, identity: string) => void) | null;
+
+export function parseAvro(source: SchemaSource, how: "strict" | "lenient", earlier?: SchemaSource): AvroSchema {
+  if (how === "lenient") return parseWith(source, null);
+  const tolerated = new Set<string>();
+  try {
+    if (earlier !== undefined) parseWith(earlier, (_scope, _reason, identity) => tolerated.add(identity));
+  } catch (error) {
+    // The compatibility check reports an earlier version that cannot be parsed.
+    if (!(error instanceof SchemaError)) throw error;
+  }
+  return parseWith(source, (scope, reason, identity) => {
+    if (!tolerated.has(identity)) throw invalid(scope, reason);
+  });
+}
+
+function parseWith(source: SchemaSource, onFlaw: OnFlaw): AvroSchema {
   const names = new Map<string, NamedType>();
   const importedRoots = new Set<string>();
   for (const { name, text } of source.imports) {
     try {
-      const root = new Parser(names, "lenient").parse(text);
+      const root = new Parser(names, null).parse(text);
       if (isNamed(root)) importedRoots.add(root.name.full);
     } catch (error) {
       throw error instanceof SchemaError ? new SchemaError(`In the reference ${name}: ${error.message}`) : error;
     }
   }
   const importedNames = new Set(names.keys());
-  const parser = new Parser(names, how);
+  const parser = new Parser(names, onFlaw);
   const schema = { root: parser.parse(source.text), importedRoots, importedNames };
   // Printing moves a definition to its first use, so the stored form can be too deep where the text was not.
   if (parser.usedNameEarly || importedNames.size > importedRoots.size) parseJson(printAvro(schema, "stored"));
@@ -72,15 +89,15 @@ export function parseAvro(source: SchemaSource, how: "strict" | "lenient"): Avro
 class Parser {
   usedNameEarly = false;
   readonly #names: Map<string, NamedType>;
-  readonly #strict: boolean;
+  readonly #onFlaw: OnFlaw;
   /** Stand-ins for the types that were used before their definition. */
   readonly #undefined = new Map<string, { readonly standIn: RecordType; readonly scope: Scope }>();
   readonly #redefinitions: { readonly first: NamedType; readonly second: NamedType }[] = [];
   readonly #defaults: { readonly type: AvroType; readonly json: Json; readonly scope: Scope }[] = [];
 
-  constructor(names: Map<string, NamedType>, how: "strict" | "lenient") {
+  constructor(names: Map<string, NamedType>, onFlaw: OnFlaw) {
     this.#names = names;
-    this.#strict = how === "strict";
+    this.#onFlaw = onFlaw;
   }
 
   parse(text: string): AvroType {
@@ -94,7 +111,7 @@ class Parser {
     for (const { type, json, scope } of this.#defaults) {
       if (checker.fits(type, json)) continue;
       const expected = type.kind === "union" ? type.branches.map(typeName).join(" or ") : describeType(type);
-      throw invalid(scope, `the default is ${describeJson(json)}, which is no valid ${expected}`);
+      this.#onFlaw?.(scope, `the default is ${describeJson(json)}, which is no valid ${expected}`, scope.place);
     }
     return (isNamed(root) ? this.#names.get(root.name.full) : undefined) ?? root;
   }
@@ -198,7 +215,7 @@ class Parser {
     const isFloat = type.kind === "float" || type.kind === "double";
     if (isFloat && typeof json === "string" && NUMBER_IN_STRING.test(json.trim()))
       return javaDouble(Number.parseFloat(json));
-    if (this.#strict) this.#defaults.push({ type, json, scope });
+    if (this.#onFlaw !== null) this.#defaults.push({ type, json, scope });
     return withJavaNumbers(json);
   }
 
@@ -213,8 +230,8 @@ class Parser {
       ordinals.set(symbol, ordinals.size);
     }
     const fallback = optionalText(json, "default");
-    if (this.#strict && fallback !== undefined && !ordinals.has(fallback))
-      throw invalid(scope, `the default ${describeJson(fallback)} is not one of its symbols`);
+    if (fallback !== undefined && !ordinals.has(fallback))
+      this.#onFlaw?.(scope, `the default ${describeJson(fallback)} is not one of its symbols`, scope.place);
     return this.#define<EnumType>({
       ...named,
       kind: "enum",
@@ -253,9 +270,9 @@ class Parser {
   }
 
   #checkName(name: string, scope: Scope): void {
-    if (!this.#strict || NAME.test(name)) return;
+    if (this.#onFlaw === null || NAME.test(name)) return;
     const rule = "a name has only letters, digits and _, and does not begin with a digit";
-    throw invalid(scope, `${describeJson(name)} is not a valid name: ${rule}`);
+    this.#onFlaw(scope, `${describeJson(name)} is not a valid name: ${rule}`, `name ${name}`);
   }
 }
 

@@ -16,7 +16,7 @@ function compacted(stage: RegistryStage): RegistryStage {
 describe("the records of _schemas", () => {
   test("are written in Confluent's format", async () => {
     const stage = new RegistryStage();
-    await stage.ask("POST /subjects/r/versions", "a");
+    await stage.ask("POST /subjects/r/versions", { schema: "a", schemaType: "JSON" });
     await stage.ask("POST /subjects/s/versions", {
       schema: "@r",
       schemaType: "JSON",
@@ -28,14 +28,14 @@ describe("the records of _schemas", () => {
     await stage.ask("DELETE /subjects/s?permanent=true");
     expect(stage.records.map(({ key, value }) => `${key} ${value}`)).toEqual([
       '{"keytype":"NOOP","subject":"__kontiki_highest_id","magic":0} {"highestId":1}',
-      '{"keytype":"SCHEMA","subject":"r","version":1,"magic":1} {"subject":"r","version":1,"id":1,"schema":"a","deleted":false}',
+      '{"keytype":"SCHEMA","subject":"r","version":1,"magic":1} {"subject":"r","version":1,"id":1,"schemaType":"JSON","schema":"a","deleted":false}',
       '{"keytype":"NOOP","subject":"__kontiki_highest_id","magic":0} {"highestId":2}',
       '{"keytype":"SCHEMA","subject":"s","version":1,"magic":1} {"subject":"s","version":1,"id":2,"schemaType":"JSON","references":[{"name":"r","subject":"r","version":1}],"schema":"@r","deleted":false}',
       '{"keytype":"CONFIG","subject":null,"magic":0} {"compatibilityLevel":"FULL"}',
       '{"keytype":"MODE","subject":"s","magic":0} {"subject":"s","mode":"READWRITE"}',
       '{"keytype":"DELETE_SUBJECT","subject":"s","magic":0} {"subject":"s","version":1}',
-      '{"keytype":"MODE","subject":"s","magic":0} null',
       '{"keytype":"SCHEMA","subject":"s","version":1,"magic":1} null',
+      '{"keytype":"MODE","subject":"s","magic":0} null',
     ]);
   });
 

@@ -26,6 +26,10 @@ const guid = (text: string) =>
     .digest("hex")
     .replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 
+const properties = (properties: object) => ({ metadata: { properties } });
+const numbered = (version: number) => properties({ "confluent:version": String(version) });
+const ENCRYPTING = { domainRules: [{ name: "hide", type: "ENCRYPT", tags: ["PII"] }] };
+
 const TWO_SUBJECTS: readonly Step[] = [
   ["POST /subjects/s/versions", "a", { id: 1, version: 1 }],
   ["POST /subjects/s/versions", "a b?", { id: 2, version: 2 }],
@@ -138,13 +142,13 @@ const STORIES: { readonly [name: string]: readonly Step[] } = {
     ["GET /schemas/ids/2", 40403],
     ["POST /subjects/s/versions", "a c?", { id: 3, version: 2 }],
   ],
-  "a subject is deleted softly first, with its level": [
+  "a subject is deleted softly first, and keeps its level until the permanent deletion": [
     ...TWO_SUBJECTS,
     ["PUT /config/s", { compatibility: "NONE" }, { compatibility: "NONE" }],
     ["DELETE /subjects/s?permanent=true", 40405],
     ["DELETE /subjects/s", [1, 2]],
     ["DELETE /subjects/s", 40404],
-    ["GET /config/s", 40408],
+    ["GET /config/s", { compatibilityLevel: "NONE" }],
     ["GET /subjects", ["t/u"]],
     ["GET /subjects?deleted=true", ["s", "t/u"]],
     ["GET /subjects?deletedOnly=true", ["s"]],
@@ -152,8 +156,62 @@ const STORIES: { readonly [name: string]: readonly Step[] } = {
     ["POST /subjects/s/versions", "a b?", { id: 2, version: 3 }],
     ["DELETE /subjects/s", [3]],
     ["DELETE /subjects/s?permanent=true", [1, 2, 3]],
+    ["GET /config/s", 40408],
     ["DELETE /subjects/s", 40401],
     ["GET /schemas/ids/1/subjects?deleted=true", ["t/u"]],
+  ],
+  "a subject's mode stays until its last version is deleted permanently": [
+    ["POST /subjects/s/versions", "a", { id: 1 }],
+    ["PUT /mode/s", { mode: "READWRITE" }, { mode: "READWRITE" }],
+    ["DELETE /subjects/s/versions/1", 1],
+    ["GET /mode/s", { mode: "READWRITE" }],
+    ["DELETE /subjects/s/versions/1?permanent=true", 1],
+    ["GET /mode/s", 40409],
+  ],
+  "unimplemented settings, fields and parameters are rejected unless they are off": [
+    ["PUT /config", { compatibility: "NONE", overrideRuleSet: ENCRYPTING }, 42205],
+    ["PUT /config", { compatibility: "NONE", alias: "t" }, 42205],
+    ["PUT /config", { compatibility: "NONE", normalise: true }, 42205],
+    ["PUT /config", { compatibilityLevel: "NONE", normalize: true }, 42203],
+    ["GET /config", { compatibilityLevel: "BACKWARD" }],
+    [
+      "PUT /config",
+      { compatibility: "FULL", alias: null, validateFields: false, defaultRuleSet: {} },
+      { compatibility: "FULL" },
+    ],
+    ["POST /subjects/s/versions", { schema: "a", schemaTagsToAdd: [{ tags: ["PII"] }] }, 42205],
+    ["POST /subjects/s/versions", { schema: "a", schemaType: "PROTOBUF", schemaTagsToAdd: [] }, { id: 1 }],
+    ["GET /schemas/ids/1?format=ignore_extensions", 42205],
+    ["GET /schemas?ruleType=ENCRYPT", 42205],
+    ["GET /schemas?aliases=false", [{ id: 1 }]],
+    ["POST /compatibility/subjects/:.eu:s/versions", "a", 42208],
+  ],
+  "empty requests and references across types are answered as by Confluent": [
+    ...TWO_SUBJECTS,
+    ["GET /subjects?limit=0", ["s", "t/u"]],
+    ["GET /subjects?deleted_only=true", []],
+    ["PUT /config/s", {}, expect.any(Object)],
+    ["GET /config/s", 40408],
+    ["POST /subjects/s", "", 40403],
+    ["POST /subjects/j/versions", { ...refer("@s", "s"), schemaType: "JSON" }, 42201],
+  ],
+  "metadata alone makes a version, which is found by its properties": [
+    ["POST /subjects/s/versions", properties({ major: "1" }), 42201],
+    ["POST /subjects/s/versions", "a", { id: 1 }],
+    ["POST /subjects/s/versions", properties({ major: "1" }), { version: 2, schema: "a" }],
+    ["POST /subjects/s/versions", properties({ major: "2" }), { version: 3 }],
+    ["POST /subjects/s/versions", properties({ major: "2" }), { version: 3 }],
+    ["GET /subjects/s/metadata?key=major&value=1", { version: 2 }],
+    ["GET /subjects/s/metadata?key=major&value=3", 40403],
+    ["GET /subjects/t/metadata?key=major&value=1", 40401],
+  ],
+  "confluent:version follows the version, and a repeated registration adds none": [
+    ["POST /subjects/s/versions", { schema: "a", ...numbered(1) }, numbered(1)],
+    ["POST /subjects/s/versions", "a b?", numbered(2)],
+    ["POST /subjects/s/versions", { schema: "a c?", ...numbered(1) }, numbered(3)],
+    ["POST /subjects/s/versions", { schema: "a c?", ...numbered(1) }, { version: 3 }],
+    ["POST /subjects/s/versions", { schema: "a", ...numbered(4) }, { version: 4 }],
+    ["POST /subjects/s", { schema: "a", ...numbered(1) }, { version: 1 }],
   ],
   "what is referenced stays": [
     ["POST /subjects/s/versions", refer("@r", "r"), 42201],
@@ -351,8 +409,8 @@ describe("the registry's routes", () => {
     });
     const schema = await stage.ask("GET /schemas/ids/1/schema?format=serialized");
     const steps: readonly Step[] = [
-      ["POST /subjects/s", { schemaType, schema }, { id: 1 }],
-      ["POST /subjects/t/versions", { schemaType, schema }, { id: 1 }],
+      ["POST /subjects/s", { schemaType, schema }, { id: 1, schema }],
+      ["POST /subjects/t/versions", { schemaType, schema }, { id: 1, schema }],
       ["PUT /mode/i", { mode: "IMPORT" }, {}],
       [
         "POST /subjects/i/versions",
@@ -378,6 +436,150 @@ describe("the registry's routes", () => {
       status: 409,
       body: { message: expect.stringMatching(/READER_FIELD_MISSING_DEFAULT_VALUE.*price/) as unknown },
     });
+  });
+});
+
+describe("schemas from another registry", () => {
+  const record = (name: string, ...fields: object[]) => JSON.stringify({ type: "record", name, fields });
+  const [ID, NOTE] = [
+    { name: "id", type: "long" },
+    { name: "note", type: "string", default: "" },
+  ];
+  const SECRET = { name: "code", type: "string", "confluent:tags": ["PII"] };
+
+  function migrated(...values: { subject: string; id: number; schema: string; [more: string]: unknown }[]) {
+    const stage = new RegistryStage(formatOf);
+    for (const value of values)
+      stage.append({ keytype: "SCHEMA", subject: value.subject, version: value["version"] ?? 1, magic: 1 }, value);
+    return stage;
+  }
+
+  test("an id of a context is neither answered with another schema nor assigned again", async () => {
+    const stage = migrated(
+      { subject: "pay", id: 1, schema: '"long"' },
+      { subject: ":.eu:pay", id: 1, schema: '"int"' },
+      { subject: ":.eu:stock", id: 1, schema: '"int"' },
+      { subject: ":.eu:other", id: 2, schema: '"bytes"' },
+    );
+    const steps: readonly Step[] = [
+      ["GET /schemas/ids/1?subject=:.eu:stock", 42208],
+      ["GET /schemas/ids/1/schema?subject=stock", 40403],
+      ["GET /schemas/ids/1/schema?subject=pay", '"long"'],
+      ["POST /subjects/other/versions", '"string"', { id: 3 }],
+    ];
+    await play(steps, stage);
+    stage.append({ keytype: "SCHEMA", subject: ":.eu:stock", version: 1, magic: 1 }, null);
+    await play([["GET /schemas/ids/1/schema?subject=stock", '"long"']], stage);
+  });
+
+  test.each([
+    ["overrideRuleSet", null],
+    ["defaultRuleSet", "s"],
+    ["overrideRuleSet", ":.__GLOBAL:"],
+  ])("producers get no schema without the encryption rule in the %s of %s", async (name, subject) => {
+    const schema = record("R", SECRET);
+    const stage = migrated({ subject: "s", id: 1, schema }, { subject: "untagged", id: 2, schema: '"int"' });
+    stage.append({ keytype: "CONFIG", subject, magic: 0 }, { [name]: ENCRYPTING });
+    const steps: readonly Step[] = [
+      ["POST /subjects/s/versions", schema, 42205],
+      ["POST /subjects/s/versions", record("R", SECRET, NOTE), 42205],
+      ["POST /subjects/s", schema, 42205],
+      ["GET /subjects/s/versions/latest", 42205],
+      ["GET /schemas/ids/1", { schema }],
+      ["POST /subjects/untagged/versions", '"int"', { id: 2 }],
+      ["GET /config/s?defaultToGlobal=true", { [name]: ENCRYPTING }],
+      ["POST /subjects/s/versions", { ruleSet: ENCRYPTING }, { version: 2 }],
+      ["POST /subjects/s", schema, { ruleSet: ENCRYPTING }],
+      ["POST /subjects/s/versions", record("R", SECRET, NOTE), { version: 3, ruleSet: ENCRYPTING }],
+      ["POST /subjects/s/versions", { ruleSet: {} }, 42205],
+    ];
+    await play(steps, stage);
+  });
+
+  test.each([
+    { alias: "t" },
+    { compatibilityGroup: "major" },
+    { validateFields: true },
+    { overrideMetadata: { tags: { "**.code": ["PII"] } } },
+    { defaultRuleSet: ENCRYPTING },
+  ])("a stored %j blocks new versions until the error's advice is followed", async (config) => {
+    const stage = migrated();
+    stage.append({ keytype: "CONFIG", subject: "s", magic: 0 }, config);
+    const { status, body } = await stage.call("POST /subjects/s/versions", '"int"');
+    expect(status).toBe(422);
+    const [, json = "", line = ""] = /send (.*) to (PUT .*)\.$/.exec((body as { message: string }).message) ?? [];
+    await stage.ask(line, JSON.parse(json));
+    await play([["POST /subjects/s/versions", '"int"', { id: 1 }]], stage);
+  });
+
+  test("a schema with metadata and rules is found by Confluent's GUID and keeps its own", async () => {
+    const stage = migrated({
+      subject: "s",
+      id: 1,
+      schema: "x",
+      ...properties({ b: "2", a: "1" }),
+      ruleSet: ENCRYPTING,
+    });
+    const theirs = guid("x\x01a1b2\x01hideTRANSFORMWRITEREADENCRYPTPII");
+    const own = guid(
+      'x\x01{"properties":{"a":"1","b":"2"}}\x01{"domainRules":[{"name":"hide","tags":["PII"],"type":"ENCRYPT"}]}',
+    );
+    await play([["GET /schemas/ids/1", { guid: own }]], stage);
+    for (const one of [own, theirs]) await play([[`GET /schemas/guids/${one}`, { guid: one, schema: "x" }]], stage);
+  });
+
+  test("an Avro schema with references is found and served with them inlined", async () => {
+    const outer = (inner: string) => record("Outer", { name: "a", type: JSON.parse(inner) as unknown });
+    const [inner, inlined] = [record("Inner", ID), outer(record("Inner", ID))];
+    const stage = migrated(
+      { subject: "Inner", id: 1, schema: inner },
+      { subject: "s", id: 2, ...refer(outer('"Inner"'), "Inner") },
+    );
+    const steps: readonly Step[] = [
+      ["POST /subjects/s", inlined, { id: 2 }],
+      ["POST /subjects/s/versions", inlined, { id: 2 }],
+      ["POST /subjects/s", outer(record("Inner", ID, NOTE)), 40403],
+      ["GET /schemas/ids/2/schema?format=resolved", inlined],
+    ];
+    await play(steps, stage);
+  });
+
+  test("sorted keys do not hide a schema, and equivalent versions keep their ids", async () => {
+    const stage = migrated(
+      { subject: "s", id: 1, schema: '{"a":1,"b":2,"c":3,"type":"int"}' },
+      { subject: "s", id: 2, version: 2, schema: '{"type":"int","b":2,"a":1,"c":3}' },
+      { subject: "j", id: 3, schema: '{"title":"t","type":"string"}', schemaType: "JSON" },
+    );
+    const steps: readonly Step[] = [
+      ["POST /subjects/s", '{"type":"int","a":1,"b":2,"c":3}', { id: 1 }],
+      ["POST /subjects/s", '{"type":"int","c":3,"b":2,"a":1}', { id: 2 }],
+      ["POST /subjects/s", '{"type":"int","c":1,"b":2,"a":3}', 40403],
+      ["POST /subjects/j", { schema: '{"type":"string","title":"t"}', schemaType: "JSON" }, { id: 3 }],
+    ];
+    await play(steps, stage);
+  });
+
+  test("a next version may keep invalid names and defaults, and add some only without validation", async () => {
+    const row = (...more: object[]) => record("pg-prod.Value", { ...ID, default: null }, ...more);
+    const steps: readonly Step[] = [
+      ["POST /subjects/s/versions", row(NOTE), { version: 2 }],
+      ["POST /subjects/s/versions", row({ ...NOTE, default: null }), 42201],
+      ["POST /subjects/t/versions", row(), 42201],
+      ["PUT /config", { validateNewSchemas: false }, { validateNewSchemas: false }],
+      ["POST /subjects/t/versions", row(), { version: 1 }],
+      ["PUT /config/t", { validateNewSchemas: true }, { validateNewSchemas: true }],
+      ["POST /compatibility/subjects/t/versions", row(NOTE), 42201],
+    ];
+    await play(steps, migrated({ subject: "s", id: 1, schema: row() }));
+  });
+
+  test("a schema whose alias names another field is compatible with itself, and evolves without the alias", async () => {
+    const schema = record("R", { ...ID, aliases: ["note"] }, NOTE);
+    const steps: readonly Step[] = [
+      ["POST /compatibility/subjects/s/versions", schema, { is_compatible: true }],
+      ["POST /subjects/s/versions", record("R", ID, NOTE), { version: 2 }],
+    ];
+    await play(steps, migrated({ subject: "s", id: 1, schema }));
   });
 });
 
@@ -454,6 +656,8 @@ describe("rights", () => {
     ["GET /schemas/ids/2/versions", undefined, "read", "s"],
     [`GET /schemas/guids/${guid("a b?")}`, undefined, "read", "s"],
     [`GET /schemas/guids/${guid("a b?")}/ids`, undefined, "read", "s"],
+    ["GET /subjects/s/metadata", undefined, "read", "s"],
+    ["GET /subjects/r/versions/1?format=resolved", undefined, "read", "s"],
     ["POST /subjects/s", "a", "read", "s"],
     ["POST /compatibility/subjects/s/versions", "a", "read", "s"],
     ["POST /compatibility/subjects/s/versions/1", "a", "read", "s"],
