@@ -49,6 +49,8 @@ export interface Disk {
    *   this process may not write
    */
   link?(from: string, to: string): Promise<boolean>;
+  /** False if `link` is known to fail from this file into that existing directory. Writes nothing. */
+  mayLink?(from: string, directory: string): Promise<boolean>;
   /** Sets a file's `modifiedMs`. */
   setModified?(path: string, modifiedMs: number): Promise<void>;
   /** A missing file is no error. */
@@ -72,6 +74,8 @@ export interface DiskSpace {
   /** What this process may still write. */
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** The free inodes, if the file system limits them. */
+  readonly freeFiles?: number;
 }
 
 /** A Disk that does not know its size counts as empty. */

@@ -16,6 +16,8 @@ export type WalkedSegment = Readonly<Pick<Segment, "base" | "next" | "file" | "w
 
 /** A corrupt length may claim a gigabyte, so a batch is verified in pieces. */
 const PIECE_BYTES = 256 * 1024;
+/** The default of `replica.fetch.response.max.bytes`. */
+const APPEND_MAX_BYTES = 10 * 1024 * 1024;
 
 /** All steps throw LogError "corrupt-batch", with the first offset that is in doubt. */
 export class OrderedWalk {
@@ -49,7 +51,7 @@ export class OrderedWalk {
     for (let limit = Infinity, skipped = 0; ; skipped = 2 * skipped + 1) {
       const hit = yield* offsets.findLast(source, (entry) => entry.offset <= offset, limit);
       if (hit === null) return false;
-      if (yield* this.beginAt(hit.entry)) return true;
+      if ((yield* this.beginAt(hit.entry)) || (yield* unlessCorrupt(this.#reach(hit.entry))) === true) return true;
       limit = hit.rank - skipped;
     }
   }
@@ -109,6 +111,18 @@ export class OrderedWalk {
     if (!(yield* this.begin(offset)) || !(yield* this.seek(offset))) return false;
     yield* this.confirm();
     return this.batch.last === offset && this.batch.header.maxTimestamp === timestampMs;
+  }
+
+  /**
+   * Before 4.0.1, Kafka indexes several batches that it appends together, as followers and the cleaner do, by the
+   * position of the first and the offset of the last. A takeover keeps such indexes.
+   */
+  *#reach({ offset, position }: OffsetEntry): Search<boolean> {
+    const { batch, segment } = this;
+    this.#from = segment.base;
+    if (!(yield* batch.begin(position, segment.written)) || !this.#isInOrder()) return false;
+    while (batch.last < offset && batch.walkedBytes < APPEND_MAX_BYTES) if (!(yield* this.next())) return false;
+    return batch.last === offset;
   }
 
   #isInOrder(): boolean {

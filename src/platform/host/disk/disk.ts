@@ -17,6 +17,7 @@ import { HostFile } from "./file.js";
 import { isLockedByOther } from "./foreign-lock.js";
 import { lockFile } from "./lock.js";
 import { FileDescriptors } from "./file-descriptors.js";
+import { mayLink } from "./may-link.js";
 import { space } from "./space.js";
 import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
@@ -139,6 +140,10 @@ export class HostDisk implements Disk {
         throw error;
       }
     });
+  }
+
+  mayLink(from: string, directory: string): Promise<boolean> {
+    return this.#run(from, (full) => mayLink(full, this.#at(directory)));
   }
 
   setModified(name: string, modifiedMs: number): Promise<void> {

@@ -36,7 +36,11 @@ export async function space(path: string): Promise<DiskSpace> {
   const stats = await fs.promises.statfs(path);
   if (stats.blocks === 0) return { freeBytes: UNLIMITED_BYTES, totalBytes: UNLIMITED_BYTES }; // as ramfs, and tmpfs without a size
   const blockBytes = blockBytesOf(stats) ?? blockBytesKnown.get(path) ?? (await askDf(path, stats));
-  return { freeBytes: stats.bavail * blockBytes, totalBytes: stats.blocks * blockBytes };
+  return {
+    freeBytes: stats.bavail * blockBytes,
+    totalBytes: stats.blocks * blockBytes,
+    ...(stats.files > 0 && { freeFiles: stats.ffree }),
+  };
 }
 
 async function askDf(path: string, { blocks, bsize }: fs.StatsFs): Promise<number> {

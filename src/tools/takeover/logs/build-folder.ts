@@ -23,7 +23,7 @@ import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.j
 import { fingerprintOf } from "./kafka-folder.js";
 import { readingOf } from "./read-batches.js";
 import { changedFolder } from "./refusals.js";
-import { bytesToWrite, lackOfRoom } from "./room.js";
+import { diskNeeds, lackOfRoom } from "./room.js";
 import { unopenedFile } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
 import type { SurveyedFolder } from "./survey-folder.js";
@@ -59,11 +59,9 @@ export async function buildFolder(
   await checkUnchanged(disk, found);
   await clear(disk, found, into);
 
-  const sample = found.logs.flatMap(({ segments }) => segments.slice(0, 1))[0];
-  const links = sample !== undefined && (await canLink(disk, sample.file.path, into));
+  const links = await hasLinks(disk, found, into);
   const { logs, notes } = plannedLogs(found, options, links);
-  const bytes = logs.reduce((sum, { log, committed }) => sum + bytesToWrite(log, committed), 0);
-  refuse(await lackOfRoom(disk, into, { bytes, links: links || sample === undefined }));
+  refuse(await lackOfRoom(disk, into, await diskNeeds(disk, logs, into)));
 
   const counts = { linked: 0, copied: 0 };
   const all = logs.reduce((sum, { log }) => sum + log.survey.bytes, 0);
@@ -94,6 +92,13 @@ export async function buildFolder(
   await checkUnchanged(disk, found);
   await writeCleanShutdown(disk, into, FIRST_BROKER_EPOCH);
   return { directoryId, notes, linkedBytes: counts.linked, copiedBytes: counts.copied };
+}
+
+/** Tries one segment. A single partition on another file system, or with another owner, does not decide for all. */
+async function hasLinks(disk: Disk, { logs }: SurveyedFolder, into: string): Promise<boolean> {
+  for (const { file } of logs.flatMap(({ segments }) => segments))
+    if ((await disk.mayLink?.(file.path, into)) !== false) return canLink(disk, file.path, into);
+  return false;
 }
 
 function refuse(refusals: readonly Refusal[]): void {
@@ -134,8 +139,8 @@ function plannedLogs(
     const replicas = topic?.partitions[partition]?.replicas ?? [];
     if (topic === undefined || !replicas.includes(nodeId)) unassigned.push(keyOf(log));
     else if (topicId !== null && topicId !== topic.id) ofOthers.push(keyOf(log));
-    else {
-      const committed = replicas.length === 1 ? end : log.highWatermark;
+    else if (topic.partitions[partition]?.refetched?.includes(nodeId) !== true) {
+      const committed = replicas.length === 1 ? end : log.linkedTo;
       logs.push({ log, topic, folder: `${into}/${keyOf(log)}`, committed: links ? committed : -1 });
     }
   }

@@ -10,8 +10,10 @@ import { writeSmallFile } from "../../../broker/log/files/small-files.js";
 import { encodeMark } from "../../../broker/log/compact/compacted-mark.js";
 import { abortedChecksum, encodeAborted } from "../../../broker/log/producers/transactions.js";
 import { copyRange } from "../../../broker/log/recover/quarantine.js";
-import type { Disk } from "../../../platform/world/disk.js";
+import type { Disk, DiskFile } from "../../../platform/world/disk.js";
+import { FIELD_AT } from "../../../protocol/records/batch.js";
 import type { PlannedTopic } from "../types.js";
+import { copyOfIndexes } from "./kafka-indexes.js";
 import type { FoundSegment } from "./log-walk.js";
 import { readBatches, type Reading } from "./read-batches.js";
 import { mayLink } from "./room.js";
@@ -50,7 +52,8 @@ export async function buildLog(
     const isLinked = mayLink(segment, committed) && (await disk.link?.(file.path, path)) === true;
     if (!isLinked) await copySegment(building, segment, path);
     written.push(path); // Kafka may not have synced it
-    const { offsets, times } = segment.indexes ?? (await indexAgain(building, segment));
+    const known = segment.indexes === "kafka" ? await copyOfIndexes(disk, file, base) : segment.indexes;
+    const { offsets, times } = known ?? (await indexAgain(building, segment));
     write(segmentName(base, "index"), offsets);
     write(segmentName(base, "timeindex"), times);
     if (segment.aborted.length > 0) {
@@ -69,15 +72,40 @@ export async function buildLog(
 }
 
 /** Retention goes by the file's time where records have none, or one in the future. */
-async function copySegment({ disk, buffers }: Building, { file, bytes }: FoundSegment, path: string): Promise<void> {
+async function copySegment(building: Building, segment: FoundSegment, path: string): Promise<void> {
+  const { disk, buffers } = building;
+  const { file, bytes } = segment;
   const source = disk.open(file.path, { readOnly: true });
   try {
     const copy = disk.open(path, { create: true });
-    await copyRange(buffers, { file: source, from: 0, to: bytes }, copy).finally(() => copy.close());
+    await copyRange(buffers, { file: source, from: 0, to: bytes }, copy)
+      .then(() => lowerEpochs(building, segment, copy))
+      .finally(() => copy.close());
   } finally {
     source.close();
   }
   await disk.setModified?.(path, file.modifiedMs);
+}
+
+/** Replication needs epochs that never fall. A batch's checksum does not cover its epoch. */
+async function lowerEpochs(reading: Reading, { file, bytes, epochFalls }: FoundSegment, copy: DiskFile): Promise<void> {
+  if (epochFalls === undefined) return;
+  const field = Buffer.alloc(4);
+  let position = 0;
+  await readBatches(
+    reading,
+    { path: file.path, bytes },
+    {
+      checksums: false,
+      visit(header) {
+        const later = epochFalls.filter(({ start }) => start > header.baseOffset).map(({ epoch }) => epoch);
+        field.writeInt32BE(Math.min(header.leaderEpoch, ...later));
+        copy.writeAt(position + FIELD_AT.epoch, [field]);
+        position += header.bytes;
+        return true;
+      },
+    },
+  );
 }
 
 async function indexAgain(building: Building, { base, file, bytes }: FoundSegment): Promise<IndexBytes> {

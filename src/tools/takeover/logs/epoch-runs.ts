@@ -1,8 +1,11 @@
 /** The leader epochs of a log. Kafka's file also knows epochs whose batches were compacted away, but it has no checksum. */
-import { LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
+import { LeaderEpochCache, type EpochStart } from "../../../broker/log/leader-epoch-cache.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 
 export class EpochRuns {
+  highest = -1;
+  /** The batches whose epoch is below that of their predecessor. */
+  readonly falls: EpochStart[] = [];
   readonly #runs: { readonly epoch: number; readonly first: number; last: number }[] = [];
 
   /** Of the last batch; -1 without one. */
@@ -10,8 +13,13 @@ export class EpochRuns {
     return this.#runs.at(-1)?.epoch ?? -1;
   }
 
-  /** Its epoch is not below `last`. */
-  add({ leaderEpoch: epoch, baseOffset: first, lastOffset: last }: BatchHeader): void {
+  /** An epoch below `last` replaces the higher ones before it. */
+  add(batch: Pick<BatchHeader, "leaderEpoch" | "baseOffset" | "lastOffset">): void {
+    const { leaderEpoch: epoch, lastOffset: last } = batch;
+    let first = batch.baseOffset;
+    if (epoch < this.last) this.falls.push({ epoch, start: first });
+    while (epoch < this.last) first = this.#runs.pop()?.first ?? first;
+    this.highest = Math.max(this.highest, epoch);
     const run = this.#runs.at(-1);
     if (run?.epoch === epoch) run.last = last;
     else if (epoch >= 0) this.#runs.push({ epoch, first, last });

@@ -5,25 +5,32 @@
  *   ├────────────────────────┼───────────────────────────────┼─────────────────────┤ · · · torn tail: left out
  *   headers only             with checksums after a crash, as in Kafka's recovery
  *   a bad batch is a refusal ────────────────────────────────┤ a bad batch ends the log
+ *
+ * A quick walk skims the segments that Kafka would not recover. A full walk reads them, and checks what a skim finds.
  */
 import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
 import type { PooledFile } from "../../../broker/log/files/file-pool.js";
+import type { EpochStart, LeaderEpochCache } from "../../../broker/log/leader-epoch-cache.js";
 import type { AbortedTransaction } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { Refusal } from "../types.js";
 import type { CoordinatorRecords } from "./coordinator-records.js";
 import { EpochRuns } from "./epoch-runs.js";
+import { IndexAudit } from "./index-audit.js";
 import type { ProducerReplay } from "./producer-replay.js";
-import { readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
-import { damagedLog, oddBatch, oldFormat } from "./refusals.js";
+import { markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
+import { damagedLog, oddBatch, oldFormat, wrongIndex } from "./refusals.js";
 import type { SegmentFile } from "./segment-files.js";
 import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
+import { skimSegment, type SkimmedSegment } from "./skim-segment.js";
 
 /** An index has offsets relative to the base of its segment. */
 export const SEGMENT_OFFSETS_MAX = 0x7fffffff;
 /** The time index cannot hold the few timestamps that are rounded up to this. */
 const TIMESTAMP_END = 2 ** 63;
+/** A producer may retry batches of a segment that fewer bytes follow. */
+const NEAR_END_BYTES = 8 * 1024 * 1024;
 
 /** A segment that has batches. */
 export interface FoundSegment {
@@ -35,13 +42,21 @@ export interface FoundSegment {
   /** Of its batches; the file may be longer. */
   readonly bytes: number;
   readonly newestMs: number;
-  /** Null if they were not kept: the build reads the segment again. */
-  readonly indexes: IndexBytes | null;
+  /** Null if they were not kept: the build reads the segment again. "kafka": it copies Kafka's. */
+  readonly indexes: IndexBytes | "kafka" | null;
+  /** Later batches with a lower leader epoch. The build copies the segment, and lowers its epochs to theirs. */
+  readonly epochFalls?: readonly EpochStart[];
   readonly aborted: readonly AbortedTransaction[];
 }
 
+export interface SurveyOptions {
+  readonly depth: "quick" | "full";
+  /** Kafka still runs, and is expected to shut down cleanly. */
+  readonly isRunning?: boolean;
+}
+
 /** What the walks of one folder share. */
-export interface Walking extends Reading {
+export interface Walking extends Reading, SurveyOptions {
   readonly unopened: PooledFile;
   /** Memory that is left for indexes. */
   indexBytes: number;
@@ -54,6 +69,10 @@ export interface WalkedLog {
   readonly stoppedCleanly: boolean;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
+  readonly start: number;
+  /** Kafka's checkpoint; empty if it is unreadable. */
+  readonly epochs: LeaderEpochCache;
+  readonly maySkim: boolean;
   readonly producers: ProducerReplay;
   readonly records: CoordinatorRecords | null;
 }
@@ -64,7 +83,14 @@ export class LogWalk {
   readonly notes: string[] = [];
   /** Producers at the base of each segment in which a follower may have to truncate. */
   snapshots: readonly DerivedFile[] = [];
+  /** What has ended the walk. */
   refusal: Refusal | null = null;
+  readonly wrongIndexes: Refusal[] = [];
+  /** The causes of both, without advice. */
+  readonly problems: string[] = [];
+  /** The size of the segments that a quick walk has to read. */
+  scanBytes = 0;
+  readonly #audit: IndexAudit;
   /** Behind the last gap in the offsets; 0 without one. */
   gapsEnd = 0;
 
@@ -72,25 +98,40 @@ export class LogWalk {
     private readonly walking: Walking,
     private readonly log: WalkedLog,
     public end: number,
-  ) {}
+  ) {
+    this.#audit = new IndexAudit(log.epochs, log.start);
+  }
 
   async run(files: readonly (SegmentFile & { readonly isSwap?: true })[]): Promise<void> {
-    const { stoppedCleanly, recoveryPoint, folder, topic } = this.log;
+    const { stoppedCleanly, recoveryPoint, folder, topic, maySkim } = this.log;
+    const { depth, isRunning = false } = this.walking;
+    let later = files.reduce((sum, { bytes }) => sum + bytes, 0);
     for (const [i, file] of files.entries()) {
       const following = files[i + 1]?.base ?? Infinity;
       const isRecovered = !stoppedCleanly && following > recoveryPoint;
-      const { reason, position } = await this.#read(file, following, isRecovered || file.isSwap === true);
+      later -= file.bytes;
+      const skimmed =
+        maySkim && file.isSwap !== true && (depth === "full" || !isRecovered)
+          ? await skimSegment(this.walking, file, { ...this.log, following, isNearEnd: later < NEAR_END_BYTES })
+          : null;
+      if (isRecovered ? !(isRunning && maySkim) : skimmed === null) this.scanBytes += file.bytes;
+      this.#audit.begin(skimmed);
+      const { reason, position } =
+        skimmed !== null && depth === "quick"
+          ? this.#adopt(file, following, skimmed)
+          : await this.#read(file, following, isRecovered || file.isSwap === true);
       this.walking.onRead(file.bytes);
       if (reason === "end") continue;
       if (reason === "stopped") return;
       const mayBeTorn = isRecovered && this.end >= recoveryPoint && file.isSwap !== true;
       const isComplete = following === Infinity ? this.end >= recoveryPoint : this.end === following;
       if (reason === "zeros" && isComplete && !mayBeTorn) continue; // preallocated, and not trimmed
-      if (reason === "old-format") this.refusal = oldFormat(topic);
-      else if (!mayBeTorn)
-        this.refusal = damagedLog(folder, `${file.path} is damaged at byte ${position}, behind offset ${this.end - 1}`);
-      else {
-        const later = files.slice(i + 1).reduce((sum, { bytes }) => sum + bytes, 0);
+      if (reason === "old-format") {
+        this.refusal = oldFormat(topic);
+        this.problems.push(`${file.path} has messages in format 0 or 1 after offset ${this.end - 1}`);
+      } else if (!mayBeTorn)
+        this.refusal = this.#corrupt(`${file.path} is damaged at byte ${position}, behind offset ${this.end - 1}`);
+      else if (!isRunning) {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);
         if (cut > 0)
           this.notes.push(
@@ -101,8 +142,28 @@ export class LogWalk {
     }
   }
 
+  #adopt(file: SegmentFile, following: number, skimmed: SkimmedSegment): BatchesEnd {
+    const { producers, epochs } = this.log;
+    const { batches, hasUnread, newestMs, aborted } = skimmed;
+    this.#skipTo(file.base);
+    const snapshot = producers.filesAt(file.base);
+    for (const [i, { header, marker }] of batches.entries()) {
+      if (i === 1 && hasUnread) {
+        for (const { epoch, start } of epochs.entries)
+          if (start >= this.end && start < header.baseOffset)
+            this.epochs.add({ leaderEpoch: epoch, baseOffset: start, lastOffset: start });
+        this.end = header.baseOffset;
+      }
+      if (!this.#accept(header, file, following)) return { position: 0, reason: "stopped" };
+      producers.add(header, marker); // the snapshot at the segment's end corrects what the unread batches changed
+    }
+    const { bytes, modifiedMs } = file;
+    this.#addSegment({ file, bytes, newestMs: newestMs ?? modifiedMs, indexes: "kafka", aborted }, snapshot);
+    return { position: bytes, reason: "end" };
+  }
+
   async #read(file: SegmentFile, following: number, checksums: boolean): Promise<BatchesEnd> {
-    const { producers, records, highWatermark } = this.log;
+    const { producers, records } = this.log;
     this.#skipTo(file.base);
     const snapshot = producers.filesAt(file.base);
     const indexer = new SegmentIndexer(file.base, this.walking.unopened);
@@ -110,30 +171,46 @@ export class LogWalk {
     const stop = await readBatches(this.walking, file, {
       checksums: checksums || records !== null,
       visit: (header, bytes, at) => {
-        this.refusal = this.#judge(header, file, following);
-        if (this.refusal !== null) return false;
-        this.#skipTo(header.baseOffset);
-        this.end = header.lastOffset + 1;
+        if (!this.#accept(header, file, following)) return false;
         indexer.add(header);
-        this.epochs.add(header);
-        const ended = producers.add(header, bytes, at);
+        const marker = markerOf(header, bytes, at);
+        if (this.walking.depth === "full") this.#audit.add(header, marker);
+        const ended = producers.add(header, marker);
         if (ended !== null) aborted.push(ended);
         records?.add(header, bytes, at);
         return true;
       },
     });
     if (stop.position === 0) return stop;
-    this.snapshots = file.base <= highWatermark ? snapshot : [...this.snapshots, ...snapshot];
-    this.segments.push({
-      file,
-      base: file.base,
-      next: this.end,
-      bytes: stop.position,
-      newestMs: indexer.newestMs ?? file.modifiedMs,
-      indexes: this.#keep(indexer.finish()),
-      aborted,
-    });
+    const wrongFile = stop.reason === "end" ? this.#audit.end() : null;
+    if (wrongFile !== null) {
+      const problem = `the batches of ${file.path} contradict Kafka's ${wrongFile}`;
+      this.problems.push(problem);
+      this.wrongIndexes.push(wrongIndex(problem, file.path));
+    }
+    const newestMs = indexer.newestMs ?? file.modifiedMs;
+    // A running Kafka completes its last write, and trims a preallocated segment when it stops.
+    const final = this.walking.isRunning === true && following === Infinity ? { ...file, bytes: stop.position } : file;
+    this.#addSegment(
+      { file: final, bytes: stop.position, newestMs, indexes: this.#keep(indexer.finish()), aborted },
+      snapshot,
+    );
     return stop;
+  }
+
+  #accept(header: BatchHeader, file: SegmentFile, following: number): boolean {
+    this.refusal = this.#judge(header, file, following);
+    if (this.refusal !== null) return false;
+    this.#skipTo(header.baseOffset);
+    this.end = header.lastOffset + 1;
+    this.epochs.add(header);
+    return true;
+  }
+
+  #addSegment(segment: Omit<FoundSegment, "base" | "next">, snapshot: readonly DerivedFile[]): void {
+    const { base } = segment.file;
+    this.snapshots = base <= this.log.highWatermark ? snapshot : [...this.snapshots, ...snapshot];
+    this.segments.push({ ...segment, base, next: this.end });
   }
 
   #skipTo(offset: number): void {
@@ -146,12 +223,31 @@ export class LogWalk {
     file: SegmentFile,
     following: number,
   ): Refusal | null {
-    const { folder } = this.log;
     if (baseOffset < this.end || lastOffset >= following || lastOffset - file.base > SEGMENT_OFFSETS_MAX)
-      return damagedLog(folder, `${file.path} has offset ${baseOffset} behind offset ${this.end - 1}`);
-    if (leaderEpoch < this.epochs.last)
-      return oddBatch(folder, baseOffset, `leader epoch ${leaderEpoch} behind ${this.epochs.last}`);
-    return maxTimestamp < TIMESTAMP_END ? null : oddBatch(folder, baseOffset, "the largest possible timestamp");
+      return this.#corrupt(`${file.path} has offset ${baseOffset} behind offset ${this.end - 1}`);
+    if (leaderEpoch < this.epochs.last && !this.#isKnownFall(leaderEpoch, baseOffset))
+      return this.#unusable(baseOffset, `leader epoch ${leaderEpoch} behind ${this.epochs.last}`);
+    return maxTimestamp < TIMESTAMP_END ? null : this.#unusable(baseOffset, "the largest possible timestamp");
+  }
+
+  /**
+   * Epochs restart in a topic that was removed from ZooKeeper and recreated over its old logs. Kafka then drops the
+   * higher epochs from its checkpoint and adds the lower one, which a corrupt header does not cause.
+   */
+  #isKnownFall(lower: number, offset: number): boolean {
+    const { epochs, start: logStart } = this.log;
+    const isListed = epochs.entries.some(({ epoch, start }) => epoch <= lower && start >= this.end);
+    return lower >= 0 && (isListed || offset < logStart);
+  }
+
+  #corrupt(problem: string): Refusal {
+    this.problems.push(problem);
+    return damagedLog(this.log.folder, problem);
+  }
+
+  #unusable(offset: number, what: string): Refusal {
+    this.problems.push(`${this.log.folder} has a batch with ${what} at offset ${offset}`);
+    return oddBatch(this.log.folder, offset, what);
   }
 
   #keep(indexes: IndexBytes): IndexBytes | null {

@@ -6,7 +6,7 @@ import { snapshotFiles, type DerivedFile } from "../../../broker/log/files/deriv
 import { readSmallFile } from "../../../broker/log/files/small-files.js";
 import { decodeSnapshot } from "../../../broker/log/producers/producer-snapshot.js";
 import { Producers } from "../../../broker/log/producers/producer-state.js";
-import { readMarker, type AbortedTransaction } from "../../../broker/log/producers/transactions.js";
+import type { AbortedTransaction, Marker } from "../../../broker/log/producers/transactions.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { SegmentFile } from "./segment-files.js";
@@ -39,13 +39,13 @@ export class ProducerReplay {
   }
 
   /** @returns the aborted transaction that the batch ends */
-  add(header: BatchHeader, bytes: Buffer, at: number): AbortedTransaction | null {
+  add(header: BatchHeader, marker: Marker | null): AbortedTransaction | null {
     this.advanceTo(header.baseOffset);
     this.#next = header.lastOffset + 1;
     if (header.producerId < 0n) return null;
     if (header.producerId > this.highestId) this.highestId = header.producerId;
     if (!header.control) return this.#producers.apply(header, null, UNKNOWN_MS);
-    const aborted = this.#producers.apply(header, readMarker(bytes, at, header.bytes), UNKNOWN_MS);
+    const aborted = this.#producers.apply(header, marker, UNKNOWN_MS);
     this.#producers.transactions.unstableFrom(this.log.highWatermark); // forgets those that hold back no reader
     return aborted;
   }

@@ -1,5 +1,6 @@
 /** Reads a segment of Kafka's in large pieces. It opens the file for reading only. */
 import { crc32 } from "node:zlib";
+import { readMarker, type Marker } from "../../../broker/log/producers/transactions.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import {
@@ -13,6 +14,8 @@ import {
 } from "../../../protocol/records/batch.js";
 
 export const PIECE_BYTES = 1024 * 1024;
+/** A sparse read takes this much after a smaller batch, and only the header after a larger one. */
+const SPARSE_BYTES = 4096;
 /** Offset, length, checksum, format, attributes, and the lengths of key and value. */
 const OLD_MESSAGE_MIN_BYTES = 26;
 const OLD_CHECKSUM_AT = 12;
@@ -40,9 +43,19 @@ export interface BatchVisitor {
   visit(header: BatchHeader, bytes: Buffer, at: number): boolean;
 }
 
+export interface SeenBatch {
+  readonly header: BatchHeader;
+  readonly marker: Marker | null;
+}
+
+export function markerOf(header: BatchHeader, bytes: Buffer, at: number): Marker | null {
+  return header.control ? readMarker(bytes, at, header.bytes) : null;
+}
+
+/** With `sparseFrom` it begins at that position, skips the records, and reports every bad batch as "broken". */
 export async function readBatches(
   { disk, buffers }: Reading,
-  segment: { readonly path: string; readonly bytes: number },
+  segment: { readonly path: string; readonly bytes: number; readonly sparseFrom?: number },
   visitor: BatchVisitor,
 ): Promise<BatchesEnd> {
   if (segment.bytes === 0) return { position: 0, reason: "end" };
@@ -50,8 +63,8 @@ export async function readBatches(
   const piece = buffers.take(Math.min(PIECE_BYTES, segment.bytes));
   try {
     const window = new Window(file, segment.bytes, piece);
-    const { position, reason } = await visitAll(window, visitor);
-    if (reason !== "broken") return { position, reason };
+    const { position, reason } = await visitAll(window, visitor, segment.sparseFrom);
+    if (reason !== "broken" || segment.sparseFrom !== undefined) return { position, reason };
     if (await isOldMessage(window, position)) return { position, reason: "old-format" };
     return { position, reason: (await areZeros(window, position)) ? "zeros" : "broken" };
   } finally {
@@ -60,8 +73,9 @@ export async function readBatches(
   }
 }
 
-async function visitAll(window: Window, visitor: BatchVisitor): Promise<BatchesEnd> {
-  for (let position = 0; ;) {
+async function visitAll(window: Window, visitor: BatchVisitor, sparseFrom?: number): Promise<BatchesEnd> {
+  if (sparseFrom !== undefined) window.aheadBytes = 0;
+  for (let position = sparseFrom ?? 0; ;) {
     if (position === window.end) return { position, reason: "end" };
     if (!window.has(position, HEADER_BYTES) && !(await window.load(position, HEADER_BYTES)))
       return { position, reason: "broken" };
@@ -75,6 +89,7 @@ async function visitAll(window: Window, visitor: BatchVisitor): Promise<BatchesE
     }
     if (!visitor.visit(header, window.bytes, position - window.at)) return { position, reason: "stopped" };
     position += bytes;
+    if (sparseFrom !== undefined) window.aheadBytes = bytes < SPARSE_BYTES ? SPARSE_BYTES : 0;
   }
 }
 
@@ -97,6 +112,8 @@ async function areZeros(window: Window, from: number): Promise<boolean> {
 /** The part of a file that is in memory. */
 class Window {
   at = 0;
+  /** A load reads this much even if less is needed. */
+  aheadBytes = PIECE_BYTES;
   bytes: Buffer;
 
   constructor(
@@ -114,7 +131,8 @@ class Window {
   /** Moves it to `position`. @returns whether it has `count` bytes from there on */
   async load(position: number, count: number): Promise<boolean> {
     if (position + count > this.end) return false;
-    const into = count > this.piece.length ? Buffer.allocUnsafe(count) : this.piece.subarray(0, this.end - position);
+    const wanted = Math.min(Math.max(count, this.aheadBytes), this.end - position);
+    const into = count > this.piece.length ? Buffer.allocUnsafe(count) : this.piece.subarray(0, wanted);
     this.at = position;
     this.bytes = into.subarray(0, await this.file.read(position, into));
     return count <= this.bytes.length;

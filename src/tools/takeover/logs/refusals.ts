@@ -25,6 +25,14 @@ export function oddBatch(folder: string, offset: number, what: string): Refusal 
   };
 }
 
+/** Without its offset index, both Kafka and the takeover read a segment and rebuild all of its indexes. */
+export function wrongIndex(problem: string, segmentPath: string): Refusal {
+  return {
+    code: "wrong-index",
+    message: `${problem}. When Kafka has stopped, delete ${segmentPath.replace(/log$/, "index")}: the takeover then reads that segment instead of relying on Kafka's indexes`,
+  };
+}
+
 export function shortLog(
   folder: string,
   { end, recoveryPoint }: { readonly end: number; readonly recoveryPoint: number },

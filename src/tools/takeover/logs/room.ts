@@ -1,11 +1,13 @@
 /** Which segments are linked, and whether the rest has room. */
+import { DEFAULT_RESERVE, reserveBytesOf } from "../../../broker/log/directory/room.js";
+import { ENTRY_BYTES } from "../../../broker/log/producers/transactions.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
-import type { Disk } from "../../../platform/world/disk.js";
-import type { World } from "../../../platform/world/world.js";
-import type { Refusal } from "../types.js";
+import { spaceOf, type Disk, type DiskSpace } from "../../../platform/world/disk.js";
+import type { Findings, Refusal } from "../types.js";
 import type { FoundSegment } from "./log-walk.js";
 import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
+import { sideBySide } from "./side-by-side.js";
 import type { SurveyedFolder } from "./survey-folder.js";
 import type { FoundLog } from "./survey-log.js";
 
@@ -14,45 +16,100 @@ const BLOCK_BYTES = 4096;
 const BLOCKS_OF_A_LOG = 3;
 const BLOCKS_OF_A_SEGMENT = 4;
 const INDEX_ENTRIES_BYTES = 20;
+/** The directory, the topic id, the compaction mark, and the new segment with its indexes. */
+const FILES_OF_A_LOG = 6;
+/** Checkpoints, the journal, the metadata log and temporary files. */
+const FILES_OF_A_NODE = 64;
+const LOGS_AT_ONCE = 8;
 
 /** No follower truncates below the high watermark, unless an election was unclean. Then the node copies the file first. */
 export function mayLink(segment: FoundSegment, committed: number): boolean {
-  return segment.next <= committed && segment.bytes === segment.file.bytes;
+  return segment.next <= committed && segment.bytes === segment.file.bytes && segment.epochFalls === undefined;
 }
 
-/** @param committed segments up to this offset are linked */
-export function bytesToWrite(log: FoundLog, committed: number): number {
-  const small = log.files.reduce((sum, { bytes }) => sum + bytes.length + BLOCK_BYTES, BLOCKS_OF_A_LOG * BLOCK_BYTES);
-  return log.segments.reduce((sum, segment) => {
-    const indexes = Math.ceil(segment.bytes / INDEX_INTERVAL_BYTES) * INDEX_ENTRIES_BYTES;
-    return sum + indexes + BLOCKS_OF_A_SEGMENT * BLOCK_BYTES + (mayLink(segment, committed) ? 0 : segment.bytes);
-  }, small);
+export interface DiskNeeds {
+  /** The disk space that the build takes. */
+  bytes: number;
+  /** The new files and directories, each of which takes an inode. */
+  files: number;
+  links: number;
+  linkedBytes: number;
+  /** The size of the copied segments, and the largest usual size of the indexes. */
+  copiedBytes: number;
+  /** The segments that are copied only because the file system does not link them. */
+  unlinkableBytes: number;
 }
 
-/** Reads only, so it cannot know whether the file system links: the build tries that, and checks the room again. */
-export function roomRefusals(
-  { disk }: Pick<World, "disk">,
-  found: SurveyedFolder,
-  into: string,
-): Promise<readonly Refusal[]> {
-  const links = disk.link !== undefined;
-  const bytes = found.logs.reduce((sum, log) => sum + bytesToWrite(log, links ? log.highWatermark : -1), 0);
-  return lackOfRoom(disk, into, { bytes, links });
-}
-
-export async function lackOfRoom(
+/** @param logs segments up to `committed` are linked; -1 if the file system has no hard links */
+export async function diskNeeds(
   disk: Disk,
+  logs: readonly { readonly log: FoundLog; readonly committed: number }[],
   into: string,
-  needs: { readonly bytes: number; readonly links: boolean },
-): Promise<readonly Refusal[]> {
-  let existing = into;
+): Promise<DiskNeeds> {
+  const existing = await nearestExisting(disk, into);
+  const needs = { bytes: 0, files: 0, links: 0, linkedBytes: 0, copiedBytes: 0, unlinkableBytes: 0 };
+  await sideBySide(logs, LOGS_AT_ONCE, async ({ log, committed }) => {
+    needs.bytes += log.files.reduce(
+      (sum, { bytes }) => sum + bytes.length + BLOCK_BYTES,
+      BLOCKS_OF_A_LOG * BLOCK_BYTES,
+    );
+    needs.files += FILES_OF_A_LOG + log.files.length;
+    for (const segment of log.segments) {
+      const isPossible = committed >= 0 && (await disk.mayLink?.(segment.file.path, existing)) !== false;
+      const isLinked = isPossible && mayLink(segment, committed);
+      const indexes = Math.ceil(segment.bytes / INDEX_INTERVAL_BYTES) * INDEX_ENTRIES_BYTES;
+      const copied = indexes + segment.aborted.length * ENTRY_BYTES + (isLinked ? 0 : segment.bytes);
+      needs.bytes += copied + BLOCKS_OF_A_SEGMENT * BLOCK_BYTES;
+      needs.copiedBytes += copied;
+      needs.files += segment.aborted.length > 0 ? 4 : 2;
+      needs[isLinked ? "links" : "files"]++;
+      if (isLinked) needs.linkedBytes += segment.bytes;
+      if (!isPossible) needs.unlinkableBytes += segment.bytes;
+    }
+  });
+  return needs;
+}
+
+/** Writes nothing, so it may miss that a file system has no hard links: the build tries one, and checks again. */
+export function expectedNeeds(disk: Disk, found: SurveyedFolder, into: string): Promise<DiskNeeds> {
+  const logs = found.logs.map((log) => ({ log, committed: disk.link === undefined ? -1 : log.linkedTo }));
+  return diskNeeds(disk, logs, into);
+}
+
+export async function lackOfRoom(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Refusal[]> {
+  return (await spaceFindings(disk, into, needs)).refusals;
+}
+
+export async function spaceFindings(disk: Disk, into: string, needs: DiskNeeds): Promise<Findings> {
+  return checkSpace(into, needs, await spaceOf(disk, await nearestExisting(disk, into)));
+}
+
+export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Findings {
+  const { freeBytes, totalBytes, freeFiles = Infinity } = space;
+  const refuse = (message: string) => ({ refusals: [{ code: "no-room", message }], notes: [] });
+  const copying = `${sizeText(needs.unlinkableBytes)} of segments have to be copied: hard links need the same mount and permission to write Kafka's files`;
+  if (needs.bytes > freeBytes) {
+    const remedy =
+      needs.unlinkableBytes > 0
+        ? `${copying}. Provide that, or enlarge the disk`
+        : "Free some space or enlarge the disk. After a clean shutdown of Kafka less has to be copied";
+    return refuse(`${into} needs ${sizeText(needs.bytes)}, and ${sizeText(freeBytes)} are free. ${remedy}`);
+  }
+  const inodes = needs.files + needs.links + FILES_OF_A_NODE; // tmpfs counts a link as an inode
+  if (inodes > freeFiles)
+    return refuse(`${into} needs ${inodes} inodes, and ${freeFiles} are free. Delete files or enlarge the file system`);
+
+  const notes = needs.unlinkableBytes > 0 ? [`${into}: ${copying}`] : [];
+  const writable = Math.max(0, freeBytes - needs.bytes - reserveBytesOf(totalBytes, DEFAULT_RESERVE));
+  if (writable < needs.linkedBytes)
+    notes.push(
+      `${into} has space for ${sizeText(writable)} of new records, and retention frees none of Kafka's ${sizeText(needs.linkedBytes)} until "kontiki takeover finish". Run that before the disk is full, or producers are rejected`,
+    );
+  return { refusals: [], notes };
+}
+
+async function nearestExisting(disk: Disk, path: string): Promise<string> {
+  let existing = path;
   while (existing !== parentFolder(existing) && !(await disk.exists(existing))) existing = parentFolder(existing);
-  const free = await disk.freeBytes(existing);
-  if (needs.bytes <= free) return [];
-  const remedy = needs.links
-    ? "Free some space or enlarge the disk. After an orderly stop of Kafka less has to be copied"
-    : "All segments have to be copied, since they cannot be linked: that takes one file system with hard links, and the right to write Kafka's files. Provide that, or enlarge the disk";
-  return [
-    { code: "no-room", message: `${into} needs ${sizeText(needs.bytes)}, and ${sizeText(free)} are free. ${remedy}` },
-  ];
+  return existing;
 }

@@ -1,4 +1,4 @@
-/** A segment's indexes as a node of ours would have written them. Kafka's are not read: before 4.0.1 ours reject some. */
+/** A segment's indexes as a node of ours would have written them. */
 import { FilePool, type PooledFile } from "../../../broker/log/files/file-pool.js";
 import { Segment } from "../../../broker/log/segment.js";
 import type { Disk } from "../../../platform/world/disk.js";

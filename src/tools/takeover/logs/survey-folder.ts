@@ -3,6 +3,7 @@
  *
  *   kafka-folder.ts ─▶ for each partition: segment-files.ts ─▶ log-walk.ts ─▶ survey-log.ts ─▶ build-folder.ts
  */
+import { HIGH_WATERMARKS } from "../../../broker/log/directory/checkpoint-file.js";
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import {
   CLEAN_SHUTDOWN,
@@ -17,7 +18,7 @@ import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { FolderSurvey, OnProgress, Refusal } from "../types.js";
 import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
-import type { Walking } from "./log-walk.js";
+import type { SurveyOptions, Walking } from "./log-walk.js";
 import { readingOf } from "./read-batches.js";
 import { changedFolder, unreadableCheckpoint, unrecovered } from "./refusals.js";
 import { filesOf } from "./segment-files.js";
@@ -28,8 +29,8 @@ import { surveyLog, type FoundLog, type LogPlace } from "./survey-log.js";
 const LOGS_AT_ONCE = 8;
 /** The indexes of at least 50 GB of segments. The build reads the other segments once more. */
 const INDEXES_MAX_BYTES = 256 * 1024 * 1024;
-/** While Kafka runs, it may remove a segment between the listing and the reading. */
-const ATTEMPTS = 3;
+/** A running Kafka replaces and deletes segments while they are read. Quick attempts leave it less time for that. */
+const ATTEMPTS = { full: 3, all: 12 } as const;
 
 export interface SurveyedFolder {
   /** This part travels. */
@@ -45,6 +46,7 @@ export async function surveyFolder(
   { disk }: Pick<World, "disk">,
   path: string,
   onProgress: OnProgress = () => undefined,
+  options: SurveyOptions = { depth: "full" },
 ): Promise<SurveyedFolder> {
   const { entries, logs: listed, fingerprint } = await listFolder(disk, path);
   const owner = await readKafkaOwner(disk, path);
@@ -59,6 +61,7 @@ export async function surveyFolder(
   let done = 0;
   const walking: Walking = {
     ...readingOf(disk),
+    ...options,
     unopened: unopenedFile(disk),
     indexBytes: INDEXES_MAX_BYTES,
     onRead: (bytes) => onProgress({ step, done: Math.min(all, (done += bytes)), all }),
@@ -85,11 +88,13 @@ export async function surveyFolder(
     ...(strays.length > 0 ? [`not carried over: ${someNames(strays)} in ${path}, which the broker had set aside`] : []),
     ...logs.flatMap((log) => log.notes),
   ];
+  const activeMs = entries.find(({ name }) => name === HIGH_WATERMARKS)?.modifiedMs;
   const survey = {
     path,
     clusterId: owner?.clusterId ?? null,
     nodeId: owner?.nodeId ?? null,
     stoppedCleanly,
+    ...(activeMs !== undefined && { activeMs }),
     logs: logs.map((log) => log.survey),
     refusals: [...new Map(refusals.map((refusal) => [refusal.message, refusal])).values()],
     notes: [...new Set(notes)],
@@ -97,22 +102,43 @@ export async function surveyFolder(
   return { survey, fingerprint, logs, futures: names.filter((name) => FUTURE.test(name)) };
 }
 
-/** Null if its segments keep vanishing. */
+/** A refusal counts only if the segments are still the listed ones. Null if they keep changing; empty if the log is gone. */
 async function surveyPatiently(
   walking: Walking,
   place: LogPlace,
   listed: readonly DiskEntry[],
-): Promise<FoundLog | null> {
-  let entries = listed;
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-    try {
-      return await surveyLog(walking, place, entries);
-    } catch (error) {
-      if (!(error instanceof DiskFault && error.code === "missing")) throw error;
-      entries = await listLog(walking.disk, `${place.path}/${folderName(place.topic, place.partition)}`);
-    }
+): Promise<readonly FoundLog[] | null> {
+  const { disk } = walking;
+  const folder = `${place.path}/${folderName(place.topic, place.partition)}`;
+  let entries = walking.isRunning === true ? await listLog(disk, folder) : listed;
+  for (let attempt = 0; attempt < ATTEMPTS.all; attempt++) {
+    const isHurried = attempt >= ATTEMPTS.full && walking.depth === "full";
+    const log = await surveyLog(isHurried ? { ...walking, depth: "quick" } : walking, place, entries).catch(
+      nullIfMissing,
+    );
+    const note = `${folder} kept changing while it was read, so only the ends of its closed segments were checked`;
+    if (log?.refusals.length === 0) return [isHurried ? { ...log, notes: [...log.notes, note] } : log];
+    if (!(await disk.exists(folder))) return [];
+    const before = entries;
+    entries = await listLog(disk, folder);
+    if (log !== null && isOnlyAppended(before, entries)) return [log];
   }
   return null;
+}
+
+function nullIfMissing(error: unknown): null {
+  if (error instanceof DiskFault && error.code === "missing") return null;
+  throw error;
+}
+
+function isOnlyAppended(before: readonly DiskEntry[], after: readonly DiskEntry[]): boolean {
+  const segmentsOf = (entries: readonly DiskEntry[]) => entries.filter(({ name }) => /\.log(\.swap)?$/.test(name));
+  const now = segmentsOf(after);
+  return segmentsOf(before).every(({ name, bytes, modifiedMs }, i, { length }) => {
+    const file = now[i];
+    if (file?.name !== name) return false;
+    return i === length - 1 ? file.bytes >= bytes : file.bytes === bytes && file.modifiedMs === modifiedMs;
+  });
 }
 
 function withoutOwner(path: string): Refusal {

@@ -30,6 +30,12 @@ export interface FoundLog extends Findings {
   readonly segments: readonly FoundSegment[];
   /** By the checkpoint, within the log. */
   readonly highWatermark: number;
+  /** Segments up to this offset are linked, even if the partition has several replicas. */
+  readonly linkedTo: number;
+  /** What is wrong with its batches or indexes. Each is also among the refusals. */
+  readonly problems: readonly string[];
+  /** The size of the segments that a quick survey has to read. */
+  readonly scanBytes: number;
   readonly hasGaps: boolean;
   /** Behind the last gap, or what the cleaner has reached; 0 for a log that shows no compaction. */
   readonly compactedTo: number;
@@ -66,9 +72,23 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   const producers = new ProducerReplay(walking.disk, { snapshots, first, highWatermark });
   const records = CoordinatorRecords.of(topic);
   if (records !== null) await initCodecs();
+  const epochFile = read(EPOCH_CHECKPOINT);
+  const kafkasEpochs = epochFile === null ? null : LeaderEpochCache.decode(epochFile);
+  const maySkim = records === null && !has(SUSPECT);
   const walk = new LogWalk(
     walking,
-    { topic, folder, stoppedCleanly, recoveryPoint, highWatermark, producers, records },
+    {
+      topic,
+      folder,
+      stoppedCleanly,
+      recoveryPoint,
+      highWatermark,
+      start,
+      epochs: kafkasEpochs ?? new LeaderEpochCache(),
+      maySkim,
+      producers,
+      records,
+    },
     first,
   );
   await walk.run(files);
@@ -76,24 +96,31 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   // Like Kafka, a log that ends below its start begins anew there.
   const isVoid = walk.end < start;
   const end = Math.max(walk.end, start);
-  const segments = isVoid ? [] : fromStart(walk.segments, start);
+  const { falls } = walk.epochs;
+  const segments = (isVoid ? [] : fromStart(walk.segments, start)).map((segment) => {
+    const epochFalls = falls.filter((fall) => fall.start > segment.base);
+    return epochFalls.length === 0 ? segment : { ...segment, epochFalls };
+  });
+  const lowered = falls.map(
+    (fall) =>
+      `${folder}: the leader epoch falls to ${fall.epoch} at offset ${fall.start}, as in a recreated topic. Earlier records keep their offsets and content, and get that epoch`,
+  );
   const producerFiles = isVoid ? [] : [...walk.snapshots, ...producers.filesAt(end)];
-  const epochFile = read(EPOCH_CHECKPOINT);
-  const kafkasEpochs = epochFile === null ? null : LeaderEpochCache.decode(epochFile);
   const epochs = walk.epochs.settle(kafkasEpochs, { start, end });
   const idFile = read(PARTITION_METADATA);
   const id = idFile === null ? NO_UUID : decodePartitionMetadata(idFile);
   const ownMark = Number(/^\d+$/.exec(read(COMPACTED)?.toString() ?? "")?.[0] ?? 0);
+  const cleanedTo = Math.max(checkpoints.cleaned.get(key) ?? 0, ownMark);
   const stored = records?.findings(folder) ?? { refusals: [], notes: [] };
 
-  const refusals: Refusal[] = [...stored.refusals];
+  const refusals: Refusal[] = [...stored.refusals, ...walk.wrongIndexes];
   if (walk.refusal !== null) refusals.push(walk.refusal);
   else if (end < recoveryPoint) refusals.push(shortLog(folder, { end, recoveryPoint }));
   if (id === null) refusals.push(unreadableTopicId(`${folder}/${PARTITION_METADATA}`));
   for (const marker of [SYNC_FAILED, UNSYNCED].filter(has)) refusals.push(unrecovered(`${folder}/${marker}`));
   return {
     refusals,
-    notes: [...walk.notes, ...stored.notes],
+    notes: [...walk.notes, ...lowered, ...stored.notes],
     survey: {
       topic,
       partition,
@@ -101,17 +128,29 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
       start,
       end,
       lastEpoch: isVoid ? -1 : walk.epochs.last,
-      highestEpoch: Math.max(walk.epochs.last, kafkasEpochs?.last ?? -1),
+      highestEpoch: Math.max(walk.epochs.highest, kafkasEpochs?.last ?? -1),
       highestProducerId: producers.highestId,
       bytes: segments.reduce((sum, { bytes }) => sum + bytes, 0),
-      segments: segments.map(({ base, bytes, newestMs }) => ({ base, bytes, newestMs })),
+      segments: segments.map(({ base, next, bytes, newestMs, file }) => ({
+        base,
+        next,
+        bytes,
+        newestMs,
+        modifiedMs: file.modifiedMs,
+      })),
+      highWatermark: Math.min(highWatermark, end),
+      cleanedTo,
       openProducers: isVoid ? [] : producers.openProducers,
       ...records?.counts,
     },
     segments,
     highWatermark: Math.min(highWatermark, end),
+    // A follower's high watermark lags even after a clean shutdown, but it rarely has to truncate then.
+    linkedTo: stoppedCleanly || walking.isRunning === true ? end : Math.min(highWatermark, end),
+    problems: walk.problems,
+    scanBytes: walk.scanBytes,
     hasGaps: walk.gapsEnd > start,
-    compactedTo: Math.min(end, Math.max(walk.gapsEnd, checkpoints.cleaned.get(key) ?? 0, ownMark)),
+    compactedTo: Math.min(end, Math.max(walk.gapsEnd, cleanedTo)),
     files: [
       { name: EPOCH_CHECKPOINT, bytes: epochs.encode() },
       ...producerFiles,
@@ -127,5 +166,5 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
 function fromStart(segments: readonly FoundSegment[], start: number): readonly FoundSegment[] {
   const [first, ...rest] = segments;
   if (first === undefined || first.base <= start || first.next - start > SEGMENT_OFFSETS_MAX) return segments;
-  return [{ ...first, base: start, indexes: null }, ...rest];
+  return [{ ...first, base: start, indexes: first.indexes === "kafka" ? "kafka" : null }, ...rest];
 }

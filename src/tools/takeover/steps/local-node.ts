@@ -135,7 +135,12 @@ export class LocalNode {
     refuseIfAny(await occupiedFolders(world, setup, this.record));
     await this.#lock();
     const isAlone = stored?.agreement.nodes.length === 1;
-    this.record = { ...(await newRecord(world, setup, clusterId)), ...(isAlone && { isAlone }) };
+    const settledLosses = stored?.agreement.plan.settledLosses;
+    this.record = {
+      ...(await newRecord(world, setup, clusterId)),
+      ...(settledLosses && { settledLosses }),
+      ...(isAlone && { isAlone }),
+    };
     await writeRecord(disk, this.record);
     for (const { from } of this.source.kind === "kafka" ? allFolders(setup) : [])
       await makeDirectoryDurably(disk, ourFolderIn(from));
@@ -168,7 +173,8 @@ export class LocalNode {
       const planned = topics.get(topic);
       const isTaken = planned?.partitions[partition]?.replicas.includes(nodeId) === true;
       if (!isTaken || (topicId !== null && topicId !== planned.id)) return [];
-      return [{ topic, topicId: planned.id, partition, start, end, bytes }];
+      const isInSync = planned.partitions[partition]?.isr.includes(nodeId) === true;
+      return [{ topic, topicId: planned.id, partition, start, end, bytes, isInSync }];
     });
     await writeEnds(world.disk, homeOf(setup), ends);
     return directories;

@@ -7,14 +7,23 @@ import { commaList, named } from "../../../platform/format/lists.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { readKraft } from "../kraft/read-kraft.js";
-import { roomRefusals } from "../logs/room.js";
+import { downtimeNote } from "../logs/downtime.js";
+import type { SurveyOptions } from "../logs/log-walk.js";
+import { expectedNeeds, spaceFindings } from "../logs/room.js";
 import { refusalsAcross, surveyFolder, type SurveyedFolder } from "../logs/survey-folder.js";
 import { brokersWithReplicas } from "../plan/metadata-copy.js";
 import { surveySettings } from "../plan/survey-settings.js";
 import { allFolders, readRecord, readText } from "../record.js";
 import { votersText } from "../settings/new-quorum.js";
 import { filesStamp, stillRunning } from "../still-running.js";
-import { TakeoverRefused, type KafkaCluster, type NodeSurvey, type Refusal, type TakeoverSetup } from "../types.js";
+import {
+  TakeoverRefused,
+  type Findings,
+  type KafkaCluster,
+  type NodeSurvey,
+  type Refusal,
+  type TakeoverSetup,
+} from "../types.js";
 import { kontikiFolderRefusals } from "../zookeeper/kontiki-folder.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
 import { pack } from "./line.js";
@@ -98,8 +107,11 @@ export async function surveyNode(
   const stamp = await filesStamp(world.disk, setup);
   const cluster = await attempt(() => readCluster(world, setup, options));
   if (cluster !== null) refusals.push(...unnamedVoters(setup, cluster, options.without));
-  const folders = (await attempt(() => surveyFolders(world, setup, options))) ?? [];
-  refusals.push(...(await folderRefusals(world, setup, folders)));
+  // Clients wait for a takeover, so only a dry run reads every batch.
+  const how: SurveyOptions = { depth: isDryRun ? "full" : "quick", isRunning: running.refusals.length > 0 };
+  const folders = (await attempt(() => surveyFolders(world, setup, options, how))) ?? [];
+  const disks = await folderFindings(world, setup, folders, how);
+  refusals.push(...disks.refusals);
   const survey: NodeSurvey = {
     nodeId: setup.nodeId,
     roles: setup.roles,
@@ -111,7 +123,7 @@ export async function surveyNode(
     settings: surveySettings(setup.kafkaSettings, options.nodeSettings),
     folders: folders.map(({ found }) => found.survey),
     refusals,
-    notes: running.notes,
+    notes: [...running.notes, ...disks.notes],
   };
   return { survey, stamp, digest: digestOf(setup, survey, stamp), folders };
 }
@@ -144,28 +156,38 @@ async function surveyFolders(
   world: World,
   setup: TakeoverSetup,
   { onProgress }: Pick<TakeoverOptions, "onProgress">,
+  how: SurveyOptions,
 ): Promise<readonly SurveyedInto[]> {
   const folders = [];
   for (const { from, into } of setup.roles.broker ? setup.folders : []) {
     if (await world.disk.exists(`${from}/${META_PROPERTIES}`))
-      folders.push({ found: await surveyFolder(world, from, onProgress), into });
+      folders.push({ found: await surveyFolder(world, from, onProgress, how), into });
   }
   return folders;
 }
 
-async function folderRefusals(
+async function folderFindings(
   world: World,
   setup: TakeoverSetup,
   folders: readonly SurveyedInto[],
-): Promise<readonly Refusal[]> {
+  { depth, isRunning = false }: SurveyOptions,
+): Promise<Findings> {
+  const notes: string[] = [];
+  const allNeeds = [];
   const refusals = [...refusalsAcross(folders.map(({ found }) => found))];
   // What an earlier run has built takes room, and is removed before the build looks for itself.
   const isBegun = (await readRecord(world.disk, setup)) !== null;
   for (const { found, into } of folders) {
-    if (!isBegun) refusals.push(...(await roomRefusals(world, found, into)));
+    const needs = await expectedNeeds(world.disk, found, into);
+    const space = await spaceFindings(world.disk, into, needs);
+    allNeeds.push(needs);
+    notes.push(...space.notes);
+    if (!isBegun) refusals.push(...space.refusals);
     if (setup.origin === "kontiki-zookeeper") refusals.push(...(await kontikiFolderRefusals(world, found.survey.path)));
   }
-  return refusals;
+  const logs = folders.flatMap(({ found }) => found.logs);
+  if (depth === "full" && folders.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
+  return { refusals, notes };
 }
 
 /** The stamp stands for the logs. The rank is left out, since each reading of a running ZooKeeper raises it. */

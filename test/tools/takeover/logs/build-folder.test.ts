@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { encodePartitionMetadata } from "../../../../src/broker/log/files/file-names.js";
 import { buildFolder } from "../../../../src/tools/takeover/logs/build-folder.js";
-import { roomRefusals } from "../../../../src/tools/takeover/logs/room.js";
+import { downtimeNote } from "../../../../src/tools/takeover/logs/downtime.js";
+import { checkSpace, expectedNeeds, lackOfRoom } from "../../../../src/tools/takeover/logs/room.js";
 import { readAll } from "../../../broker/log/world.js";
 import { batchAt, batches, checkpoint, DIRECTORY_ID, KAFKA, logName, OURS, Stage, stoppedAt } from "./stage.js";
 
@@ -37,7 +38,28 @@ test("on another file system all is copied, and without room for that nothing is
 test("the survey already knows if there is no room for what must be copied", async () => {
   const stage = new Stage({ [logName(0)]: batchAt(0, {}, 100_000) }, { capacityBytes: 350_000 });
   const found = await stage.survey();
-  expect(await stage.run(() => roomRefusals(stage.world, found, OURS))).toMatchObject([{ code: "no-room" }]);
+  const needs = await stage.run(() => expectedNeeds(stage.world.disk, found, OURS));
+  expect(await stage.run(() => lackOfRoom(stage.world.disk, OURS, needs))).toMatchObject([{ code: "no-room" }]);
+});
+
+test("the survey knows which segments cannot be linked, and the estimate counts their copy", async () => {
+  const large = batchAt(0, {}, 100_000);
+  const stage = new Stage({ ...stoppedAt(2), [logName(0)]: large });
+  const found = await stage.survey();
+  const disk = Object.assign(stage.world.disk, { mayLink: () => Promise.resolve(false) });
+  const needs = await stage.run(() => expectedNeeds(disk, found, OURS));
+  expect(needs).toMatchObject({ linkedBytes: 0, unlinkableBytes: large.length });
+  expect(downtimeNote(found.logs, [needs], true)).toMatch(/clean shutdown: 4 ?s.* read 195.* copy 196/);
+});
+
+test("too few inodes are rejected, and less free space than Kafka's records take is announced", () => {
+  const GIB = 2 ** 30;
+  const needs = { bytes: GIB, files: 30, links: 6, linkedBytes: 48 * GIB, copiedBytes: 0, unlinkableBytes: 0 };
+  const check = (freeBytes: number, freeFiles: number) =>
+    checkSpace(OURS, needs, { freeBytes, freeFiles, totalBytes: 100 * GIB });
+  expect(check(50 * GIB, 100)).toEqual({ refusals: [], notes: [] });
+  expect(check(50 * GIB, 99).refusals[0]?.message).toContain("needs 100 inodes");
+  expect(check(50 * GIB - 1, 100)).toEqual({ refusals: [], notes: [expect.stringContaining("takeover finish")] });
 });
 
 test("logs of an earlier topic and of no replica are left out with a note", async () => {

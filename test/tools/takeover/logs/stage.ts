@@ -92,8 +92,8 @@ export class Stage {
     return ended.length > 0;
   }
 
-  survey() {
-    return this.run(() => surveyFolder(this.world, KAFKA));
+  survey(depth: "quick" | "full" = "quick") {
+    return this.run(() => surveyFolder(this.world, KAFKA, undefined, { depth }));
   }
 
   async refusals(): Promise<readonly string[]> {

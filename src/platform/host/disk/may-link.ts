@@ -1,0 +1,24 @@
+/** Predicts whether a hard link would fail, without creating one. */
+import { randomUUID } from "node:crypto";
+import * as fs from "node:fs";
+import * as path from "node:path";
+import { errorCode } from "../../base/realm.js";
+
+const OBSTACLES = new Set(["EXDEV", "EACCES", "EPERM"]);
+
+/** A read-only mount is no obstacle, because a dry run may use one. Neither is a file that has been deleted. */
+export async function mayLink(from: string, directory: string): Promise<boolean> {
+  try {
+    const file = await fs.promises.realpath(from);
+    await fs.promises.access(file, fs.constants.W_OK);
+    const source = path.dirname(file);
+    if (process.platform !== "linux")
+      return (await fs.promises.stat(source)).dev === (await fs.promises.stat(directory)).dev;
+    // Two mounts of one device have the same number. Linux compares the mounts before it finds that the name is missing.
+    const missing = randomUUID();
+    await fs.promises.rename(path.join(source, missing), path.join(directory, missing));
+    return true;
+  } catch (error) {
+    return !OBSTACLES.has(errorCode(error));
+  }
+}
