@@ -14,7 +14,8 @@ export interface JksEntry {
   readonly chain: readonly Buffer[];
 }
 
-const [KEY_ENTRY, CERTIFICATE_ENTRY] = [1, 2];
+const KEY_ENTRY = 1;
+const CERTIFICATE_ENTRY = 2;
 const DIGEST_BYTES = 20;
 /** The format hashes this constant between the password and the content. */
 const DIGEST_CONSTANT = Buffer.from("Mighty Aphrodite");

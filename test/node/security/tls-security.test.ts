@@ -89,6 +89,19 @@ describe("certificates change while a node runs", () => {
   afterEach(() => void vi.useRealTimers());
   const wait = () => vi.setSystemTime(Date.now() + 6_000);
 
+  test("a replaced JKS file is loaded, and a half-written one is not", () => {
+    const jks = (name: string) => fs.readFileSync(path.join(__dirname, "../../fixtures/jks", name));
+    fs.writeFileSync(store, jks("rsa.jks"));
+    const { tls } = listener({ "ssl.keystore.password": "store-secret", "ssl.key.password": "key-secret" });
+    const old = tls.current();
+    fs.writeFileSync(store, jks("aliases.jks").subarray(0, 500));
+    wait();
+    expect([tls.current(), tls.state().wrong]).toEqual([old, expect.stringContaining("truncated")]);
+    fs.writeFileSync(store, jks("aliases.jks"));
+    wait();
+    expect(tls.current().own?.chain).not.toBe(old.own?.chain);
+  });
+
   test("new files are taken, wrong ones leave the old in force until they are mended", () => {
     const { tls } = listener();
     const old = tls.current();
