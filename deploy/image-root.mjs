@@ -19,8 +19,8 @@ export const DEBIAN_PACKAGES = ["busybox-static", "bash-static"];
 
 /** Of BusyBox: what start scripts and health checks call. None has the name of a command of kontiki. */
 export const APPLETS =
-  `[ awk basename cat chmod chown cp cut date dirname echo env false grep head hostname id kill ln ls mkdir
-  mv netstat printf ps rm sed seq sleep sort tail tee test timeout touch tr true wc which xargs`.split(/\s+/);
+  `[ awk basename cat chmod chown cp cut date dirname echo env false grep head hostname id ip kill ln ls mkdir
+  mv netstat printf ps rm route sed seq sleep sort tail tee test timeout touch tr true wc which xargs`.split(/\s+/);
 
 /** Kafka's tools. src/cli/image/main.ts does what start scripts and health checks ask of them, and names the command to use for the rest. */
 export const TOOLS =

@@ -5,6 +5,7 @@ import { isError } from "../platform/base/realm.js";
 import { exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
 import { isDenied, refusalIn, traceOf, UsageError } from "../client/cluster/errors.js";
+import { containerBroker } from "./connect/container-broker.js";
 import { duration } from "./options.js";
 import {
   addresses,
@@ -75,10 +76,11 @@ function generalAdvice(error: Error): string {
 
 /** All nodes of `npm start`, so that any of them may be down. */
 const LOCAL = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
+const CONTAINER_BROKER = containerBroker();
 export const bootstrapOption = () =>
   new Option("--bootstrap-server, --bootstrap <host:port,...>", "Brokers to connect to first")
     .env("KONTIKI_BOOTSTRAP")
-    .default(LOCAL, "ports 9092 to 9094 of this machine")
+    .default(CONTAINER_BROKER ?? LOCAL, CONTAINER_BROKER ?? "ports 9092 to 9094 of this machine")
     .argParser(parsed((text) => addresses(text) && text));
 
 const commandConfigOption = () =>

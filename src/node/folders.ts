@@ -1,8 +1,9 @@
 /** Checks a node's folders before it starts: to which node they belong, and how many logs they have. */
 import { errorMessage } from "../platform/base/realm.js";
+import { quoted } from "../platform/format/shell.js";
 import { MORE_FILES } from "../platform/host/disk/fault.js";
 import { listFolder } from "../platform/host/disk/temporary.js";
-import { mountPoints } from "../platform/host/process/container.js";
+import { mountPoints, writeObstacle } from "../platform/host/process/container.js";
 import { pathBeside, readTextFile } from "../platform/host/process/process.js";
 import { LogDirectoryRefused, ownershipProblem, type FolderView } from "../broker/log/directory/folder-owner.js";
 import { META_PROPERTIES } from "../broker/log/directory/meta-properties.js";
@@ -56,6 +57,23 @@ export function checkVolumes(config: ProcessConfig, mounts = mountPoints()): str
   const beside = kafkaBeside(folders, { mounts, look: lookIfReadable });
   if (beside?.isRefused === true) throw new LogDirectoryRefused(beside.message);
   return beside?.message ?? null;
+}
+
+/** A broker needs only one writable log directory, since the others count as failed disks. @throws LogDirectoryRefused */
+export function checkWritable(config: ProcessConfig, obstacleOf = writeObstacle): void {
+  const reject = (directory: string, checked = directory) => {
+    const obstacle = obstacleOf(checked);
+    if (obstacle === null) return;
+    const { path, owner, user } = obstacle;
+    const target = quoted(directory);
+    throw new LogDirectoryRefused(
+      `EACCES: the node runs as user ${user} and cannot write to ${path}, which belongs to ${owner}. As root, run "mkdir -p ${target} && chown -R ${user} ${target}". For a container, do that to the mounted directory on the host, or use a named volume`,
+    );
+  };
+  if (config.coordinator === "raft" && config.roles.controller)
+    reject(config.metadataDirectory, `${config.metadataDirectory}/quorum`);
+  if (config.roles.broker && config.dataDirectories.every((path) => obstacleOf(path) !== null))
+    reject(config.dataDirectory);
 }
 
 function isAlone({ nodeId, roles, voters, mayBootstrap }: NodeConfig): boolean {

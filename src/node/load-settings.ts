@@ -11,6 +11,7 @@ import { withEnvironment } from "./environment-settings.js";
 import { type Names, othersOfEnvironment, readProperties, settingsOfEnvironment } from "./properties.js";
 import { isSettingName, nearestSetting, readSettings, SettingsError, type SettingsReport } from "./settings.js";
 import { applyTakeover } from "./taken-over.js";
+import { applyEscapes } from "./variable-escapes.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 type Files = string | readonly string[] | null;
@@ -25,6 +26,8 @@ export interface GivenSettings {
 /** The two steps of loading. Between them a takeover changes Kafka's settings to the node's. */
 export interface SettingsSource<Report extends SettingsReport = SettingsReport> {
   readonly environment: Environment;
+  /** Only for the image's default command: all variables, including those that are not settings. */
+  readonly imageVariables?: Environment;
   /** @throws SettingsError */
   read(): GivenSettings;
   /** Completes and validates them, and may change `given`. @throws SettingsError */
@@ -58,6 +61,7 @@ export function settingsSource(files: Files, environment: Environment): Settings
     environment,
     read: () => readGiven(files, environment),
     settle({ values, places }) {
+      applyEscapes({ values, places }, environment);
       const { settings, warnings } = settingsOf(values, places, environment);
       const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
       return { settings: whole.settings, warnings: [...warnings, ...whole.warnings] };

@@ -21,8 +21,8 @@ export function readProperties(text: string): Properties {
   for (const { line, number } of wholeLines(text)) {
     const cut = (/^(?:\\[^]|[^\\=: \t\f])*/.exec(line)?.[0] ?? "").length; // up to a separator that is not escaped
     const value = line.slice(cut).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
-    const name = unescape(line.slice(0, cut), number);
-    values.set(name, unescape(value, number));
+    const name = unescape(line.slice(0, cut), `line ${number}`);
+    values.set(name, unescape(value, `line ${number}`));
     lines.set(name, number);
   }
   return { values, lines };
@@ -45,11 +45,16 @@ function wholeLines(text: string): readonly { readonly line: string; readonly nu
   return lines;
 }
 
-function unescape(text: string, line: number): string {
+/** The value that Java reads when this text is written to a properties file. @throws PropertiesError */
+export function unescapeVariable(text: string, variable: string): string {
+  return unescape(text.replace(/(\\\\)|\\(?:\r?\n[ \t\f]*|$)/g, "$1"), variable);
+}
+
+function unescape(text: string, place: string): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[^])/g, (_, code: string) => {
     if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
     if (code === "u")
-      throw new PropertiesError(`line ${line}: \\u needs four hexadecimal digits; a backslash is written \\\\`);
+      throw new PropertiesError(`${place}: \\u needs four hexadecimal digits; a backslash is written \\\\`);
     return { n: "\n", t: "\t", r: "\r", f: "\f" }[code] ?? code;
   });
 }

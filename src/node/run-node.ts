@@ -5,7 +5,7 @@ import { startThread } from "../platform/host/threads/thread.js";
 import type { LogLevel } from "../platform/host/logging/logger.js";
 import { isLoopback } from "./addresses.js";
 import { consoleConfig } from "./console/config.js";
-import { checkFolders, checkVolumes, countLogs, fewFiles } from "./folders.js";
+import { checkFolders, checkVolumes, checkWritable, countLogs, fewFiles } from "./folders.js";
 import type { Roles } from "./node-process.js";
 import { processConfig, type ProcessConfig } from "./process-config.js";
 import { hasRegistry } from "./schemas/setting.js";
@@ -22,6 +22,7 @@ export async function runNode(
   const registry = hasRegistry(config) ? (await import("./schemas/config.js")).registryConfig(config) : null;
   checkFolders(config);
   const beside = checkVolumes(config);
+  checkWritable(config);
   const thread = config.roles.controller
     ? startThread({
         module: pathBeside(__dirname, "controller-thread.js"),

@@ -10,13 +10,17 @@ import { imageSettings } from "../../src/node/image/image-settings.js";
 import { processConfig } from "../../src/node/process-config.js";
 import { readScramUser } from "../../src/cli/image/start-scripts.js";
 import { insteadOfZooKeeper, ToolArguments } from "../../src/cli/image/tool-arguments.js";
+import { containerBroker } from "../../src/cli/connect/container-broker.js";
+import { checkWritable } from "../../src/node/folders.js";
+import type { ShellOutput } from "../../src/platform/host/process/shell-output.js";
 import { exists } from "../../src/platform/host/process/container.js";
 import { defaultReplicationFactor } from "../../src/controller/metadata/default-replication-factor.js";
 
 const ROOT = join(__dirname, "../..");
 const text = (path: string) => readFileSync(join(ROOT, path), "utf8");
+const OUTPUTS: Record<string, ShellOutput> = { id: "7\n", silent: "", curl: { wrong: "curl: not found" } };
 const load = (environment: Record<string, string>, mounts: readonly string[] = []) =>
-  imageSettings({ environment, mounts, exists: () => false });
+  imageSettings({ environment, mounts, exists: () => false, run: (command) => OUTPUTS[command] ?? "10.0.0.1\n" });
 const given = (environment: Record<string, string>, mounts: readonly string[] = []) =>
   Object.fromEntries(load(environment, mounts).settings.given());
 
@@ -177,4 +181,56 @@ test("the Dockerfile has the configuration that is tested and released, and no p
   const commands = [...sources.join("").matchAll(/program\s*\.command\("([\w-]+)/g)].map(([, name]) => name);
   expect(commands).toContain("topics");
   expect(APPLETS.filter((name) => commands.includes(name))).toEqual([]);
+});
+
+test("the results of wurstmeister's commands become settings, and a failed command stops the start", () => {
+  expect(
+    given({ HOSTNAME_COMMAND: "host", BROKER_ID_COMMAND: "id", RACK_COMMAND: "id", PORT_COMMAND: "curl" }),
+  ).toMatchObject({
+    "advertised.listeners": "PLAINTEXT://10.0.0.1:9092",
+    "node.id": "7",
+    "broker.rack": "7",
+  });
+  const listeners = {
+    KAFKA_LISTENERS: "PLAINTEXT://:9092",
+    KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://_{HOSTNAME_COMMAND}:_{PORT_COMMAND}",
+    PORT_COMMAND: "id",
+  };
+  expect(given({ ...listeners, HOSTNAME_COMMAND: "host" })["advertised.listeners"]).toBe("PLAINTEXT://10.0.0.1:7");
+  for (const command of ["silent", "curl"])
+    expect(() => load({ ...listeners, HOSTNAME_COMMAND: command })).toThrow(
+      /HOSTNAME_COMMAND failed.*KAFKA_ADVERTISED_LISTENERS/,
+    );
+});
+
+test("backslashes in a variable stay literal with a warning, unless they are declared or can only be escapes", () => {
+  const password = { KAFKA_SSL_KEY_PASSWORD: "a\\\\\\\\b" };
+  expect(given(password)["ssl.key.password"]).toBe("a\\\\\\\\b");
+  expect(load(password).warnings).toEqual([expect.stringContaining("KONTIKI_ENVIRONMENT_ESCAPES=true")]);
+  expect(load({ ...password, KONTIKI_ENVIRONMENT_ESCAPES: "false" }).warnings).toEqual([]);
+  expect(given({ ...password, KONTIKI_ENVIRONMENT_ESCAPES: "true" })["ssl.key.password"]).toBe("a\\\\b");
+  const jaas = 'PlainLoginModule required \\ user_a=\\"x\\" \\\n  user_b="y";';
+  expect(given({ KAFKA_SASL_JAAS_CONFIG: jaas })["sasl.jaas.config"]).toBe(
+    'PlainLoginModule required  user_a="x" user_b="y";',
+  );
+});
+
+test.each([
+  [{}, null],
+  [{ KAFKA_PORT: "tcp://10.0.0.1:9092" }, null],
+  [{ KAFKA_LISTENERS: "PLAINTEXT://:29092,SSL://:9092" }, null],
+  [{ KAFKA_LISTENERS: "CONTROLLER://:9093,SSL://:7001, PLAINTEXT://0.0.0.0:7002" }, "127.0.0.1:7002"],
+  [{ KAFKA_CFG_LISTENERS: "Q://:7000,IN://kafka:9092", KAFKA_CFG_CONTROLLER_LISTENER_NAMES: "Q" }, "kafka:9092"],
+  [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:29092" }, "127.0.0.1:29092"],
+])("commands in a container with %j connect to %s", (variables, address) => {
+  expect(containerBroker(variables)).toBe(address);
+});
+
+test("an unwritable data directory is reported with the user and the remedy, unless it is only one disk of several", () => {
+  const obstacle = (path: string) =>
+    path.startsWith("/data") ? { path: "/data", owner: "0:0", user: "10001:10001" } : null;
+  const start = (directories: string) => () =>
+    checkWritable(processConfig(load({ KAFKA_LOG_DIRS: directories }).settings), obstacle);
+  expect(start("/data")).toThrow("chown -R 10001:10001 /data");
+  expect(start("/first,/data")).not.toThrow();
 });

@@ -27,10 +27,11 @@ export function securityOfNode(
   const { listeners } = processConfig(loadSettings(files, environment).settings);
   const ports = new Set(bootstrap.map(({ port }) => port));
   const listener = listeners.find(({ bind, advertised }) => ports.has(bind.port) || ports.has(advertised.port));
+  const own = listeners.map(({ name, bind }) => `${bind.port} (${name})`).join(" or ");
+  const advice =
+    own === "" ? "use the file of a broker or a client" : `use port ${own} in --bootstrap, or a client's file`;
   if (listener === undefined)
-    throw new UsageError(
-      `${file}: this node has no listener for clients at port ${[...ports].join(", ")}; give --bootstrap, or a client's file`,
-    );
+    throw new UsageError(`${file}: this node has no listener for clients at port ${[...ports].join(", ")}; ${advice}`);
   const { tls, sasl } = listener.security;
   return { file, tls, sasl: sasl === null ? null : administrator(sasl, file) };
 }

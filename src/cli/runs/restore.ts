@@ -1,4 +1,5 @@
 /** Connects `kontiki restore` to the store, the cluster, the terminal and Ctrl-C. */
+import { containerBroker } from "../connect/container-broker.js";
 import { environment, onStopSignal } from "../../platform/host/process/process.js";
 import { aimedAt } from "../../tools/common/advice.js";
 import type { ClusterOptions } from "../run-command.js";
@@ -26,7 +27,8 @@ export function runRestore(given: Given) {
 }
 
 function placesOf(store: Store, given: Given): Places {
-  const isDefault = aimedAt(given.bootstrap, "") === "" && environment()["KONTIKI_BOOTSTRAP"] === undefined;
+  const isDefault =
+    aimedAt(given.bootstrap, "") === "" && (environment()["KONTIKI_BOOTSTRAP"] ?? containerBroker()) === null;
   const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
   return { store: storeWords(store), cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
 }

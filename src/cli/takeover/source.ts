@@ -2,18 +2,15 @@
 import { imageSource, type StartArguments } from "../../node/image/image-settings.js";
 import { settingsSource, type SettingsSource } from "../../node/load-settings.js";
 import { quoted } from "../../platform/format/shell.js";
-import { exists, mountPoints } from "../../platform/host/process/container.js";
+import { exists, isInImage, mountPoints } from "../../platform/host/process/container.js";
 import { environment } from "../../platform/host/process/process.js";
 
 /** As `kontiki node` reads them, or as the image's default command does. */
 export type From = { readonly files: readonly string[] | null } | { readonly image: StartArguments };
 
-/** Only the image has it. */
-const ENTRYPOINT = "/etc/kontiki-entrypoint";
-
 /** In the image a command without --config has the settings that its default command would have. */
 export function fromOption(config: readonly string[] | undefined): From {
-  return config === undefined && exists(ENTRYPOINT) ? { image: {} } : { files: config ?? null };
+  return config === undefined && isInImage() ? { image: {} } : { files: config ?? null };
 }
 
 export function sourceOf(from: From): SettingsSource {

@@ -25,7 +25,6 @@ const DATA_FOLDERS: readonly (readonly [mount: string, data: string])[] = [
 
 /** The folder and the listeners that Kafka has in those images. @param mounts mount points of the container. @throws SettingsError */
 export function addPlaces(values: Values, environment: Environment, mounts: readonly string[]): void {
-  refuseCommands(environment);
   if (!values.has("log.dir") && !values.has("log.dirs")) values.set("log.dirs", dataFolder(mounts));
   addClientListeners(values, environment);
 }
@@ -53,21 +52,6 @@ function dataFolder(mounts: readonly string[]): string {
   if (folders.length > 1)
     throw new SettingsError(`there are volumes for ${folders.join(" and ")}: add KAFKA_LOG_DIRS with the one to use`);
   return folders[0] ?? "/data";
-}
-
-/** wurstmeister's image runs these as shell commands. */
-const COMMANDS = {
-  HOSTNAME_COMMAND: "KAFKA_ADVERTISED_LISTENERS",
-  PORT_COMMAND: "KAFKA_ADVERTISED_LISTENERS",
-  BROKER_ID_COMMAND: "KAFKA_BROKER_ID",
-  RACK_COMMAND: "KAFKA_BROKER_RACK",
-};
-
-function refuseCommands(environment: Environment): void {
-  const lines = Object.entries(COMMANDS)
-    .filter(([variable]) => (environment[variable] ?? "") !== "")
-    .map(([variable, instead]) => `${variable}: commands are not run: remove it, and put its result into ${instead}`);
-  if (lines.length > 0) throw new SettingsError(lines.join("\n"));
 }
 
 /** Confluent's image derives the listeners from the advertised ones; wurstmeister's has variables for host and port. */

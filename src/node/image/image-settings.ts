@@ -1,9 +1,12 @@
 /** The settings of the image's default command, which stands in for the start scripts of Apache's, Confluent's, Bitnami's and wurstmeister's images. */
+import { shellOutput, type ShellOutput } from "../../platform/host/process/shell-output.js";
 import { settingsSource, type SettingsSource } from "../load-settings.js";
 import { processConfig } from "../process-config.js";
 import { isSettingName, SettingsError, type SettingsReport } from "../settings.js";
 import { applyTakeover } from "../taken-over.js";
+import { applyEscapes } from "../variable-escapes.js";
 import { addBitnamiStores, addBitnamiUsers, BITNAMI_VARIABLES, bitnamiWarnings } from "./bitnami.js";
+import { withCommandResults } from "./commands.js";
 import { addDefaults, addPlaces, type Environment } from "./defaults.js";
 import { type InitialState, topicsToCreate } from "./initial-state.js";
 
@@ -11,6 +14,7 @@ export interface Container {
   readonly environment: Environment;
   readonly mounts: readonly string[];
   exists(path: string): boolean;
+  readonly run?: (command: string) => ShellOutput;
 }
 
 /** Where users of those images mount a file of settings. */
@@ -60,9 +64,10 @@ export function imageSettings(
 }
 
 export function imageSource(
-  { environment, mounts, exists }: Container,
+  { environment: variables, mounts, exists, run = shellOutput }: Container,
   given: StartArguments = {},
 ): SettingsSource<SettingsReport & InitialState> {
+  const environment = withCommandResults(variables, run);
   const named = given.file === undefined || MOUNTED_FILES.includes(given.file) ? [] : [given.file];
   const isForNode = ([name, value]: [string, string | undefined]) =>
     !BITNAMI_VARIABLES.test(name) && !OF_SCRIPTS.test(name) && (value !== "" || !name.startsWith("KAFKA_CFG_"));
@@ -77,6 +82,7 @@ export function imageSource(
   };
   return {
     environment: own,
+    imageVariables: environment,
     read: () =>
       namingVariables(() => {
         const read = plain.read();
@@ -87,13 +93,17 @@ export function imageSource(
     settle: (read) =>
       namingVariables(() => {
         const { values } = read;
+        const literal = applyEscapes(read, own).map(
+          (variable) =>
+            `${variable}: its backslashes are literal here, but escapes in Kafka's images. Set KONTIKI_ENVIRONMENT_ESCAPES=true to read them as Kafka does, or false to keep them`,
+        );
         addDefaults(values, environment);
         addBitnamiStores(values, environment, exists);
         const users = addBitnamiUsers(values, environment);
         const unmet = bitnamiWarnings(values, environment);
         const { settings, warnings } = plain.settle(read);
         processConfig(settings);
-        return { settings, warnings: [...warnings, ...unmet], topics: topicsToCreate(environment), users };
+        return { settings, warnings: [...warnings, ...literal, ...unmet], topics: topicsToCreate(environment), users };
       }),
   };
 }

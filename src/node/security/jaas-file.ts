@@ -40,7 +40,7 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
     if (module === undefined || settings.has(prefix + JAAS)) continue;
     if (settings.of(listener, mechanism).has(JAAS))
       warnings.push(
-        `${JAAS}: takes precedence over the file in KAFKA_OPTS. In Kafka the file does, and only ${prefix}${JAAS} overrides it`,
+        `${JAAS}: takes precedence over the file in KAFKA_OPTS. In Kafka the file does, and only ${prefix}${JAAS} overrides it: remove ${JAAS} to use the file`,
       );
     else found.push([prefix + JAAS, jaasText(module)]);
   }

@@ -40,7 +40,7 @@ export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecuri
   const { name, protocol } = port;
   if (protocol !== "PLAINTEXT" && protocol !== "SSL")
     throw new SettingsError(
-      `listener ${name}: nodes authenticate to each other by certificates, not by ${protocol}: use ${name}:SSL in listener.security.protocol.map`,
+      `listener ${name}: nodes authenticate to each other by certificates, not by ${protocol}: use ${name}:SSL in listener.security.protocol.map, with a key store and a trust store on each node. If only the nodes reach its port, ${name}:PLAINTEXT with ${ACCEPTS}=PLAINTEXT runs it without authentication`,
     );
   const accepts = readAccepts(settings, port);
   checkOpenPort(settings, port, accepts);

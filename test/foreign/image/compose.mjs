@@ -37,13 +37,6 @@ const EXPECTED = {
   17: { tls: "both" },
   18: { tls: "server", logins: ["scram-sha-256"] },
   19: { partitions: { orders: 3, prices: 1 }, data: "/kafka/data" },
-  20: {
-    refused: /HOSTNAME_COMMAND: .*KAFKA_ADVERTISED_LISTENERS/,
-    change: [
-      [/ +HOSTNAME_COMMAND:.*\n/, ""],
-      ["_{HOSTNAME_COMMAND}", "localhost"],
-    ],
-  },
 };
 
 export async function checkFiles(engine, check, beginnings) {

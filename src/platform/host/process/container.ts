@@ -1,5 +1,6 @@
 /** Files and mounts, as the image's start scripts need them. */
 import * as fs from "node:fs";
+import { dirname } from "node:path";
 import { readTextFile } from "./process.js";
 
 /** Also true in a folder that this user may not enter, so that reading fails: a node must not start without the settings in it. */
@@ -42,3 +43,15 @@ export function ownerIfReadOnly(folder: string): string | null {
     return `${uid}:${gid}`;
   }
 }
+
+/** The directory whose permissions keep this user from writing to `path` or creating it. Ids are `uid:gid`. */
+export function writeObstacle(
+  path: string,
+): { readonly path: string; readonly owner: string; readonly user: string } | null {
+  if (!fs.existsSync(path)) return dirname(path) === path ? null : writeObstacle(dirname(path));
+  const owner = ownerIfReadOnly(path);
+  return owner === null ? null : { path, owner, user: `${process.getuid?.()}:${process.getgid?.()}` };
+}
+
+/** Only Kontiki's image has this file. */
+export const isInImage = (): boolean => exists("/etc/kontiki-entrypoint");
