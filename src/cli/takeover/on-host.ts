@@ -15,6 +15,9 @@ import type { Carrier } from "../../platform/world/rpc-carrier.js";
 import type { World } from "../../platform/world/world.js";
 import type { TakeoverReport } from "../../tools/takeover/plan/report.js";
 import { allFolders } from "../../tools/takeover/record.js";
+import { checkCertificates } from "../../tools/takeover/settings/certificates.js";
+import { checkNetwork } from "../../tools/takeover/settings/network-checks.js";
+import { oldClientNotes } from "../../tools/takeover/settings/old-clients.js";
 import { cameLater, prepareTakeover, type Prepared, type SetupOptions } from "../../tools/takeover/setup.js";
 import { dryRun, takeOver, type TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import { TakeoverRefused, type OnProgress, type Refusal } from "../../tools/takeover/types.js";
@@ -32,21 +35,50 @@ export interface HostOptions extends SetupOptions {
 
 /** @throws TakeoverRefused, SettingsError */
 export function takeOverHere(from: From, options: HostOptions): Promise<TakeoverOutcome> {
-  return prepared(from, options, async (world, { setup, notes, ...found }, steps) => {
-    const refusals = [...readOnlyFolders(allFolders(setup)), ...found.refusals];
+  return prepared(from, options, async (world, found, steps) => {
+    const { setup, notes } = found;
+    const certificates = await certificateFindings(world, found, null);
+    const refusals = [
+      ...readOnlyFolders(allFolders(setup)),
+      ...found.refusals,
+      ...(found.isNew ? certificates.refusals : []),
+    ];
     if (refusals.length > 0) throw new TakeoverRefused(refusals);
     const outcome = await takeOver(world, setup, steps);
-    return outcome.did === "taken-over" ? { ...outcome, notes: [...notes, ...outcome.notes] } : outcome;
+    const clients = outcome.report === null ? [] : oldClientNotes(outcome.report);
+    return outcome.did === "taken-over"
+      ? { ...outcome, notes: [...notes, ...certificates.notes, ...clients, ...outcome.notes] }
+      : outcome;
   });
 }
 
 /** @throws TakeoverRefused, SettingsError where there is nothing to report on */
 export function dryRunHere(from: From, options: HostOptions): Promise<TakeoverReport> {
-  return prepared(from, options, async (world, { setup, refusals, notes }, steps) => {
+  return prepared(from, options, async (world, found, steps) => {
+    const { setup, config } = found;
     const report = await dryRun(world, setup, steps);
     // A folder beside ours may be mounted read-only for a dry run.
     const closed = readOnlyFolders(allFolders(setup).filter(({ from, into }) => into === ourFolderIn(from)));
-    return { ...report, refusals: [...closed, ...refusals, ...report.refusals], notes: [...notes, ...report.notes] };
+    const isKafkaRunning = report.refusals.some(({ code }) => code === "kafka-running");
+    const check = { config, setup, without: steps.without, isKafkaRunning };
+    const network = found.hasOwnSettings ? [] : [await checkNetwork(world.network, check)];
+    const all = [found, await certificateFindings(world, found, report), ...network, report];
+    return {
+      ...report,
+      refusals: [...closed, ...all.flatMap(({ refusals }) => refusals)],
+      notes: [...all.flatMap(({ notes }) => notes), ...oldClientNotes(report)],
+    };
+  });
+}
+
+/** @param report of a dry run, which also knows the brokers that are not voters */
+function certificateFindings({ clock }: World, { config, hasOwnSettings }: Prepared, report: TakeoverReport | null) {
+  const nodes = [...config.voters.map(({ id }) => id), ...(report?.cluster?.brokers ?? [])];
+  const hasPeers = !config.roles.broker || nodes.some((id) => id !== config.nodeId);
+  return checkCertificates(config, {
+    hasPeers,
+    checksNames: report === null || !hasOwnSettings,
+    nowMs: clock.wallMs(),
   });
 }
 

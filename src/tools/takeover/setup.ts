@@ -15,6 +15,7 @@ import { registryConfig } from "../../node/schemas/config.js";
 import { hasRegistry } from "../../node/schemas/setting.js";
 import { isSettingName, SettingsError } from "../../node/settings.js";
 import { applyOverlay, redirect, type Overlay } from "../../node/taken-over.js";
+import { applyEscapes, ESCAPES, withBackslashes } from "../../node/variable-escapes.js";
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { readInputFile } from "../../platform/host/disk/input-file.js";
@@ -24,10 +25,20 @@ import type { World } from "../../platform/world/world.js";
 import { readKraft } from "./kraft/read-kraft.js";
 import { allFolders, readRecord } from "./record.js";
 import { compareListeners } from "./settings/compare-listeners.js";
+import { ignoredSettings } from "./settings/ignored-settings.js";
+import { checkImageVariables } from "./settings/image-variables.js";
 import { lonePorts, quorumOverlay, VOTERS, votersText } from "./settings/new-quorum.js";
 import { withoutOldSettings } from "./settings/old-settings.js";
 import { type Given, originOf, type Owner, ownerOf, type Places, placesOf } from "./settings/places.js";
-import { TakeoverRefused, type Findings, type Origin, type TakeoverSetup, type Values, type Voter } from "./types.js";
+import {
+  TakeoverRefused,
+  type Findings,
+  type Origin,
+  type Refusal,
+  type TakeoverSetup,
+  type Values,
+  type Voter,
+} from "./types.js";
 
 export interface SetupOptions {
   /** Of --voters. */
@@ -41,11 +52,16 @@ export interface Prepared extends Findings {
   /** As the node will run. */
   readonly config: NodeConfig;
   readonly nodeSettings: Values;
+  /** The node's settings are not Kafka's, as in the chart. */
+  readonly hasOwnSettings: boolean;
+  /** False if the takeover has begun, or if the directories are a node's own and need none. */
+  readonly isNew: boolean;
 }
 
 type SetupWorld = Pick<World, "disk" | "network">;
 
 const KAFKA_FILE = "kontiki.takeover.settings";
+const NO_FINDINGS: Findings = { refusals: [], notes: [] };
 const LOOPBACK = "127.0.0.1";
 
 /** Writes nothing. @throws SettingsError, TakeoverRefused */
@@ -57,19 +73,27 @@ export async function prepareTakeover(
   const given = source.read();
   const own = resolved(given.values, source.environment);
   const apart = kafkaFile(own);
-  const kafka = apart ?? own;
   const places = await placesOf(world.disk, own, source.environment, apart);
   const owner = await ownerOf(world.disk, places);
   const record = await readRecord(world.disk, places);
-  const origin = record?.origin ?? originOf(owner, kafka);
-  const old = withoutOldSettings(own);
+  const origin = record?.origin ?? originOf(owner, apart ?? own);
+  const old = withoutOldSettings(own, origin);
+  if (record === null && old.refusals.length > 0) throw new TakeoverRefused(old.refusals);
+  const isNew = record === null && (owner?.writer !== "kontiki" || origin === "kontiki-zookeeper");
+  const isKafkas = isNew && apart === null && origin !== "kontiki-zookeeper";
+  const ignored = ignoredSettings(new Map([...own].filter(([name]) => isKafkas && !(name in old.overlay))));
+  const image = isKafkas ? source.imageVariables : undefined;
+  const variables = image === undefined || owner === null ? NO_FINDINGS : checkImageVariables(given, image, origin);
   const id = idOf(own, owner, record?.nodeId ?? null, places);
   const overlay = record?.overlay ?? {
     ...old.overlay,
+    ...Object.fromEntries([...ignored.keys()].map((name) => [name, null])),
+    ...(image !== undefined && withBackslashes(given, image).length > 0 && { [ESCAPES]: "true" }),
     ...(givenId(own) === null && { "node.id": String(id) }),
     ...(await quorumOf(world, { own, old: old.overlay, id, origin, places }, options)),
   };
 
+  const kafka = apart ?? resolved(unescaped(given, overlay, source), source.environment);
   const { config, warnings } = settle(source, given, places, overlay);
   if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
     throw refusal(
@@ -79,8 +103,10 @@ export async function prepareTakeover(
   const isAlone = config.roles.broker && config.roles.controller && config.voters.length === 1;
   if (owner === null && record === null && isAlone) throw nothingIn(places);
 
-  const listeners = apart === null ? { refusals: [], notes: [] } : compareListeners(apart, config.listeners);
-  const locksOut = (warning: string) => /users cannot log in|so it has no users/.test(warning);
+  const listeners = apart === null ? NO_FINDINGS : compareListeners(apart, config.listeners);
+  const locksOut = (warning: string) =>
+    /users cannot log in|so it has no users/.test(warning) ||
+    (isKafkas && /In Kafka the file does.*\.plain\./.test(warning));
   const { zookeeperData } = options;
   return {
     setup: {
@@ -96,9 +122,18 @@ export async function prepareTakeover(
     },
     config,
     nodeSettings: Object.fromEntries(config.settings.given()),
-    refusals: [...warnings.filter(locksOut).map((message) => ({ code: "jaas-file", message })), ...listeners.refusals],
+    hasOwnSettings: apart !== null,
+    isNew,
+    refusals: [
+      ...variables.refusals,
+      ...(isKafkas && owner !== null && !image?.["KAFKA_CLIENT_USERS"] ? missingUsers(config) : []),
+      ...warnings.filter(locksOut).map((message) => ({ code: "jaas-file", message })),
+      ...listeners.refusals,
+    ],
     notes: [
       ...old.notes,
+      ...ignored.values(),
+      ...variables.notes,
       ...warnings.filter((one) => !locksOut(one) && !/no meaning here/.test(one)),
       ...listeners.notes,
     ],
@@ -125,6 +160,24 @@ function resolved(given: Given, environment: SettingsSource["environment"]): Giv
   resolveValues(values, environment, isSettingName);
   fillIn(values, environment);
   return values;
+}
+
+/** The plan compares Kafka's values with the node's, so both must read backslashes alike. */
+function unescaped({ values: given, places }: GivenSettings, overlay: Overlay, source: SettingsSource): Given {
+  const values = new Map(given);
+  if (ESCAPES in overlay && !values.has(ESCAPES)) values.set(ESCAPES, "true");
+  applyEscapes({ values, places }, source.environment);
+  return values;
+}
+
+/** Kafka does not start with PLAIN but without a JAAS configuration, so it had one that was not given here. */
+function missingUsers({ listeners }: NodeConfig): readonly Refusal[] {
+  return listeners
+    .filter(({ security: { sasl } }) => sasl?.mechanisms.includes("PLAIN") === true && sasl.plainUsers === null)
+    .map(({ name }) => ({
+      code: "no-plain-users",
+      message: `listener ${name} offers PLAIN, but its users are not in these settings and could not authenticate: set KAFKA_OPTS=-Djava.security.auth.login.config=FILE as for Kafka, or listener.name.${name.toLowerCase()}.plain.sasl.jaas.config. If it has no such users, remove PLAIN from sasl.enabled.mechanisms`,
+    }));
 }
 
 function kafkaFile(own: Given): Given | null {

@@ -1,9 +1,10 @@
 /** Kafka's settings, as they are shipped and as people have them, become a takeover's and then the node's. */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
+import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, describe, expect, test } from "vitest";
+import { createServer as createTlsServer } from "node:tls";
+import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { inWorld } from "../../../src/cli/run-command.js";
 import { nodeConfig } from "../../../src/node/config.js";
 import { checkFolders } from "../../../src/node/folders.js";
@@ -12,7 +13,11 @@ import { loadSettings, settingsSource, type SettingsSource } from "../../../src/
 import type { TakeoverState } from "../../../src/node/taken-over.js";
 import { allFolders, newRecord, writeRecord } from "../../../src/tools/takeover/record.js";
 import { cameLater, prepareTakeover, readVoters } from "../../../src/tools/takeover/setup.js";
-import type { TakeoverSetup } from "../../../src/tools/takeover/types.js";
+import { checkCertificates } from "../../../src/tools/takeover/settings/certificates.js";
+import { checkNetwork } from "../../../src/tools/takeover/settings/network-checks.js";
+import { oldClientNotes } from "../../../src/tools/takeover/settings/old-clients.js";
+import type { Findings, TakeoverReport, TakeoverSetup } from "../../../src/tools/takeover/types.js";
+import { Authority, type Identity } from "../../protocol/security/certificates.js";
 
 const root = mkdtempSync(join(tmpdir(), "kontiki-takeover-")).replaceAll("\\", "/");
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -343,4 +348,171 @@ test("a voter at the port of its broker is refused by the option's name", async 
 test("a node with the settings of a Kafka on ZooKeeper names the takeover", () => {
   const { node } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
   expect(node).toThrow('run "kontiki takeover" with them as they are');
+});
+
+const errorsOf = ({ refusals }: Findings) => refusals.map(({ message }) => message).join("\n");
+
+describe("settings that Kafka ignored", () => {
+  const LEFTOVER = "advertised.host.name=old\nadvertised.port=1\n";
+  const advertised = async (meta: string, settings: string) =>
+    (await takenOver(meta, settings)).config.listeners[0]?.advertised.port;
+
+  test("an address of Kafka 2 is not revived, and must be confirmed if the version is unknown", async () => {
+    expect(await advertised(onKraft(1), KRAFT + VOTER + LEFTOVER)).toBe(9092);
+    const unknown = `${ZOOKEEPER + LEFTOVER}listeners=PLAINTEXT://:9092\n`;
+    expect(await advertised(onZooKeeper(1), `${unknown}inter.broker.protocol.version=3.0`)).toBe(9092);
+    const line = "advertised.listeners=PLAINTEXT://old:1";
+    await expect(advertised(onZooKeeper(1), unknown)).rejects.toThrow(line);
+    expect(await advertised(onZooKeeper(1), unknown + line)).toBe(1);
+    expect(await advertised(onZooKeeper(1), `${ZOOKEEPER}port=9092`)).toBe(9092);
+  });
+
+  test.each(["logs.dir", "ssl.enabled.mechanisms", "ssl.keystore.filename"])("%s stays ignored", async (name) => {
+    const { notes } = await takenOver(onKraft(1), `${KRAFT + VOTER + name}=x`);
+    expect(notes).toEqual([expect.stringContaining(`${name} is not a setting`)]);
+  });
+
+  test.each(["ssl.client.auht", "kontiki.takeover.withou"])("the typo %s is rejected", async (name) => {
+    await expect(takenOver(onKraft(1), `${KRAFT + VOTER + name}=1`)).rejects.toThrow("did you mean");
+  });
+
+  const containerWith = (variables: Record<string, string>) => ({
+    environment: { ...variables, KAFKA_LOG_DIRS: `${site(onZooKeeper(1), "").at}/data` },
+    mounts: [],
+    exists: () => false,
+  });
+  const [BITNAMI, APACHE] = [{ KAFKA_CFG_ZOOKEEPER_CONNECT: "zk:2181" }, { KAFKA_ZOOKEEPER_CONNECT: "zk:2181" }];
+
+  test.each([
+    [{ ...BITNAMI, KAFKA_LOG_RETENTION_MINUTES: "30" }, /remove it.*set KAFKA_CFG_LOG_RETENTION_MINUTES/],
+    [{ ...BITNAMI, KAFKA_LOG_RETENTION_MINUTES: "30", KAFKA_CFG_LOG_RETENTION_MINUTES: "30" }, /^$/],
+    [{ ...BITNAMI, KAFKA_LOG_RETENTION_HOURS: "1", KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: "0" }, /^$/],
+    [{ ...BITNAMI, KAFKA_LOG_RETENTION_HOURS: "9", KAFKA_CFG_LOG_RETENTION_HOURS: "1" }, /^KAFKA_CFG_LOG_RETENTION_H/],
+    [{ ...BITNAMI, KAFKA_MAX_MESSAGE_BYTES: "9000000" }, /rename it to KAFKA_CFG_MESSAGE_MAX_BYTES/],
+    [{ ...BITNAMI, KAFKA_ADVERTISED_HOST_NAME: "old" }, /this Kafka ignored it/],
+    [{ ...APACHE, KAFKA_CFG_LOG_CLEANUP_POLICY: "compact" }, /set KAFKA_LOG_CLEANUP_POLICY/],
+    [{ ...APACHE, KAFKA_LOG_RETENTION_MINUTES: "30", KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE: "true" }, /^$/],
+  ])("the variables %j give the errors %s", async (variables, errors) => {
+    expect(errorsOf(await prepare(imageSource(containerWith(variables))))).toMatch(errors);
+  });
+
+  test("backslashes in variables are escapes, at later starts too", async () => {
+    const container = containerWith({ ...APACHE, KAFKA_SUPER_USERS: "User:O=a\\\\,b" });
+    const { setup } = await prepare(imageSource(container));
+    await record(setup);
+    expect(setup.kafkaSettings["super.users"]).toBe("User:O=a\\,b");
+    expect(imageSettings(container).settings.text("super.users")).toBe("User:O=a\\,b");
+  });
+});
+
+test("PLAIN users that would differ from Kafka's are rejected", async () => {
+  expect(errorsOf(await prepare(site(onZooKeeper(1), ZOOKEEPER + SASL).source))).toContain("set KAFKA_OPTS");
+  const own = `${KRAFT + VOTER}sasl.enabled.mechanisms=PLAIN\nlistener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT`;
+  expect(await prepare(site("version=1\ncluster.id=c\nnode.id=1\n", own).source)).toMatchObject({
+    refusals: [],
+    isNew: false,
+  });
+  const file = write(`${root}/users.conf`, 'KafkaServer { PlainLoginModule required user_ann="a"; };');
+  const settings = `${ZOOKEEPER + SASL}sasl.jaas.config=PlainLoginModule required user_bob="b";`;
+  const { source } = site(onZooKeeper(1), settings, { KAFKA_OPTS: `-Djava.security.auth.login.config=${file}` });
+  expect(errorsOf(await prepare(source))).toContain("remove sasl.jaas.config");
+});
+
+test("SASL on the controller listener is dropped only on request", async () => {
+  const settings = `${KRAFT + VOTER}authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+sasl.mechanism.controller.protocol=PLAIN\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:`;
+  const consent = "kontiki.controller.accepts=PLAINTEXT";
+  await expect(takenOver(onKraft(1), `${settings}SASL_PLAINTEXT`)).rejects.toThrow(
+    `CONTROLLER:PLAINTEXT with ${consent}`,
+  );
+  expect((await takenOver(onKraft(1), `${settings}PLAINTEXT\n${consent}`)).config.exposure).toBeNull();
+});
+
+describe("the checks of a dry run", () => {
+  const authority = Authority.create();
+  const intermediate = authority.below("Intermediate");
+  const inline = (pem: string) => pem.replaceAll("\n", " ");
+  const withTls = ({ key, chain }: Identity, more: string) =>
+    prepare(
+      site(
+        onKraft(1),
+        `${KRAFT + VOTER}listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\nssl.keystore.key=${inline(key)}
+ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${inline(authority.certificate)}\n${more}`,
+      ).source,
+    );
+
+  test.each([
+    ["valid", authority.issue(), "", /^$/],
+    [
+      "trusted by its intermediate",
+      intermediate.issue(),
+      `ssl.truststore.certificates=${inline(intermediate.certificate)}`,
+      /^$/,
+    ],
+    [
+      "from the root of a trusted intermediate",
+      authority.issue(),
+      `ssl.truststore.certificates=${inline(intermediate.certificate)}`,
+      /untrusted/,
+    ],
+    ["for servers only", authority.issue({ purpose: "server" }), "", /not for this purpose.*clientAuth/],
+    ["for clients only", authority.issue({ purpose: "client" }), "", /would not connect.*not for this purpose/],
+    ["for another host", authority.issue({ names: ["other"] }), "", /other host names/],
+    ["not checked for names", authority.issue({ names: ["other"] }), "ssl.endpoint.identification.algorithm=", /^$/],
+    ["not valid yet", authority.issue({ fromHours: 1 }), "", /not valid yet/],
+  ])("a certificate that is %s", async (_, identity, more, errors) => {
+    const { config } = await withTls(identity, more);
+    const check = (hasPeers: boolean) => checkCertificates(config, { hasPeers, checksNames: true, nowMs: Date.now() });
+    expect(errorsOf(await check(true))).toMatch(errors);
+    expect(await check(false)).toEqual({ refusals: [], notes: [expect.stringContaining("expires at")] });
+  });
+
+  test("a key that fits no cipher suite is rejected on a single node too", async () => {
+    const { config } = await withTls(
+      authority.issue(),
+      "ssl.enabled.protocols=TLSv1.2\nssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+    );
+    expect(errorsOf(await checkCertificates(config, { hasPeers: false, checksNames: true, nowMs: 0 }))).toContain(
+      "no TLS handshake",
+    );
+  });
+
+  async function listening(server: Server): Promise<number> {
+    onTestFinished(() => void server.close());
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    return (server.address() as AddressInfo).port;
+  }
+  const networkErrors = async (prepared: ReturnType<typeof prepare>) =>
+    errorsOf(
+      await inWorld(async ({ network }) =>
+        checkNetwork(network, { ...(await prepared), without: [], isKafkaRunning: true }),
+      ),
+    );
+
+  test("a voter with another subject must be a super user", async () => {
+    const { key, chain: cert } = authority.issue({ subject: "CN=two" });
+    const port = await listening(
+      createTlsServer({ key, cert }, (socket) => socket.on("error", () => undefined).resume()),
+    );
+    const voters = `${VOTER.trim()},2@127.0.0.1:${port}\n`;
+    const [own, users] = [authority.issue({ subject: "CN=one" }), "User:CN=one;User:CN=two"];
+    expect(await networkErrors(withTls(own, voters))).toContain(`add ${users} to super.users`);
+    expect(await networkErrors(withTls(own, `${voters}super.users=${users}`))).toBe("");
+  });
+
+  test("the controller's port must be free, unless it is Kafka's", async () => {
+    const port = await listening(createServer());
+    expect(await networkErrors(prepare(site(onZooKeeper(1), ZOOKEEPER).source, `1@127.0.0.1:${port}`))).toContain(
+      "cannot listen",
+    );
+    expect(
+      await networkErrors(prepare(site(onKraft(1), (KRAFT + VOTER).replaceAll("9093", String(port))).source)),
+    ).toBe("");
+  });
+
+  test("old clients are mentioned unless Kafka has rejected them too", () => {
+    const count = (version: string | null) =>
+      oldClientNotes({ cluster: { origin: "kraft", version } } as TakeoverReport).length;
+    expect([null, "3.9", "4.0"].map(count)).toEqual([1, 1, 0]);
+  });
 });

@@ -228,7 +228,7 @@ function peerOf(socket: tls.TLSSocket): TlsPeer | NetworkFault {
 }
 
 /** OpenSSL's verdict on the peer's certificate, which Node exposes only for a tls.Server. Without a verdict, the peer is not trusted. */
-function verifyError(socket: tls.TLSSocket): unknown {
+export function verifyError(socket: tls.TLSSocket): unknown {
   const inner = socket as unknown as { readonly _handle: { verifyError(): unknown } | null }; // not in Node's types
   return inner._handle === null
     ? new NetworkFault("reset", "the connection has ended")

@@ -119,9 +119,12 @@ export function raisedToLeast(key: string, value: string): string {
 }
 
 function demandInFile({ name }: Kept, key: string, value: string, { surveys, findings }: Check): null {
+  // Operators reload a store by setting a listener's location to the path that the file has without the prefix.
+  const general = key.endsWith("ssl.client.auth") ? key : key.replace(/^listener\.name\.[^.]+\./, "");
+  const isIn = (file: Values) => (file[key] ?? file[general]) === value;
   for (const { nodeId, roles, settings } of surveys) {
     const isMeant = roles.broker && (name === "" || name === String(nodeId));
-    if (isMeant && settings.node[key] !== value && settings.kafka[key] !== value)
+    if (isMeant && !isIn(settings.node) && !isIn(settings.kafka))
       findings.refuseFor(
         String(nodeId),
         "setting-differs",

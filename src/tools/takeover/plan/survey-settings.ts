@@ -43,10 +43,11 @@ export const READ_AT_START: ReadonlyMap<string, Tolerance> = new Map([
 
 /** Kafka changes these while it runs, and a node does not. They decide where clients connect, and who is let in. */
 export const OF_LISTENERS =
-  /^(advertised\.listeners|listeners|listener\.security\.protocol\.map|(listener\.name\..+\.)?(ssl\.(client\.auth|truststore\.location|enabled\.protocols|cipher\.suites)|sasl\.enabled\.mechanisms|principal\.builder\.class))$/;
+  /^(advertised\.listeners|listeners|listener\.security\.protocol\.map|(listener\.name\..+\.)?(ssl\.(client\.auth|(key|trust)store\.location|enabled\.protocols|cipher\.suites|endpoint\.identification\.algorithm)|sasl\.enabled\.mechanisms|principal\.builder\.class))$/;
 
 /** These decide who is let in too, but are secrets, which cannot be compared with the node's. */
-export const SECRET_LOGINS = /(^|\.)(sasl\.jaas\.config|ssl\.truststore\.certificates)$/;
+export const SECRET_LOGINS =
+  /(^|\.)(sasl\.jaas\.config|ssl\.truststore\.certificates|ssl\.keystore\.(key|certificate\.chain))$/;
 
 const SURVEYED: ReadonlySet<string> = new Set([
   ...STORABLE,

@@ -1,6 +1,7 @@
 /** Settings of Kafka 2.8 to 4.x that a node with a quorum does not have, and what stands for them. */
 import { hostText } from "../../../platform/world/address.js";
 import type { Overlay } from "../../../node/taken-over.js";
+import type { Findings, Origin } from "../types.js";
 import type { Given } from "./places.js";
 
 const DIFFERENCE = "log.message.timestamp.difference.max.ms";
@@ -18,7 +19,7 @@ const MISSED: ReadonlyMap<string, string> = new Map([
   ["delegation.token.master.key", "nobody can log in with a delegation token"],
 ]);
 
-export function withoutOldSettings(given: Given): { readonly overlay: Overlay; readonly notes: readonly string[] } {
+export function withoutOldSettings(given: Given, origin: Origin): Findings & { readonly overlay: Overlay } {
   const overlay: Record<string, string | null> = {};
   const notes: string[] = [];
   for (const name of given.keys()) {
@@ -30,15 +31,34 @@ export function withoutOldSettings(given: Given): { readonly overlay: Overlay; r
   if (difference !== null)
     for (const side of ["before", "after"]) overlay[`log.message.timestamp.${side}.max.ms`] = difference;
 
-  const [host, port] = [text("host.name"), text("port")];
-  const [shownHost, shownPort] = [text("advertised.host.name"), text("advertised.port")];
+  const addresses = oldAddresses(text);
+  const lines = Object.entries(addresses)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(" and ");
+  if (lines === "") return { overlay, notes, refusals: [] };
+  const names = ADDRESS_SETTINGS.filter((name) => text(name) !== null).join(", ");
+  // ZooKeeper does not record Kafka's version. The protocol version is a lower bound, and NaN if it is not set.
+  const major = Number.parseInt(text("inter.broker.protocol.version") ?? "");
+  if (origin !== "zookeeper" || major >= 3)
+    return { overlay, notes: [...notes, `${names}: ignored, as in Kafka since 3.0`], refusals: [] };
+  if (major < 3 && text("listeners") === null) {
+    const note = `${lines} stands for ${names}, as in Kafka 2. If this is Kafka 3, which ignores them, remove them`;
+    return { overlay: { ...overlay, ...addresses }, notes: [...notes, note], refusals: [] };
+  }
+  const message = `${names}: Kafka 2 takes its address from there and Kafka 3 does not, and ZooKeeper does not record the version. For Kafka 2, add ${lines}. For Kafka 3, remove ${names}`;
+  return { overlay, notes, refusals: [{ code: "ambiguous-address", message }] };
+}
+
+const ADDRESS_SETTINGS: readonly string[] = ["host.name", "port", "advertised.host.name", "advertised.port"];
+
+/** The listeners that Kafka 2 derives from those settings, if they differ from the listeners of Kafka 3. */
+function oldAddresses(text: (name: string) => string | null): Readonly<Record<string, string>> {
+  const [host = null, port = null, shownHost = null, shownPort = null] = ADDRESS_SETTINGS.map(text);
   const listener = (at: string | null, atPort: string | null) => `PLAINTEXT://${hostText(at ?? "")}:${atPort ?? 9092}`;
-  const carry = (name: string, value: string) => {
-    overlay[name] = value;
-    notes.push(`${name}=${value} stands for the host and port in Kafka's settings`);
+  const bound = text("listeners") ?? listener(host, port);
+  const shown = (shownHost ?? shownPort) === null ? bound : listener(shownHost ?? host, shownPort ?? port);
+  return {
+    ...(text("listeners") === null && bound !== listener(null, null) && { listeners: bound }),
+    ...(text("advertised.listeners") === null && shown !== bound && { "advertised.listeners": shown }),
   };
-  if (text("listeners") === null && (host ?? port) !== null) carry("listeners", listener(host, port));
-  if (text("advertised.listeners") === null && (shownHost ?? shownPort) !== null)
-    carry("advertised.listeners", listener(shownHost ?? host, shownPort ?? port));
-  return { overlay, notes };
 }

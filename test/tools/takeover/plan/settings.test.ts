@@ -217,18 +217,27 @@ describe("dynamic settings", () => {
     expect(codesOf(storing(entry))).toContain("invalid-setting");
   });
 
-  test.each(["plain.sasl.jaas.config", "ssl.truststore.certificates"])("such as %s are refused unseen", (key) => {
-    const surveys = storing(kept("broker", "1", { [`listener.name.external.${key}`]: "hunter2" }));
-    expect(codesOf(surveys)).toEqual(["stored-logins"]);
-  });
+  test.each(["plain.sasl.jaas.config", "ssl.truststore.certificates", "ssl.keystore.key"])(
+    "such as %s are refused unseen",
+    (key) => {
+      const surveys = storing(kept("broker", "1", { [`listener.name.external.${key}`]: "hunter2" }));
+      expect(codesOf(surveys)).toEqual(["stored-logins"]);
+    },
+  );
 
   test.each([
     { "listener.name.external.ssl.client.auth": "required" },
     { "listener.name.external.ssl.truststore.location": "/etc/kafka/fewer.jks" },
+    { "listener.name.external.ssl.keystore.location": "/etc/kafka/renewed.jks" },
   ])("that decide who is let in have to be in the node's file", (values) => {
     const more = { kept: [kept("broker", "1", values)] };
     expect(codesOf(one({}, {}, more))).toEqual(["setting-differs"]);
     expect(codesOf(one({}, values, more))).toEqual([]);
+  });
+
+  test.each(["ssl.keystore.location", "ssl.truststore.location"])("that only reloaded %s are accepted", (key) => {
+    const more = { kept: [kept("broker", "1", { [`listener.name.external.${key}`]: "/store.jks" })] };
+    expect(codesOf(one({}, { [key]: "/store.jks" }, more))).toEqual([]);
   });
 
   test("with a password reach neither the plan nor a message, and no static one is surveyed", () => {

@@ -1,0 +1,66 @@
+/** Finds certificates that Kafka could use and a node cannot, before Kafka is stopped. */
+import type { NodeConfig } from "../../../node/config.js";
+import { testIdentity } from "../../../platform/host/tls/self-test.js";
+import type { ListenerTls } from "../../../protocol/security/listener-security.js";
+import { FindingsBuilder } from "../plan/findings.js";
+import type { Findings } from "../types.js";
+
+const EXPIRES_SOON_MS = 7 * 24 * 3_600_000;
+
+export interface CertificateCheck {
+  /** A single node makes no TLS connection to itself. */
+  readonly hasPeers: boolean;
+  /** False for a dry run under other host names than the node will have, as in the chart. */
+  readonly checksNames: boolean;
+  readonly nowMs: number;
+}
+
+/** How other nodes see a listener's certificate. */
+interface Use {
+  readonly name: string;
+  readonly tls: ListenerTls;
+  readonly host: string;
+  readonly isServer: boolean;
+  readonly isClient: boolean;
+}
+
+/** Assumes that the other nodes have the same trust store as this one. */
+export async function checkCertificates(config: NodeConfig, check: CertificateCheck): Promise<Findings> {
+  const findings = new FindingsBuilder();
+  for (const { name, tls, host, isServer, isClient } of usesOf(config)) {
+    const refuse = (text: string) => findings.refuse("certificate", `listener ${name}: ${text}`);
+    const result = await testIdentity(tls, check.checksNames && tls.checksNames && host !== "" ? host : null);
+    const store = `listener.name.${name.toLowerCase()}.ssl.keystore.location`;
+    if ("failure" in result)
+      refuse(
+        `no TLS handshake is possible with its certificate (${result.failure}). Use an EC key or an RSA key of at least 2048 bits, signed with SHA-256, and ssl.cipher.suites that fit it`,
+      );
+    else if (check.hasPeers && isServer && result.asServer !== null)
+      refuse(
+        `other nodes would not connect to this one, because ${result.asServer}. Another certificate goes into ${store}`,
+      );
+    else if (check.hasPeers && isClient && result.asClient !== null)
+      refuse(
+        `other nodes would reject this one, because ${result.asClient}. Nodes also present their certificates as clients: set ${store} to a trusted one with extendedKeyUsage=serverAuth,clientAuth`,
+      );
+    const { untilMs } = tls.state();
+    if (untilMs !== null && untilMs - check.nowMs < EXPIRES_SOON_MS)
+      findings.noteFor(
+        name,
+        (names) =>
+          `the key store of ${names} expires at ${new Date(untilMs).toISOString()}: renew it, or the node will not start after that`,
+      );
+  }
+  return findings.build();
+}
+
+function usesOf(config: NodeConfig): readonly Use[] {
+  const uses = config.listeners.flatMap(({ name, advertised: { host }, security: { tls } }): Use[] => {
+    const isServer = name === config.interBrokerListener;
+    return tls === null ? [] : [{ name, tls, host, isServer, isClient: isServer && tls.clients !== "none" }];
+  });
+  const { nodeSecurity, roles, nodeId } = config;
+  if (nodeSecurity?.dialling("") == null) return uses;
+  const host = config.controllerAt(nodeId)?.host ?? "";
+  return [...uses, { ...nodeSecurity.listener, host, isServer: roles.controller, isClient: true }];
+}
