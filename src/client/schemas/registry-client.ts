@@ -48,8 +48,10 @@ export class RegistryClient {
     return this.#get(`${pathOf(subject)}/versions/${version}${query({ deleted })}`, shapes.registeredSchema);
   }
 
-  schemaById(id: number): Promise<Schema> {
-    return this.#get(`/schemas/ids/${id}`, shapes.schema);
+  /** @param subject lets a registry with contexts, in each of which ids begin at 1, find the right one */
+  schemaById(id: number, subject?: string): Promise<Schema> {
+    const hint = subject === undefined ? "" : `?subject=${encodeURIComponent(subject)}`;
+    return this.#get(`/schemas/ids/${id}${hint}`, shapes.schema);
   }
 
   schemaByGuid(guid: string): Promise<Schema> {

@@ -12,10 +12,25 @@ export interface SchemaReference extends SubjectVersion {
   readonly name: string;
 }
 
+/** An enabled rule of a data contract, which serializers execute on each record. */
+export interface SchemaRule {
+  readonly name: string;
+  /** Such as ENCRYPT or CEL. */
+  readonly type: string;
+  /** TRANSFORM or CONDITION. */
+  readonly kind: string;
+  /** WRITE, READ or WRITEREAD. */
+  readonly mode: string;
+  /** Whether it applies to the serialized bytes rather than to fields. */
+  readonly isEncoding: boolean;
+}
+
 export interface Schema {
   readonly type: SchemaType;
   readonly text: string;
   readonly references: readonly SchemaReference[];
+  /** Left out if the schema has no rule set. */
+  readonly rules?: readonly SchemaRule[];
 }
 
 export interface RegisteredSchema extends Schema, SubjectVersion {
@@ -60,7 +75,29 @@ export const schema: Shape<Schema> = (json) => ({
   type: SCHEMA_TYPES.find((type) => type === (field(json, "schemaType") ?? "AVRO")) ?? malformed(),
   text: text(field(json, "schema")),
   references: listOf(reference)(field(json, "references") ?? []),
+  ...(field(json, "ruleSet") != null && { rules: rulesOf(field(json, "ruleSet")) }),
 });
+
+/** Migration rules are left out: they apply only to a consumer that asks for another version than the record's. */
+function rulesOf(ruleSet: unknown): readonly SchemaRule[] {
+  return ["domainRules", "encodingRules"].flatMap((list) =>
+    [field(ruleSet, list) ?? []].flat().flatMap((rule: unknown) => {
+      // A registry may store a rule set unchecked, and that must not make the schema unreadable.
+      if (typeof rule !== "object" || rule === null || field(rule, "disabled") === true) return [];
+      const word = (name: string, usual: string) => {
+        const value = field(rule, name);
+        return typeof value === "string" ? value : usual;
+      };
+      return {
+        name: word("name", "unnamed"),
+        type: word("type", "no type"),
+        kind: word("kind", "TRANSFORM"),
+        mode: word("mode", "WRITEREAD"),
+        isEncoding: list === "encodingRules",
+      };
+    }),
+  );
+}
 
 export const registeredSchema: Shape<RegisteredSchema> = (json) => ({
   ...subjectVersion(json),

@@ -48,12 +48,34 @@ export interface Incompatibility {
   readonly message: string;
 }
 
+/** Whether the entry messages of Protobuf maps take an index in the path that names a record's message. */
+export type MapEntries = "counted" | "skipped";
+
+export interface DecodeOptions {
+  /** How the producer counted. Without it, a record that fits two messages is rejected. */
+  readonly mapEntries?: MapEntries | undefined;
+  /** Called for a value that is invalid or doubtful. */
+  readonly warn?: (text: string) => void;
+  /** Called if the JSON lacks data of the record, so that encoding it again would lose that data. */
+  readonly onIncomplete?: (reason: string) => void;
+  /** Called with the full name of the Protobuf message, unless it is the schema's first. */
+  readonly onMessage?: (name: string) => void;
+}
+
+export interface EncodeOptions {
+  /** Values of logical and well-known types are taken unchecked as their underlying type, if they have its form. */
+  readonly rawValues?: boolean | undefined;
+  readonly warn?: (text: string) => void;
+}
+
 /** Turns what follows the schema's id in a record into JSON and back. JSON is text here, so that longs keep their digits. */
 export interface RecordCodec {
   /** @returns one line. @throws SchemaError */
-  decode(payload: Uint8Array): string;
-  /** Takes all that `decode` returns. @throws SchemaError */
-  encode(json: string): Uint8Array;
+  decode(payload: Uint8Array, options?: DecodeOptions): string;
+  /** Takes all that `decode` returns without a warning. @throws SchemaError */
+  encode(json: string, options?: EncodeOptions): Uint8Array;
+  /** The full name of the Protobuf message that `encode` writes. */
+  readonly message?: string;
 }
 
 export interface SchemaFormat<Schema = unknown> {

@@ -32,6 +32,8 @@ export interface JsonOptions {
   readonly maxDepth?: number;
   /** Takes the comments of C and Java as white space. */
   readonly comments?: boolean;
+  /** Rejects an object that has a key twice. */
+  readonly uniqueKeys?: boolean;
 }
 
 /** A key that is repeated keeps its first place and its last value. @throws SchemaError with line and column */
@@ -80,12 +82,14 @@ class JsonReader {
   readonly #text: string;
   readonly #maxDepth: number;
   readonly #comments: boolean;
+  readonly #uniqueKeys: boolean;
   #position = 0;
 
   constructor(text: string, options: JsonOptions) {
     this.#text = text;
     this.#maxDepth = options.maxDepth ?? SCHEMA_LIMITS.depth;
     this.#comments = options.comments ?? false;
+    this.#uniqueKeys = options.uniqueKeys ?? false;
   }
 
   document(): Json {
@@ -116,6 +120,7 @@ class JsonReader {
     do {
       if (this.#peek() !== '"') throw this.#expected("a key in double quotes");
       const key = this.#string();
+      if (this.#uniqueKeys && object.has(key)) throw this.#error(`duplicate key ${describeJson(key)}`);
       if (!this.#take(":")) throw this.#expected('":"');
       object.set(key, this.#value(depth));
     } while (this.#take(","));

@@ -1,4 +1,5 @@
 /** What a decoder has learnt of a registry, within limits. Rights differ, so users must not share one. */
+import type { SchemaRule } from "../../client/schemas/responses.js";
 import type { RecordCodec, SchemaType } from "../../protocol/schemas/format.js";
 import type { SchemaId } from "../../protocol/schemas/framing.js";
 
@@ -7,6 +8,8 @@ export const CACHE_LIMITS = { schemas: 1_000, textBytes: 16 << 20, failures: 1_0
 export interface KnownSchema {
   readonly type: SchemaType;
   readonly codec: RecordCodec;
+  /** The rules by which a deserializer would transform a record. */
+  readonly transforms?: readonly SchemaRule[];
   /** Of its text and its imports. */
   readonly textBytes: number;
 }

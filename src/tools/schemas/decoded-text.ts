@@ -10,7 +10,9 @@ export function schemasOf(record: DecodedRecord): object | null {
   const entries = PARTS.flatMap((part): (readonly [string, object])[] => {
     const read = record[part];
     if (read.kind === "plain") return [];
-    return [[part, read.kind === "decoded" ? { id: read.id, type: read.type } : { id: read.id, error: read.reason }]];
+    if (read.kind === "unread") return [[part, { id: read.id, error: read.reason }]];
+    const { id, type, message, incomplete, warnings } = read;
+    return [[part, { id, type, message, incomplete, warnings }]];
   });
   return entries.length === 0 ? null : Object.fromEntries(entries);
 }
@@ -29,19 +31,40 @@ export function withField(object: string, name: string, json: string | null): st
   return json === null ? object : `${object.slice(0, -1)},"${name}":${json}}`;
 }
 
-/** Says why records stay as they are: once for each cause and schema, and only a few times in all. */
-export class UnreadNotes {
+/** Prints each kind of note once, and says so when there are too many kinds. */
+export class DistinctNotes {
   readonly #noted = new Set<string>();
 
   constructor(private readonly note: (text: string) => void) {}
 
+  add(kind: string, text: () => string): void {
+    if (this.#noted.size > NOTES_MAX || this.#noted.has(kind)) return;
+    this.note(this.#noted.add(kind).size > NOTES_MAX ? "further warnings about schemas are not shown" : text());
+  }
+}
+
+/** Warnings that differ only in their values are of one kind. */
+export const kindOfWarning = (text: string): string => text.replace(/"[^"]*"|-?\b\d[\w.+-]*/g, "");
+
+/** Says why records stay as they are, and what their JSON does not show: once for each cause and schema. */
+export class UnreadNotes {
+  readonly #unread: DistinctNotes;
+  readonly #warnings: DistinctNotes;
+
+  constructor(note: (text: string) => void) {
+    this.#unread = new DistinctNotes(note);
+    this.#warnings = new DistinctNotes(note);
+  }
+
   /** @param where the record, such as `orders-0 at offset 7` */
   add(part: RecordPart, read: Decoded, where: () => string): void {
-    if (read.kind !== "unread" || this.#noted.size >= NOTES_MAX) return;
-    const isOfSchema = read.cause === "invalid-record" || read.cause === "invalid-schema";
-    const kind = `${part} ${read.cause} ${isOfSchema ? read.id : ""}`;
-    if (this.#noted.has(kind)) return;
-    this.#noted.add(kind);
-    this.note(`the ${part} of ${where()} is not decoded, nor are others like it: ${read.reason}`);
+    if (read.kind === "decoded") {
+      for (const text of [read.incomplete, ...(read.warnings ?? [])])
+        if (text !== undefined) this.#warnings.add(kindOfWarning(text), () => `the ${part} of ${where()}: ${text}`);
+    } else if (read.kind === "unread") {
+      const isOfSchema = read.cause === "invalid-record" || read.cause === "invalid-schema";
+      const kind = `${part} ${read.cause} ${isOfSchema ? read.id : ""}`;
+      this.#unread.add(kind, () => `the ${part} of ${where()} is not decoded, nor are others like it: ${read.reason}`);
+    }
   }
 }

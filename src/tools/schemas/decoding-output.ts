@@ -7,7 +7,7 @@ import type { RecordPart } from "../../protocol/schemas/framing.js";
 import type { Printed } from "../records/line-format.js";
 import type { Output } from "../records/printer.js";
 import { UnreadNotes } from "./decoded-text.js";
-import { RecordDecoder } from "./record-decoder.js";
+import { RecordDecoder, type RecordOrigin } from "./record-decoder.js";
 
 /** @param parts those that are printed */
 export function decoding(
@@ -15,6 +15,7 @@ export function decoding(
   clock: Pick<Clock, "nowMs">,
   parts: { readonly [part in RecordPart]: boolean },
   output: Pick<Output, "note"> & { show(records: readonly Printed[]): Promise<void> },
+  { mapEntries }: Pick<RecordOrigin, "mapEntries"> = {},
 ): Output["show"] {
   const decoder = new RecordDecoder(registry, clock);
   const notes = new UnreadNotes((text) => output.note(text));
@@ -23,7 +24,9 @@ export function decoding(
   return (records) =>
     inOrder.run(async () => {
       const all = await decoder.decodeAll(
-        records.map(({ key, value, headers }) => ({
+        records.map(({ topic, key, value, headers }) => ({
+          topic,
+          mapEntries,
           key: parts.key ? key : null,
           value: parts.value ? value : null,
           headers,

@@ -7,10 +7,11 @@
  */
 import { NoRegistry, RegistryRefusal, unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import type { Schema } from "../../client/schemas/responses.js";
 import { errorMessage, isPromise } from "../../platform/base/realm.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { RecordHeader } from "../../protocol/records/record.js";
-import { SchemaError, type SchemaType } from "../../protocol/schemas/format.js";
+import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/format.js";
 import { type Framed, readFramed, type RecordPart, type SchemaId } from "../../protocol/schemas/framing.js";
 import { CodecCache, type Failure, type KnownSchema } from "./codec-cache.js";
 
@@ -22,11 +23,32 @@ export const FAILURE_MS = 10_000;
  */
 export const UNKNOWN_IDS_MAX = 100;
 
+const WARNINGS_MAX = 3;
+
+interface Findings {
+  /** The full name of the Protobuf message, unless it is the schema's first. */
+  message?: string;
+  /** Why the JSON lacks data of the record. */
+  incomplete?: string;
+  warnings?: readonly string[];
+}
+
+export interface RecordOrigin {
+  /** The topic tells a registry with contexts which of them an id belongs to. */
+  readonly topic?: string | undefined;
+  readonly mapEntries?: MapEntries | undefined;
+}
+
 export type Decoded =
   /** It is null, or names no schema, or there is no registry. */
   | { readonly kind: "plain" }
   /** The JSON is one line, in which longs keep their digits. */
-  | { readonly kind: "decoded"; readonly id: SchemaId; readonly type: SchemaType; readonly json: string }
+  | ({
+      readonly kind: "decoded";
+      readonly id: SchemaId;
+      readonly type: SchemaType;
+      readonly json: string;
+    } & Readonly<Findings>)
   | { readonly kind: "unread"; readonly id: SchemaId; readonly cause: UnreadCause; readonly reason: string };
 
 export type UnreadCause = Exclude<Failure["cause"], "no-registry"> | "invalid-record";
@@ -36,7 +58,7 @@ export interface DecodedRecord {
   readonly value: Decoded;
 }
 
-export interface RawRecord {
+export interface RawRecord extends RecordOrigin {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];
@@ -56,56 +78,82 @@ export class RecordDecoder {
   ) {}
 
   /** @returns a promise only if the registry has to be asked */
-  decode(part: RecordPart, data: Uint8Array | null, headers: readonly RecordHeader[]): Decoded | Promise<Decoded> {
+  decode(
+    part: RecordPart,
+    data: Uint8Array | null,
+    headers: readonly RecordHeader[],
+    { topic, mapEntries }: RecordOrigin = {},
+  ): Decoded | Promise<Decoded> {
     const framed = data === null ? null : readFramed(part, data, headers);
     if (framed === null) return PLAIN;
-    const schema = this.cache.get(framed.id, this.clock.nowMs()) ?? this.#lookUp(part, framed.id);
-    return isPromise(schema) ? schema.then((loaded) => decodeBy(loaded, framed)) : decodeBy(schema, framed);
+    const subject = topic === undefined ? undefined : `${topic}-${part}`;
+    const schema =
+      this.cache.get(cacheKey(framed.id, subject), this.clock.nowMs()) ?? this.#lookUp(part, framed.id, subject);
+    return isPromise(schema)
+      ? schema.then((loaded) => decodeBy(loaded, framed, mapEntries))
+      : decodeBy(schema, framed, mapEntries);
   }
 
   /** Key and value of each record, in their order. */
   async decodeAll(records: readonly RawRecord[]): Promise<readonly DecodedRecord[]> {
     const decoded: DecodedRecord[] = [];
     for (const record of records) {
-      let key = this.decode("key", record.key, record.headers);
+      let key = this.decode("key", record.key, record.headers, record);
       if (isPromise(key)) key = await key;
-      let value = this.decode("value", record.value, record.headers);
+      let value = this.decode("value", record.value, record.headers, record);
       if (isPromise(value)) value = await value;
       decoded.push({ key, value });
     }
     return decoded;
   }
 
-  #lookUp(part: RecordPart, id: SchemaId): Failure | Promise<KnownSchema | Failure> {
+  #lookUp(part: RecordPart, id: SchemaId, subject: string | undefined): Failure | Promise<KnownSchema | Failure> {
     if (typeof id === "number" && id < 0) return this.#failure("unknown", `no schema has the id ${id}`);
     const unknown = this.#unknown[part];
     if (this.clock.nowMs() >= unknown.lastMs + FAILURE_MS) unknown.count = 0;
     if (unknown.count >= UNKNOWN_IDS_MAX)
       return this.#failure("unknown", `id ${id} was not looked up, after ${UNKNOWN_IDS_MAX} ids that are unknown`);
+    const key = cacheKey(id, subject);
     const loading =
-      this.#loading.get(id) ??
-      this.#load(id).then((loaded) => {
-        this.#loading.delete(id);
-        this.#remember(id, loaded);
+      this.#loading.get(key) ??
+      this.#load(id, subject).then((loaded) => {
+        this.#loading.delete(key);
+        this.#remember(key, loaded);
         if ("cause" in loaded && (loaded.cause === "unknown" || loaded.cause === "denied"))
           this.#unknown[part] = { count: this.#unknown[part].count + 1, lastMs: this.clock.nowMs() };
         return loaded;
       });
-    this.#loading.set(id, loading);
+    this.#loading.set(key, loading);
     return loading;
   }
 
-  async #load(id: SchemaId): Promise<KnownSchema | Failure> {
+  async #load(id: SchemaId, subject: string | undefined): Promise<KnownSchema | Failure> {
     const { registry } = this;
     try {
-      const schema = await unlessMissing(typeof id === "number" ? registry.schemaById(id) : registry.schemaByGuid(id));
+      const schema = await unlessMissing(
+        typeof id === "number" ? this.#schemaById(id, subject) : registry.schemaByGuid(id),
+      );
       if (schema === null) return this.#failure("unknown", `${registry.transport.name} has no schema ${id}`);
       const source = await registry.sourceOf(schema);
       const format = (await import("../../protocol/schemas/formats.js")).formatOf(schema.type);
       const textBytes = source.imports.reduce((sum, { text }) => sum + text.length, source.text.length);
-      return { type: schema.type, codec: format.codec(format.parse(source, "lenient")), textBytes };
+      const transforms = (schema.rules ?? []).filter(({ kind, mode }) => kind !== "CONDITION" && mode !== "WRITE");
+      return { type: schema.type, transforms, codec: format.codec(format.parse(source, "lenient")), textBytes };
     } catch (error) {
       return this.#failure(causeOf(error), `schema ${id} cannot be read: ${errorMessage(error)}`);
+    }
+  }
+
+  async #schemaById(id: number, subject: string | undefined): Promise<Schema> {
+    try {
+      return await this.registry.schemaById(id, subject);
+    } catch (error) {
+      if (!(error instanceof RegistryRefusal) || error.status >= 500) throw error;
+      // The message may quote the subject, which may have any name.
+      if (/\bcontexts?\b/i.test(error.detail.replaceAll(subject ?? "", ""))) throw new SchemaError(error.detail);
+      if (subject === undefined || (error.status !== 404 && error.status !== 403)) throw error;
+      // Some registries require the id to be under that subject, which it is not for a copied topic.
+      return this.registry.schemaById(id);
     }
   }
 
@@ -120,6 +168,10 @@ export class RecordDecoder {
   }
 }
 
+function cacheKey(id: SchemaId, subject: string | undefined): SchemaId {
+  return subject === undefined || typeof id === "string" ? id : `${id} ${subject}`;
+}
+
 function causeOf(error: unknown): Failure["cause"] {
   if (error instanceof NoRegistry) return "no-registry";
   if (error instanceof SchemaError) return "invalid-schema";
@@ -128,15 +180,31 @@ function causeOf(error: unknown): Failure["cause"] {
   return error.code > 40400 && error.code < 40500 ? "invalid-schema" : "unavailable"; // a reference is missing
 }
 
-function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed): Decoded {
+function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, mapEntries: MapEntries | undefined): Decoded {
   if ("cause" in schema) {
     const { cause, reason } = schema;
     // Ids rise from 1, and every small number of 64 bits starts like the id 0.
     const isOtherData = cause === "unknown" && typeof id === "number" && id <= 0;
     return cause === "no-registry" || isOtherData ? PLAIN : { kind: "unread", id, cause, reason };
   }
+  const found: Findings = {};
+  const warn = (text: string) => {
+    const { warnings = [] } = found;
+    if (warnings.length < WARNINGS_MAX && !warnings.includes(text)) found.warnings = [...warnings, text];
+  };
+  for (const { name, type, isEncoding } of schema.transforms ?? []) {
+    const reason = `schema ${id} has the rule ${name} (${type}), which Kontiki does not execute`;
+    if (isEncoding) return { kind: "unread", id, cause: "invalid-schema", reason };
+    warn(`${reason}: fields are shown as they are stored`);
+  }
   try {
-    return { kind: "decoded", id, type: schema.type, json: schema.codec.decode(body) };
+    const json = schema.codec.decode(body, {
+      mapEntries,
+      warn,
+      onIncomplete: (reason) => (found.incomplete ??= reason),
+      onMessage: (name) => (found.message = name),
+    });
+    return { kind: "decoded", id, type: schema.type, json, ...found };
   } catch (error) {
     const reason = `it does not fit schema ${id}: ${errorMessage(error)}`;
     return { kind: "unread", id, cause: "invalid-record", reason };

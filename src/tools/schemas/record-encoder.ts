@@ -3,17 +3,19 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { RecordToWrite } from "../../client/producer/write-record.js";
 import { unlessMissing } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import type { SchemaRule } from "../../client/schemas/responses.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { quoted } from "../../platform/format/shell.js";
 import { SCHEMA_LIMITS, SchemaError } from "../../protocol/schemas/format.js";
 import { formatOf } from "../../protocol/schemas/formats.js";
 import { type RecordPart, SCHEMA_ID_HEADERS, writeFramed } from "../../protocol/schemas/framing.js";
-import { isJsonObject, type Json, parseJson, printJson } from "../../protocol/schemas/json-text.js";
+import { isJsonObject, type Json, type JsonObject, parseJson, printJson } from "../../protocol/schemas/json-text.js";
 import { JSON_SCHEMA } from "../../protocol/schemas/json/json-schema.js";
 import { validatorOf } from "../../protocol/schemas/json/validate.js";
 import { commandOn } from "../common/advice.js";
 import { BadLine } from "../records/json-records.js";
 import type { RecordEncoder } from "../records/line-records.js";
+import { DistinctNotes, kindOfWarning } from "./decoded-text.js";
 import { existingVersion, similarSubject } from "./subjects.js";
 
 const PARTS = ["key", "value"] as const;
@@ -28,6 +30,14 @@ export interface SchemaChoice {
   readonly message?: string | undefined;
   /** The subject that is meant where none is named. */
   readonly usual?: string;
+  /** See `EncodeOptions`. */
+  readonly rawValues?: boolean | undefined;
+  /** The names of the schema's rules without which records may be written. */
+  readonly skipRules?: readonly string[] | undefined;
+  /** Accepts `decoded` of a saved record even if it lacks some of the record's data. */
+  readonly allowIncomplete?: boolean | undefined;
+  /** Called once for each kind of warning. */
+  readonly warn?: ((text: string) => void) | undefined;
 }
 
 export interface PartEncoder {
@@ -35,6 +45,8 @@ export interface PartEncoder {
   readonly name: string;
   /** @returns the bytes with the schema's id. @throws SchemaError */
   encode(json: string): Uint8Array;
+  /** Says why a saved record must not be encoded again. @param saved its entry in `schemas` of `consume --json` */
+  objectionTo?(saved: JsonObject): string | undefined;
 }
 
 /** @throws UserError */
@@ -53,6 +65,9 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
   const name = `version ${schema.version} of ${subject}`;
   if (message !== undefined && schema.type !== "PROTOBUF")
     throw new UserError(`${name} is not Protobuf, so it has no messages`);
+  rejectRules(name, schema.rules ?? [], choice.skipRules ?? []);
+  const notes = new DistinctNotes((text) => choice.warn?.(text));
+  const warn = (text: string) => notes.add(kindOfWarning(text), () => `${name}: ${text}`);
   try {
     const format = formatOf(schema.type);
     const source = await registry.sourceOf(schema);
@@ -60,22 +75,44 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
     // The codec of JSON Schema takes any JSON.
     const validate = schema.type === "JSON" ? validatorOf(JSON_SCHEMA.parse(source, "lenient")) : null;
     const encode = (json: string) => {
-      validate?.(parseJson(json));
-      return writeFramed(schema.id, codec.encode(json));
+      validate?.(parseJson(json, { uniqueKeys: true }));
+      return writeFramed(schema.id, codec.encode(json, { rawValues: choice.rawValues, warn }));
     };
-    return { name, encode };
+    const objectionTo = (saved: JsonObject) => {
+      const [incomplete, savedMessage] = [saved.get("incomplete"), saved.get("message")];
+      if (typeof incomplete === "string" && !choice.allowIncomplete)
+        return `was not decoded completely (${incomplete}): leave out the schema to write its bytes, or accept the loss with --allow-incomplete`;
+      if (typeof savedMessage === "string" && savedMessage !== (codec.message ?? savedMessage))
+        return `is a ${savedMessage}, but would be written as a ${codec.message}: name its message with --message or --key-message, or remove "schemas" from the line to convert it`;
+      return undefined;
+    };
+    return { name, encode, objectionTo };
   } catch (error) {
     throw error instanceof SchemaError ? new UserError(`cannot write by ${name}: ${error.message}`) : error;
   }
 }
 
-export function recordEncoder(encoders: { readonly [part in RecordPart]: PartEncoder | null }): RecordEncoder {
+/** Without its rules a record could hold a field in clear text, or a value that the contract forbids. */
+function rejectRules(schemaName: string, rules: readonly SchemaRule[], skipped: readonly string[]): void {
+  const due = rules.filter(({ name, mode }) => mode !== "READ" && !skipped.includes(name));
+  if (due.length === 0) return;
+  const names = due.map(({ name, type }) => `${name} (${type})`).join(", ");
+  const effect = due.some(({ type }) => type.startsWith("ENCRYPT")) ? "unencrypted" : "without them";
+  const options = due.map(({ name }) => `--skip-rule ${quoted(name)}`).join(" ");
+  throw new UserError(
+    `${schemaName} has rules that Kontiki does not execute: ${names}; nothing was written. Use a serializer that executes them, or "kontiki produce" with ${options} to write the records ${effect}`,
+  );
+}
+
+type PartEncoders = { readonly [part in RecordPart]: PartEncoder | null };
+
+export function recordEncoder(encoders: PartEncoders): RecordEncoder {
   const parts = PARTS.filter((part) => encoders[part] !== null);
   // A header with the id of another schema would count in place of the new one.
   const stale: readonly string[] = parts.map((part) => SCHEMA_ID_HEADERS[part]);
   return {
     hasValueSchema: encoders.value !== null,
-    withJsonTexts: (line) => withJsonTexts(line, parts),
+    withJsonTexts: (line) => withJsonTexts(line, encoders),
     encode: ({ key, value, headers, ...rest }): RecordToWrite => ({
       ...rest,
       key: key && encoders.key ? encodePart("key", encoders.key, key) : key,
@@ -106,16 +143,20 @@ function attempt(encoder: PartEncoder, json: string): Uint8Array | SchemaError {
 }
 
 /** What `consume --json` has decoded takes the place of the bytes. A string is JSON's text, as everywhere in such a line. */
-function withJsonTexts(line: Uint8Array, parts: readonly RecordPart[]): Uint8Array {
+function withJsonTexts(line: Uint8Array, encoders: PartEncoders): Uint8Array {
   const { text, encoding } = decodeText(line);
   const json = encoding === "UTF-8" ? parsedLine(text) : null;
   if (!isJsonObject(json)) return line; // its reader says what is wrong
   const fields = new Map(json);
   const decoded = json.get("decoded");
-  for (const part of parts) {
+  for (const part of PARTS) {
+    const encoder = encoders[part];
+    if (encoder === null) continue;
     const [read, given] = [isJsonObject(decoded) ? decoded.get(part) : undefined, json.get(part)];
-    if (read !== undefined) fields.set(part, printJson(read));
-    else if (isJsonObject(given) && given.size === 1 && given.has("base64"))
+    if (read !== undefined) {
+      checkSaved(json, part, encoder);
+      fields.set(part, printJson(read));
+    } else if (isBase64(given))
       throw new BadLine(`has a ${part} in base64 that was not decoded: leave out the schema to write its bytes`);
     else if (given != null && typeof given !== "string") fields.set(part, printJson(given));
   }
@@ -123,11 +164,35 @@ function withJsonTexts(line: Uint8Array, parts: readonly RecordPart[]): Uint8Arr
   return Buffer.from(printJson(fields));
 }
 
+const isBase64 = (json: Json | undefined) => isJsonObject(json) && json.size === 1 && json.has("base64");
+
+/** Rejects a saved record for which encoding `decoded` would drop an edit or data. */
+function checkSaved(line: JsonObject, part: RecordPart, encoder: PartEncoder): void {
+  const [given, schemas] = [line.get(part), line.get("schemas")];
+  // Saved bytes begin with the magic byte 0 or 1, unless a header has the schema's id.
+  const isBytes =
+    typeof given === "string"
+      ? given.charCodeAt(0) <= 1 || printJson(line.get("headers") ?? null).includes(SCHEMA_ID_HEADERS[part])
+      : isBase64(given);
+  if (given !== undefined && !isBytes)
+    throw new BadLine(`has both an edited "${part}" and "decoded.${part}": remove the one that should not be written`);
+  const saved = isJsonObject(schemas) ? schemas.get(part) : undefined;
+  const objection = isJsonObject(saved) ? encoder.objectionTo?.(saved) : undefined;
+  if (objection !== undefined) throw new BadLine(`has a ${part} that ${objection}`);
+}
+
+/** Null if the text is no JSON. */
 function parsedLine(text: string): Json {
   try {
-    return parseJson(text, { maxDepth: LINE_DEPTH });
+    return parseJson(text, { maxDepth: LINE_DEPTH, uniqueKeys: true });
   } catch (error) {
-    if (error instanceof SchemaError) return null;
-    throw error;
+    if (!(error instanceof SchemaError)) throw error;
+    try {
+      JSON.parse(text);
+    } catch {
+      return null;
+    }
+    // The line's reader would accept it, and drop a duplicate key or round a long.
+    throw new BadLine(`cannot be encoded: ${error.message}`);
   }
 }

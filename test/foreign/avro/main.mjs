@@ -28,7 +28,8 @@ function caseOf(seed) {
   const question = { ...pair, normalized: reader && AVRO.print(reader, "normalized") };
   // A bare "bytes" is framed by Confluent's rule, not by Avro's.
   const json = reader && writer && writer.root.kind !== "bytes" ? recordOf(writer.root, randomOf(seed)) : undefined;
-  if (json !== undefined) question.record = Buffer.from(AVRO.codec(writer).encode(json)).toString("hex");
+  if (json !== undefined)
+    question.record = Buffer.from(AVRO.codec(writer).encode(json, { rawValues: true })).toString("hex");
   return { seed, question, reader, writer };
 }
 
@@ -89,7 +90,7 @@ for (const [index, { seed, question, reader, writer }] of cases.entries()) {
   const ours = read(Buffer.from(question.record, "hex"));
   const reread = (json) => {
     try {
-      return read(codec.encode(json));
+      return read(codec.encode(json, { rawValues: true }));
     } catch (error) {
       return error.message;
     }

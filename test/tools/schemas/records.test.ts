@@ -161,3 +161,73 @@ test("records that wait for their schema are not overtaken", async () => {
   ]);
   expect(offsets).toEqual([0, 1]);
 });
+
+/** A registry whose only schema has these fields. */
+function registryWith(fields: object) {
+  const body = (target: string) =>
+    target.endsWith("/versions") ? [1] : { subject: "s", version: 1, id: 1, ...fields };
+  const call = ({ target }: { target: string }) => Promise.resolve({ status: 200, body: JSON.stringify(body(target)) });
+  return new RegistryClient({ name: "it", call });
+}
+
+test.each([
+  ["domainRules", { kind: "decoded", warnings: [expect.stringContaining("pii (ENCRYPT)")] }],
+  ["encodingRules", { kind: "unread" }],
+])("a rule among the %s stops writing until it is skipped by name", async (list, read) => {
+  const rules = [
+    { name: "pii", kind: "TRANSFORM", type: "ENCRYPT", mode: "WRITEREAD" },
+    { name: "off", kind: "CONDITION", type: "CEL", mode: "WRITE", disabled: true },
+    { name: "reading", kind: "CONDITION", type: "CEL", mode: "READ" },
+  ];
+  const registry = registryWith({ schema: '"int"', ruleSet: { [list]: rules } });
+  const encoder = (...skipRules: string[]) => partEncoder(registry, { subject: "s", version: null, skipRules });
+  await expect(encoder("other")).rejects.toThrow("with --skip-rule pii to write the records unencrypted");
+  const bytes = (await encoder("pii")).encode("1");
+  expect(await new RecordDecoder(registry, STILL).decode("value", bytes, [])).toMatchObject(read);
+});
+
+test("a saved record is not encoded again with less data, as another message or without its edit", async () => {
+  const registry = registryWith({ schemaType: "PROTOBUF", schema: "message A {} message B {}" });
+  const [notes, lines] = [new Array<string>(), new Array<Uint8Array>()];
+  const show = (all: readonly never[]) => Promise.resolve(void lines.push(...all.map(linesFor({ json: true }, false))));
+  const record = { ...at, value: framed(1, 2, 2, 8, 1) };
+  await decoding(
+    registry,
+    STILL,
+    { key: true, value: true },
+    { show, note: (text) => notes.push(text) },
+  )([record, record]);
+  expect(notes).toEqual([expect.stringContaining("B: field 1 is left out")]);
+  const load = async (choice: object, line: string | Uint8Array = lines[0] ?? "") => {
+    const value = await partEncoder(registry, { subject: "s", version: null, ...choice });
+    return String(recordEncoder({ key: null, value }).withJsonTexts(Buffer.from(line)));
+  };
+  await expect(load({ message: "B" })).rejects.toThrow("--allow-incomplete");
+  await expect(load({ allowIncomplete: true })).rejects.toThrow("is a B, but would be written as a A");
+  expect(await load({ message: "B", allowIncomplete: true })).toContain('"value":"{}"');
+  await expect(load({}, '{"value":null,"decoded":{"value":{}}}')).rejects.toThrow('an edited "value"');
+  await expect(load({}, '{"value":{"a":1,"a":2}}')).rejects.toThrow('duplicate key "a"');
+});
+
+test("an id is resolved for each topic, since it may belong to a context", async () => {
+  const errors: Record<string, string> = {
+    "stock-value": "It is in the context .eu",
+    "copy-value": "Schema not found",
+  };
+  const call = ({ target }: { target: string }) => {
+    const message = errors[target.split("subject=")[1] ?? ""];
+    const body = JSON.stringify(message ? { error_code: 40403, message } : { schema: '"int"' });
+    return Promise.resolve({ status: message ? 404 : 200, body });
+  };
+  const records = ["payments", "stock", "copy"].map((topic) => ({ ...at, topic, value: framed(1, 2) }));
+  const all = await new RecordDecoder(new RegistryClient({ name: "it", call }), STILL).decodeAll(records);
+  expect(all.map(({ value }) => value)).toMatchObject([{ json: "1" }, { cause: "invalid-schema" }, { json: "1" }]);
+});
+
+test("a float that loses digits is written with one warning", async () => {
+  const warnings: string[] = [];
+  const choice = { subject: "s", version: null, warn: (text: string) => warnings.push(text) };
+  const encoder = await partEncoder(registryWith({ schema: '"float"' }), choice);
+  for (const json of ["0.1", "3.141592653589793", "-2.718281828459045"]) encoder.encode(json);
+  expect(warnings).toEqual([expect.stringContaining("a float cannot hold 3.141592653589793")]);
+});

@@ -10,7 +10,7 @@
 import type { SchemaFormat } from "../format.js";
 import { avroIncompatibilities } from "./compatibility.js";
 import { decodeAvro } from "./decode.js";
-import { encodeAvro } from "./encode.js";
+import { avroEncoder } from "./encode.js";
 import { parseAvro } from "./parse.js";
 import { printAvro } from "./print.js";
 import type { AvroSchema } from "./types.js";
@@ -22,7 +22,7 @@ export const AVRO: SchemaFormat<AvroSchema> = {
   print: printAvro,
   incompatibilities: (reader, writer) => avroIncompatibilities(reader.root, writer.root),
   codec: ({ root }) => ({
-    decode: (payload) => decodeAvro(root, payload),
-    encode: (json) => encodeAvro(root, json),
+    decode: (payload, options) => decodeAvro(root, payload, options),
+    encode: avroEncoder(root),
   }),
 };

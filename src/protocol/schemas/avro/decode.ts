@@ -2,19 +2,21 @@
 
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { ProtocolError, Reader } from "../../wire/reader.js";
-import { SCHEMA_LIMITS } from "../format.js";
+import { hasReplacedBytes, NOT_UTF8 } from "../exact-values.js";
+import { type DecodeOptions, SCHEMA_LIMITS } from "../format.js";
+import { printLogicalBytes } from "./logical-bytes.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
-import { printDecimal, printTemporal, printUuid } from "./logical-values.js";
+import { printTemporal, temporalFlaw } from "./logical-values.js";
 import { type AvroType, type CollectionType, type RecordType, typeName, type UnionType } from "./types.js";
-import { valueError, type ValuePath } from "./value-path.js";
+import { atPath, valueError, type ValuePath } from "./value-path.js";
 
 /** Nulls and empty records take no bytes, so a few bytes can stand for any number of them. */
 const VALUES = { free: 100_000, perByte: 4, max: 8_000_000 } as const;
 /** The same for the names of fields, symbols and branches, which the schema supplies, and for strings. */
 const MAX_CHARACTERS = 32 * 1024 * 1024;
 
-export function decodeAvro(type: AvroType, payload: Uint8Array): string {
-  const text = new Decoder(payload).document(type);
+export function decodeAvro(type: AvroType, payload: Uint8Array, options: DecodeOptions = {}): string {
+  const text = new Decoder(payload, options).document(type);
   // Bytes often have these control characters, which JSON would let through to a terminal.
   return text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`);
 }
@@ -28,7 +30,10 @@ class Decoder {
   /** Of the record or map that was finished last, if it has only one. */
   #soleKey: string | undefined;
 
-  constructor(payload: Uint8Array) {
+  constructor(
+    payload: Uint8Array,
+    private readonly options: DecodeOptions,
+  ) {
     this.#reader = new Reader(payload);
     this.#maxValues = Math.min(VALUES.max, VALUES.free + VALUES.perByte * payload.length);
   }
@@ -68,7 +73,7 @@ class Decoder {
       case "fixed":
         return this.#bytes(type, type.size);
       case "string":
-        return this.#string();
+        return this.#quoted(this.#text());
       case "enum":
         return this.#quoted(this.#pick(type.symbols, "enum's symbols"));
       case "union":
@@ -87,21 +92,29 @@ class Decoder {
     if (type.kind === "int" && BigInt.asIntN(32, value) !== value) throw this.#error(`${value} is not an int`);
     const logical = logicalTypeOf(type);
     const temporal = isTemporal(logical) ? printTemporal(value, logical) : undefined;
+    if (temporal === undefined && isTemporal(logical)) this.#warn(temporalFlaw(value, logical));
     return temporal === undefined ? String(value) : this.#quoted(temporal);
   }
 
   #bytes(type: AvroType, length: number): string {
     const bytes = this.#reader.view(length);
     const logical = logicalTypeOf(type);
-    if (logical?.name === "uuid") return this.#quoted(printUuid(bytes));
-    const decimal = logical?.name === "decimal" ? printDecimal(bytes, logical) : undefined;
-    if (decimal === undefined) return this.#quoted(asBuffer(bytes).toString("latin1"));
-    this.#countCharacters(decimal.length);
-    return decimal;
+    const { json, flaw } = logical === undefined ? {} : printLogicalBytes(bytes, logical);
+    this.#warn(flaw);
+    if (json === undefined) return this.#quoted(asBuffer(bytes).toString("latin1"));
+    this.#countCharacters(json.length);
+    return json;
   }
 
-  #string(): string {
-    return this.#quoted(this.#reader.text(this.#length()));
+  #text(): string {
+    const bytes = this.#reader.view(this.#length());
+    const text = asBuffer(bytes).toString();
+    if (hasReplacedBytes(text, bytes)) this.options.onIncomplete?.(atPath(this.#path, NOT_UTF8));
+    return text;
+  }
+
+  #warn(flaw: string | undefined): void {
+    if (flaw !== undefined) this.options.warn?.(atPath(this.#path, flaw));
   }
 
   /** The branch is named unless it is null, or the only other one and its value does not look like a named branch. */
@@ -122,7 +135,7 @@ class Decoder {
   #map({ element }: CollectionType): string {
     const members = new Map<string, string>();
     this.#blocks(() => {
-      const key = this.#reader.text(this.#length());
+      const key = this.#text();
       members.set(key, this.#member(key, element));
     });
     return this.#object(members);

@@ -1,11 +1,16 @@
-/** JSON to Avro's binary encoding. It takes what the decoder gives, Avro's own JSON encoding, and any mix of the two. */
+/**
+ * JSON to Avro's binary encoding. It takes what the decoder gives and Avro's own JSON encoding, and rejects a value
+ * that could mean two things.
+ */
 
 import { concatBytes } from "../../../platform/base/bytes.js";
 import { Writer } from "../../wire/writer.js";
-import { SCHEMA_LIMITS } from "../format.js";
+import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf } from "../exact-values.js";
+import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../json-text.js";
+import { parseLogicalBytes, printLogicalBytes } from "./logical-bytes.js";
 import { isTemporal, logicalTypeOf } from "./logical-types.js";
-import { parseDecimal, parseTemporal, parseUuid, printTemporal } from "./logical-values.js";
+import { parseTemporal, parseUuid, printTemporal, temporalFlaw } from "./logical-values.js";
 import { integerOf } from "./numbers.js";
 import {
   type AvroType,
@@ -15,16 +20,26 @@ import {
   typeName,
   type UnionType,
 } from "./types.js";
-import { valueError, type ValuePath } from "./value-path.js";
+import { atPath, valueError, type ValuePath } from "./value-path.js";
 
 /** Of what defaults add to one record. They can contain each other, and so double with every level. */
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;
 const NOT_FINITE: readonly Json[] = ["NaN", "Infinity", "-Infinity"];
+const BYTES_ADVICE = "for input in Avro's JSON encoding, where all such strings are bytes, use --raw-values";
 
-export function encodeAvro(type: AvroType, text: string): Uint8Array {
-  // Each level, and the value at the end, may be wrapped in the name of a branch.
-  const json = parseJson(text, { maxDepth: 2 * (SCHEMA_LIMITS.depth + 1) });
-  return new Encoder().document(type, json);
+/** What the records of one input have shown so far. */
+interface Input {
+  /** A logical type was given as a byte string, so "5" may be the byte 0x35. */
+  hasByteStrings: boolean;
+}
+
+export function avroEncoder(type: AvroType): RecordCodec["encode"] {
+  const input = { hasByteStrings: false };
+  return (text, options = {}) => {
+    // Each level, and the value at the end, may be wrapped in the name of a branch.
+    const json = parseJson(text, { maxDepth: 2 * (SCHEMA_LIMITS.depth + 1), uniqueKeys: true });
+    return new Encoder(options, input).document(type, json);
+  };
 }
 
 class Encoder {
@@ -34,9 +49,14 @@ class Encoder {
   /** A default never names the branch of a union. */
   #inDefault = false;
 
+  constructor(
+    private readonly options: EncodeOptions,
+    private readonly input: Input,
+  ) {}
+
   document(type: AvroType, json: Json): Uint8Array {
     // Confluent's serializers write the value of the schema "bytes" without a length.
-    if (type.kind === "bytes") return bytesOf(type, json) ?? this.#refuse(type, json);
+    if (type.kind === "bytes") return this.#bytes(type, json);
     this.#value(type, json);
     return concatBytes(this.#writer.finish().parts);
   }
@@ -51,16 +71,19 @@ class Encoder {
         return typeof json === "boolean" ? writer.int8(Number(json)) : this.#refuse(type, json);
       case "int":
       case "long":
-        return writer.varlong(longOf(type, json) ?? this.#refuse(type, json));
+        return writer.varlong(this.#integer(type, json));
       case "float":
       case "double":
-        return writer.raw(floatBytesOf(type, json) ?? this.#refuse(type, json));
+        return writer.raw(this.#float(type, json));
       case "fixed":
-        return writer.raw(bytesOf(type, json) ?? this.#refuse(type, json));
+        return writer.raw(this.#bytes(type, json));
       case "bytes":
-        return this.#withLength(bytesOf(type, json) ?? this.#refuse(type, json));
+        return this.#withLength(this.#bytes(type, json));
       case "string":
-        return typeof json === "string" ? this.#withLength(Buffer.from(json)) : this.#refuse(type, json);
+        if (typeof json !== "string") return this.#refuse(type, json);
+        if (logicalTypeOf(type)?.name === "uuid" && parseUuid(json) === undefined)
+          this.#rejectFlaw(`${describeJson(json)} is not a UUID`);
+        return this.#string(json);
       case "enum":
         return writer.varint(
           (typeof json === "string" ? type.ordinals.get(json) : undefined) ?? this.#refuse(type, json),
@@ -75,9 +98,84 @@ class Encoder {
     }
   }
 
+  #integer(type: AvroType, json: Json): bigint {
+    const value = longOf(type, json) ?? this.#refuse(type, json);
+    const logical = logicalTypeOf(type);
+    if (json instanceof JsonNumber && isTemporal(logical)) this.#rejectFlaw(temporalFlaw(value, logical));
+    return value;
+  }
+
+  #float(type: AvroType, json: Json): Uint8Array {
+    const bytes = floatBytesOf(type, json) ?? this.#refuse(type, json);
+    const rounding = this.#inDefault ? null : roundingIn(type, json);
+    if (rounding?.isError) throw valueError(this.#path, rounding.reason);
+    if (rounding !== null) this.options.warn?.(atPath(this.#path, rounding.reason));
+    return bytes;
+  }
+
+  /** In Avro's JSON encoding "9.99" is four bytes, which as a decimal are 9593306.17. People mean the number. */
+  #bytes(type: AvroType, json: Json): Uint8Array {
+    const [raw, logical] = [rawBytesOf(type, json), logicalTypeOf(type)];
+    if (raw !== undefined && this.options.rawValues) return raw;
+    if (logical === undefined) {
+      if (type.kind !== "union" && type.properties.get("logicalType") === "decimal" && isNumberAsBytes(type, json))
+        this.#rejectFlaw("the type holds plain bytes, because its decimal has no valid precision and scale");
+      return raw ?? this.#refuse(type, json);
+    }
+    const parsed = logicalBytesOf(type, json);
+    if (raw === undefined) return parsed ?? this.#refuse(type, json);
+    const rejection = (reason: string) => valueError(this.#path, `${reason}; ${BYTES_ADVICE}`);
+    if (this.#inDefault) {
+      if (logical.name !== "decimal" || bigDecimalOf(json) === undefined) return raw;
+      const meaning = printLogicalBytes(raw, logical).json;
+      throw rejection(
+        `the default ${describeJson(json)} is a byte string that means ${meaning}: give the field a value`,
+      );
+    }
+    if (parsed !== undefined) {
+      if (!this.input.hasByteStrings) return parsed;
+      throw rejection(`${describeJson(json)} is ambiguous, because the input has byte strings too`);
+    }
+    const { json: meaning, flaw } = printLogicalBytes(raw, logical);
+    if (!isBinary(json) || flaw !== undefined)
+      throw rejection(`expected ${expectation(type)}, found ${describeJson(json)}`);
+    this.input.hasByteStrings = true;
+    this.options.warn?.(
+      atPath(this.#path, `a byte string was read as the ${logical.name} ${meaning}; ${BYTES_ADVICE}`),
+    );
+    return raw;
+  }
+
+  #string(text: string): void {
+    if (hasLoneSurrogate(text)) throw valueError(this.#path, LONE_SURROGATE);
+    this.#withLength(Buffer.from(text));
+  }
+
+  #rejectFlaw(flaw: string | undefined): void {
+    if (flaw !== undefined && !this.#inDefault && !this.options.rawValues)
+      throw valueError(this.#path, `${flaw}; ${RAW_ADVICE}`);
+  }
+
+  /** The branch that fits, or -1. Nothing below the value's first level is looked at, so nothing is tried twice. */
+  #branch({ branches, indexes }: UnionType, json: Json): number {
+    const nullIndex = indexes.get("null");
+    if (json === null) return nullIndex ?? -1;
+    if (branches.length === (nullIndex === undefined ? 1 : 2)) return nullIndex === 0 ? 1 : 0;
+    const fitting = branches.filter((branch) => fits(branch, json, this.#inDefault || this.options.rawValues === true));
+    const [first] = fitting;
+    if (first === undefined) return -1;
+    const chosen = this.#inDefault || fitting.length === 1 ? first : equivalentBranch(fitting, json);
+    if (chosen !== undefined) return branches.indexOf(chosen);
+    const names = fitting.slice(0, 5).map(typeName).join(" and ");
+    throw valueError(
+      this.#path,
+      `${describeJson(json)} fits ${names}: name the branch, as in {"${typeName(first)}": …}`,
+    );
+  }
+
   #union(union: UnionType, json: Json): void {
     const named = this.#inDefault ? undefined : unwrap(union, json);
-    const { index, value } = named ?? { index: chooseBranch(union, json), value: json };
+    const { index, value } = named ?? { index: this.#branch(union, json), value: json };
     const branch = union.branches[index] ?? this.#refuse(union, json);
     this.#writer.varint(index);
     this.#value(branch, value);
@@ -94,6 +192,8 @@ class Encoder {
       const value = given === undefined ? field.default : given;
       if (value === undefined) throw valueError(this.#path, `the field "${field.name}" is missing, and has no default`);
       this.#inDefault = inDefault || given === undefined;
+      if (field.properties.get("logicalType") === "decimal" && isNumberAsBytes(field.type, value))
+        this.#rejectFlaw(`the field "${field.name}" holds plain bytes, because logicalType is outside its type`);
       this.#inside(field.name, field.type, value);
     }
     this.#inDefault = inDefault;
@@ -107,7 +207,7 @@ class Encoder {
       if (json.size > 0) this.#writer.varint(json.size);
       for (const [key, value] of json) {
         if (this.#inDefault) this.#countDefault(key);
-        this.#withLength(Buffer.from(key));
+        this.#string(key);
         this.#inside(key, type.element, value);
       }
     } else {
@@ -152,15 +252,20 @@ function unwrap(union: UnionType, json: Json): { readonly index: number; readonl
   return undefined;
 }
 
-/** The first branch that fits, or -1. Nothing below the value's first level is looked at, so nothing is tried twice. */
-function chooseBranch({ branches, indexes }: UnionType, json: Json): number {
-  const nullIndex = indexes.get("null");
-  if (json === null) return nullIndex ?? -1;
-  if (branches.length === (nullIndex === undefined ? 1 : 2)) return nullIndex === 0 ? 1 : 0;
-  return branches.findIndex((branch) => fits(branch, json));
+/** Chooses among several branches that fit. Undefined if they give the value different meanings. */
+function equivalentBranch(fitting: readonly AvroType[], json: Json): AvroType | undefined {
+  const ofKind = (...kinds: AvroType["kind"][]) => fitting.filter(({ kind }) => kinds.includes(kind));
+  if (json instanceof JsonNumber) {
+    if (fitting.some((branch) => isTemporal(logicalTypeOf(branch)))) return undefined;
+    return fitting.find((branch) => roundingIn(branch, json) === null) ?? ofKind("double")[0];
+  }
+  if (fitting.some((branch) => logicalTypeOf(branch) !== undefined) || ofKind("record", "enum").length > 1)
+    return undefined;
+  return fitting[0] === ofKind("string", "enum", "record")[0] ? fitting[0] : undefined;
 }
 
-function fits(type: AvroType, json: Json): boolean {
+/** @param isRaw whether any string may stand for the bytes of a logical type */
+function fits(type: AvroType, json: Json, isRaw: boolean): boolean {
   switch (type.kind) {
     case "null":
     case "union":
@@ -176,7 +281,8 @@ function fits(type: AvroType, json: Json): boolean {
       return floatBytesOf(type, json) !== undefined;
     case "bytes":
     case "fixed":
-      return bytesOf(type, json) !== undefined;
+      if (logicalBytesOf(type, json) !== undefined) return true;
+      return rawBytesOf(type, json) !== undefined && (isRaw || logicalTypeOf(type) === undefined || isBinary(json));
     case "enum":
       return typeof json === "string" && type.ordinals.has(json);
     case "array":
@@ -209,13 +315,31 @@ function floatBytesOf({ kind }: AvroType, json: Json): Uint8Array | undefined {
   return bytes;
 }
 
-function bytesOf(type: AvroType, json: Json): Uint8Array | undefined {
+function roundingIn({ kind }: AvroType, json: Json): ReturnType<typeof roundingOf> {
+  return json instanceof JsonNumber && (kind === "float" || kind === "double") ? roundingOf(json.text, kind) : null;
+}
+
+function logicalBytesOf(type: AvroType, json: Json): Uint8Array | undefined {
   const logical = logicalTypeOf(type);
-  const size = type.kind === "fixed" ? type.size : undefined;
-  if (json instanceof JsonNumber) return logical?.name === "decimal" ? parseDecimal(json, logical, size) : undefined;
-  if (typeof json !== "string") return undefined;
-  if (size !== undefined && json.length !== size) return logical?.name === "uuid" ? parseUuid(json) : undefined;
+  return logical && parseLogicalBytes(json, logical, type.kind === "fixed" ? type.size : undefined);
+}
+
+function rawBytesOf(type: AvroType, json: Json): Uint8Array | undefined {
+  if (typeof json !== "string" || (type.kind === "fixed" && json.length !== type.size)) return undefined;
   return /[\u0100-\uffff]/.test(json) ? undefined : Buffer.from(json, "latin1");
+}
+
+/** People type no control characters other than white space. 0x80 is the euro sign of Windows-1252. */
+function isBinary(json: Json): boolean {
+  return typeof json === "string" && /[^\t\n\r -~\x80\xa0-\xff]/.test(json);
+}
+
+/** Whether the characters of a quoted number could become plain bytes. */
+function isNumberAsBytes(type: AvroType, json: Json): boolean {
+  if (type.kind === "union")
+    return type.branches.some((branch) => isNumberAsBytes(branch, unwrap(type, json)?.value ?? json));
+  const isPlain = (type.kind === "bytes" || type.kind === "fixed") && logicalTypeOf(type) === undefined;
+  return isPlain && typeof json === "string" && bigDecimalOf(json) !== undefined;
 }
 
 function expectation(type: AvroType): string {
@@ -223,6 +347,8 @@ function expectation(type: AvroType): string {
   if (isTemporal(logical)) return `${type.kind} or a ${logical.name} such as "${printTemporal(0n, logical)}"`;
   if (logical?.name === "decimal")
     return `a number of at most ${logical.precision} digits, ${logical.scale} of them after the point`;
+  if (logical?.name === "big-decimal") return "a number";
+  if (logical?.name === "duration") return 'a duration such as "P1M2DT3.004S"';
   if (type.kind === "fixed" && logical?.name === "uuid") return "a UUID";
   if (type.kind === "fixed") return `a string of ${type.size} characters up to \\u00ff`;
   if (type.kind === "bytes") return "a string of characters up to \\u00ff";

@@ -1,19 +1,16 @@
 /**
- * Values of logical types as people write them. Each has another JSON form than its underlying type, a string for a
- * number and a number for bytes, so Avro's own JSON encoding stays valid beside it. A value that has no such form, as
- * a date after the year 9999, keeps the underlying one.
+ * Dates, times and UUIDs as people write them. A value that has no such form, as a date after the year 9999, keeps
+ * its number.
  */
 
 import { toHex } from "../../../platform/base/bytes.js";
-import type { JsonNumber } from "../json-text.js";
-import type { Decimal, Temporal } from "./logical-types.js";
+import { wrongUnit } from "../exact-values.js";
+import type { Temporal } from "./logical-types.js";
 
 const DAY_SECONDS = 86_400n;
 /** 0000-01-01 and 10000-01-01. */
 const FIRST_SECOND = -62_167_219_200n;
 const END_SECOND = 253_402_300_800n;
-/** Converting a longer decimal would take too long. */
-const DECIMAL_MAX_DIGITS = 1_000;
 
 const TEMPORAL_FORMS: { readonly [name in Temporal["name"]]: RegExp } = {
   date: /^(?<date>\d{4}-\d\d-\d\d)$/,
@@ -48,35 +45,15 @@ export function parseTemporal(text: string, { name, digits }: Temporal): bigint 
   return seconds * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));
 }
 
-export function printDecimal(bytes: Uint8Array, { precision, scale }: Decimal): string | undefined {
-  if (bytes.length === 0 || bytes.length > DECIMAL_MAX_DIGITS || scale > DECIMAL_MAX_DIGITS) return undefined;
-  const unscaled = BigInt.asIntN(bytes.length * 8, BigInt(`0x${toHex(bytes)}`));
-  const digits = String(unscaled < 0n ? -unscaled : unscaled);
-  if (digits.length > Math.min(precision, DECIMAL_MAX_DIGITS)) return undefined;
-  const padded = digits.padStart(scale + 1, "0");
-  const text = scale === 0 ? padded : `${padded.slice(0, -scale)}.${padded.slice(-scale)}`;
-  return unscaled < 0n ? `-${text}` : text;
-}
-
-/** Never rounds. @param size of a fixed; without it, as few bytes as can be */
-export function parseDecimal(number: JsonNumber, decimal: Decimal, size?: number): Uint8Array | undefined {
-  const unscaled = unscaledOf(number, decimal);
-  if (unscaled === undefined || (size ?? 0) > DECIMAL_MAX_DIGITS) return undefined;
-  let bytes = size ?? 1;
-  while (BigInt.asIntN(bytes * 8, unscaled) !== unscaled) bytes++;
-  const hex = BigInt.asUintN(bytes * 8, unscaled).toString(16);
-  return Buffer.from(hex.padStart(bytes * 2, "0"), "hex");
-}
-
-function unscaledOf({ text }: JsonNumber, { precision, scale }: Decimal): bigint | undefined {
-  const [, sign = "", whole = "", fraction = "", exponent = "0"] =
-    /^(-?)(\d+)(?:\.(\d+))?(?:e(.+))?$/i.exec(text) ?? [];
-  const digits = (whole + fraction).replace(/^0+/, "");
-  if (digits === "") return 0n;
-  const length = digits.length + Number(exponent) + scale - fraction.length;
-  if (length < 1 || length > Math.min(precision, DECIMAL_MAX_DIGITS) || /[1-9]/.test(digits.slice(length)))
-    return undefined;
-  return BigInt(sign + digits.slice(0, length).padEnd(length, "0"));
+/** Says why a number is unlikely to be in the unit of its type. */
+export function temporalFlaw(value: bigint, { name, digits }: Temporal): string | undefined {
+  if (name === "time")
+    return value < 0n || value > DAY_SECONDS * 10n ** BigInt(digits) ? `${value} is not a time of day` : undefined;
+  if (name !== "date") return wrongUnit(value, digits);
+  // The range has dates written as YYYYMMDD or in seconds. The highest int is a common marker for "never".
+  return value >= 10_000_000n && value < 2n ** 31n - 1n
+    ? `${value} is not a plausible count of days since 1970`
+    : undefined;
 }
 
 export function printUuid(bytes: Uint8Array): string {

@@ -8,8 +8,12 @@ const STEPS_SHOWN = 12;
 export type ValuePath = (string | number)[];
 
 export function valueError(path: ValuePath, reason: string): SchemaError {
+  return new SchemaError(atPath(path, reason));
+}
+
+export function atPath(path: ValuePath, reason: string): string {
   const steps = path
     .slice(0, STEPS_SHOWN)
     .map((step) => (typeof step === "number" ? `[${step}]` : `.${step.slice(0, 100)}`));
-  return new SchemaError(`At $${steps.join("")}${path.length > STEPS_SHOWN ? "…" : ""}: ${reason}`);
+  return `At $${steps.join("")}${path.length > STEPS_SHOWN ? "…" : ""}: ${reason}`;
 }

@@ -1,43 +1,93 @@
-/**
- * What follows the schema's id in a record: the path to the message among the declarations, and then the message.
- * The path is a count and that many indexes, all as zigzag varints. A single 0 stands for the first message.
- */
+/** What follows the schema's id in a record: the index path of the message, and then the message. */
 
-import { SCHEMA_LIMITS, SchemaError, type RecordCodec } from "../format.js";
+import { SCHEMA_LIMITS, SchemaError, type DecodeOptions, type RecordCodec } from "../format.js";
 import { parseJson, printJson } from "../json-text.js";
 import { fromJson } from "./from-json.js";
 import type { ProtobufSchema } from "./load.js";
-import { allMessages, type Container, type Message, type ProtoFile } from "./model.js";
+import { indexedEntries, messageAt, pathTo, readPath, writePath } from "./message-index.js";
+import { allMessages, type Message, type ProtoFile } from "./model.js";
 import { toJson } from "./to-json.js";
 import { readMessage, writeMessage } from "./values.js";
-import { unzigzag, WireReader, WireWriter, zigzag } from "./wire.js";
+import { WireReader } from "./wire.js";
 
-export function protobufCodec({ file, symbols }: ProtobufSchema, name?: string): RecordCodec {
+export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCodec {
+  const { symbols } = schema;
+  const file = fileOfRecords(schema);
   const [first] = file.messages;
   if (first === undefined) throw new SchemaError("The schema declares no message");
   const written = name === undefined ? first : messageNamed(file, name);
-  const path = writePath(pathTo(written, file));
+  const writtenPath = pathTo(written, file);
+  const prefix = writePath(writtenPath);
+  const isPortable = messageAt(writtenPath, file, "skipped") === written;
+  const declaresEntries = allMessages(file).some((message) => indexedEntries(message).length > 0);
   return {
-    decode(payload) {
+    message: written.fullName,
+    decode(payload, options = {}) {
       const reader = new WireReader(payload);
-      // kafkajs' client writes no path. A message begins with a byte of 8 or more, which as a path would be a count
-      // that is negative or at least 4, so it is hardly ever taken for one.
-      const named = readPath(reader, file);
-      if (named === null && (payload[0] ?? 8) < 8)
-        throw new SchemaError("The record's index path names no message of the schema");
-      const type = named ?? first;
-      return explained(`The record is not a ${type.fullName}`, () =>
-        printJson(toJson(readMessage(type, named === null ? payload : reader.rest(), symbols.extensionOf), symbols)),
-      );
+      const path = readPath(reader);
+      const counted = options.mapEntries === "skipped" ? undefined : messageAt(path, file, "counted");
+      const skipped = options.mapEntries === "counted" ? undefined : messageAt(path, file, "skipped");
+      const named = counted ?? skipped;
+      if (named === undefined) {
+        // kafkajs' client writes no path. A message begins with a byte of 8 or more, which as a path would be a count
+        // that is negative or at least 4, so it is hardly ever taken for one.
+        if ((payload[0] ?? 8) < 8) throw new SchemaError("The record's index path names no message of the schema");
+        return show(first, payload, options);
+      }
+      const body = reader.rest();
+      const isClear = skipped === undefined || skipped === named || named === written;
+      const type = isClear ? named : choose(named, skipped, body, options);
+      if (type !== first) options.onMessage?.(type.fullName);
+      return show(type, body, options);
     },
-    encode(text) {
+    encode(text, options = {}) {
       // A message in a list takes two levels of JSON.
-      const json = parseJson(text, { maxDepth: 2 * SCHEMA_LIMITS.depth });
+      const json = parseJson(text, { maxDepth: 2 * SCHEMA_LIMITS.depth, uniqueKeys: true });
+      if (!isPortable)
+        options.warn?.(
+          `the index of ${written.fullName} counts map entries, so clients that skip them read another message or fail: declare nested messages before map fields`,
+        );
       return explained(`The JSON is not a ${written.fullName}`, () =>
-        Buffer.concat([path, writeMessage(fromJson(written, json, symbols))]),
+        Buffer.concat([prefix, writeMessage(fromJson(written, json, symbols, options))]),
       );
     },
   };
+
+  function show(type: Message, body: Uint8Array, options: DecodeOptions): string {
+    return explained(`The record is not a ${type.fullName}`, () =>
+      printJson(toJson(readMessage(type, body, symbols.extensionOf), symbols, options)),
+    );
+  }
+
+  /** Decides between the two messages that an index path can name, by the record's fields or by the schema's text. */
+  function choose(counted: Message, skipped: Message, body: Uint8Array, { warn }: DecodeOptions): Message {
+    const fitsCounted = fits(counted, body);
+    if (fitsCounted !== fits(skipped, body)) return fitsCounted ? counted : skipped;
+    const doubt = `is a ${counted.fullName} if its producer counts map entries in the message index, as Confluent's Python client and Kontiki do, and a ${skipped.fullName} if it skips them, as Confluent's JavaScript client does: "kontiki consume" takes --map-entries counted or skipped`;
+    if (!declaresEntries) throw new SchemaError(`The record ${doubt}`);
+    warn?.(`map entries were counted, because the schema declares them. The record ${doubt}`);
+    return counted;
+  }
+
+  function fits(type: Message, body: Uint8Array): boolean {
+    let isComplete = true;
+    try {
+      show(type, body, { onIncomplete: () => (isComplete = false) });
+      return isComplete;
+    } catch (error) {
+      if (error instanceof SchemaError) return false;
+      throw error;
+    }
+  }
+}
+
+/** A schema without messages stands for the file that it imports publicly, and index paths refer to that file. */
+function fileOfRecords(schema: ProtobufSchema): ProtoFile {
+  const { file, publicImports } = schema;
+  const [only, second] = publicImports;
+  if (file.messages.length > 0 || only === undefined) return file;
+  if (second === undefined) return fileOfRecords(only);
+  throw new SchemaError("The schema declares no message, and a record cannot say which of its public imports it uses");
 }
 
 /** @param name with or without the package */
@@ -51,37 +101,6 @@ function messageNamed(file: ProtoFile, name: string): Message {
   throw new SchemaError(
     `The schema has no message ${name}. It has ${names.join(", ")}${messages.length > 20 ? ", …" : ""}`,
   );
-}
-
-/** Empty if the message is not in the container. */
-function pathTo(wanted: Message, container: Container): number[] {
-  for (const [index, message] of container.messages.entries()) {
-    const rest = pathTo(wanted, message);
-    if (message === wanted || rest.length > 0) return [index, ...rest];
-  }
-  return [];
-}
-
-function writePath(indexes: readonly number[]): Uint8Array {
-  const writer = new WireWriter();
-  for (const number of indexes.join() === "0" ? [0] : [indexes.length, ...indexes])
-    writer.varint(zigzag(BigInt(number)));
-  return writer.finish();
-}
-
-/** Null if the bytes are no path to a message of the file. */
-function readPath(reader: WireReader, file: ProtoFile): Message | null {
-  try {
-    const next = () => Number(unzigzag(reader.varint()));
-    const count = next();
-    if (count < 0) return null;
-    let message = file.messages[count === 0 ? 0 : next()];
-    for (let level = 1; level < count && message !== undefined; level++) message = message.messages[next()];
-    return message ?? null;
-  } catch (error) {
-    if (error instanceof SchemaError) return null;
-    throw error;
-  }
 }
 
 function explained<T>(what: string, work: () => T): T {

@@ -1,29 +1,36 @@
 /** A message from proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
-import { SchemaError } from "../format.js";
+import { hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf } from "../exact-values.js";
+import { type EncodeOptions, SchemaError } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, JsonNumber, type Json, type JsonObject } from "../json-text.js";
 import { messageOfUrl } from "./load.js";
 import { mapOf, type Field, type FieldType, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
 import { MessageValue, narrow, writeMessage, type Scalar, type Value } from "./values.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
+import { decimalFields, flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
 import { checkDepth } from "./wire.js";
 
 const DECIMAL = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/;
 
 /** @throws SchemaError that names the place, such as `items[2].price` */
-export function fromJson(root: Message, rootJson: Json, symbols: Symbols): MessageValue {
+export function fromJson(root: Message, rootJson: Json, symbols: Symbols, options: EncodeOptions = {}): MessageValue {
   return read(root, rootJson, "", 1);
 
-  function read(type: Message, json: Json, path: string, depth: number): MessageValue {
+  function read(type: Message, json: Json, path: string, depth: number, holder: Field | null = null): MessageValue {
     checkDepth(depth);
-    const plain = specialFormOf(type)?.read(json) ?? json;
+    const plain = isConfluentDecimal(type)
+      ? readDecimal(json, path, holder)
+      : (specialFormOf(type)?.read(json) ?? json);
     if (!isJsonObject(plain)) throw invalid(path, `${describeJson(json)} is not a ${type.fullName}`);
     const message = new MessageValue(type);
+    const given = new Set<Field>();
     for (const [key, value] of isAny(type) && plain.has("@type") ? packAny(plain, path, depth) : plain) {
       const place = path === "" ? key : `${path}.${key}`;
       const field = type.fieldsByKey.get(key) ?? extensionNamed(type, key);
       if (field === undefined) throw invalid(place, `${type.fullName} has no such field`);
+      if (given.has(field)) throw invalid(place, `${field.name} is set already`);
+      given.add(field);
       if (value === null && !takesNull(field)) continue;
       const other = message.occupant(field);
       if (other !== undefined) throw invalid(place, `${other.name} is set already`);
@@ -31,17 +38,35 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols): Messa
     }
     const missing = type.fields.find((field) => field.label === "required" && message.occupant(field) === undefined);
     if (missing !== undefined) throw invalid(path, `the required field ${missing.name} is missing`);
+    rejectFlaw(path, flawOf(message));
     return message;
+  }
+
+  function readDecimal(json: Json, path: string, holder: Field | null): JsonObject {
+    const plain = isJsonObject(json) ? json : decimalFields(json, holder);
+    if (plain === undefined) throw invalid(path, `${describeJson(json)} is not a number that fits the decimal's scale`);
+    const reason = plain === json ? misleadingDecimal(plain)?.reason : undefined;
+    rejectFlaw(path, reason && `${reason}: write a number such as 12.30 in place of the object`);
+    return plain;
+  }
+
+  function rejectFlaw(path: string, flaw: string | undefined): void {
+    if (flaw !== undefined && !options.rawValues) throw invalid(path, `${flaw}; ${RAW_ADVICE}`);
   }
 
   function readField(field: Field, json: Json, path: string, depth: number): Value[] {
     const [map, entry] = [mapOf(field), field.message];
     if (map !== null && entry !== null) {
       if (!isJsonObject(json)) throw invalid(path, `${describeJson(json)} is not an object`);
+      const keys = new Set<Value>();
       return [...json].map(([key, value]) => {
         const keyJson = map.key.type === "bool" && /^(true|false)$/.test(key) ? key === "true" : key;
+        const keyValue = readValue(map.key, keyJson, `${path}.${key}`, depth + 1);
+        // "1" and "01" are different keys only in JSON.
+        if (keys.has(keyValue)) throw invalid(path, `duplicate key ${describeJson(key)}`);
+        keys.add(keyValue);
         return new MessageValue(entry)
-          .add(map.key, readValue(map.key, keyJson, `${path}.${key}`, depth + 1))
+          .add(map.key, keyValue)
           .add(map.value, readValue(map.value, value, `${path}.${key}`, depth + 1));
       });
     }
@@ -51,13 +76,19 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols): Messa
   }
 
   function readValue(field: Field, json: Json, path: string, depth: number): Value {
-    if (field.message !== null) return read(field.message, json, path, depth + 1);
+    if (field.message !== null) return read(field.message, json, path, depth + 1, field);
     if (field.type === null) throw invalid(path, `the type ${field.typeName} is not declared`);
     const named =
       typeof json === "string" ? field.enum?.numbers.get(json) : json === null && takesNull(field) ? 0 : undefined;
     const value = named === undefined ? scalarOf(field.type, json) : BigInt(named);
     if (value === null)
       throw invalid(path, `${describeJson(json)} is not a valid ${field.enum?.fullName ?? field.type}`);
+    if (typeof json === "string" && hasLoneSurrogate(json)) throw invalid(path, LONE_SURROGATE);
+    if ((field.type === "float" || field.type === "double") && Number.isFinite(value)) {
+      const rounding = roundingOf(numberText(json), field.type);
+      if (rounding?.isError) throw invalid(path, rounding.reason);
+      if (rounding !== null) options.warn?.(`${field.fullName}: ${rounding.reason}`);
+    }
     return value;
   }
 
@@ -67,6 +98,8 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols): Messa
     const type = typeof url === "string" ? messageOfUrl(url, symbols) : null;
     if (type === null) throw invalid(path, `the schema does not declare the type ${describeJson(url)}`);
     const isSpecial = isAny(type) || specialFormOf(type) !== undefined;
+    if (isSpecial && (any.size !== 2 || !any.has("value")))
+      throw invalid(path, `an Any with a ${type.fullName} has exactly the keys "@type" and "value"`);
     const inner = isSpecial ? (any.get("value") ?? null) : new Map([...any].filter(([key]) => key !== "@type"));
     const value = writeMessage(read(type, inner, path, depth + 1), depth + 1).toString("base64");
     return new Map(Object.entries({ type_url: url, value }));
@@ -87,7 +120,7 @@ function scalarOf(type: FieldType, json: Json): Scalar | null {
   if (type === "bool") return typeof json === "boolean" ? BigInt(json) : null;
   if (type === "string") return typeof json === "string" ? Buffer.from(json) : null;
   if (type === "bytes") return typeof json === "string" && isBase64(json) ? Buffer.from(json, "base64") : null;
-  const text = json instanceof JsonNumber ? json.text : typeof json === "string" ? json : "";
+  const text = numberText(json);
   if (type === "float" || type === "double") {
     if (/^(NaN|-?Infinity)$/.test(text)) return Number(text);
     const value = type === "float" ? Math.fround(Number(text)) : Number(text);
@@ -95,6 +128,10 @@ function scalarOf(type: FieldType, json: Json): Scalar | null {
   }
   const value = exactInteger(text);
   return value !== null && narrow(type, value) === value ? value : null;
+}
+
+function numberText(json: Json): string {
+  return json instanceof JsonNumber ? json.text : typeof json === "string" ? json : "";
 }
 
 /** Also `1.0` and `1e3`, and never by way of a double. */
@@ -108,10 +145,13 @@ function exactInteger(text: string): bigint | null {
   return shift >= 0 ? digits * scale : digits % scale === 0n ? digits / scale : null;
 }
 
-/** Standard or for URLs, with or without padding. */
+/** Standard or for URLs, with or without padding. Text whose last bits would be dropped was not meant as base64. */
 function isBase64(text: string): boolean {
   const digits = /^([\w+/-]*)={0,2}$/.exec(text)?.[1];
-  return digits !== undefined && digits.length % 4 !== 1;
+  return (
+    digits !== undefined &&
+    Buffer.from(digits, "base64").toString("base64url") === digits.replaceAll("+", "-").replaceAll("/", "_")
+  );
 }
 
 function invalid(path: string, reason: string): SchemaError {

@@ -15,9 +15,7 @@ export interface ProtobufSchema {
   /** The file's imports that are references or built in. Another one is harmless while no type is needed from it. */
   readonly knownImports: readonly Import[];
   readonly symbols: Symbols;
-}
-
-interface Loaded extends ProtobufSchema {
+  readonly publicImports: readonly ProtobufSchema[];
   /** Itself and what it imports publicly. */
   readonly exported: ReadonlySet<ProtoFile>;
 }
@@ -28,32 +26,34 @@ export function loadSchema(source: SchemaSource, how: "strict" | "lenient"): Pro
     throw new SchemaError(`A schema refers to at most ${SCHEMA_LIMITS.imports} others`);
   const texts = new Map(source.imports.map(({ name, text }) => [name, text]));
   const symbols = new Symbols();
-  const loaded = new Map<string, Loaded | "loading">();
+  const loaded = new Map<string, ProtobufSchema | "loading">();
 
   // Each comes after those that it needs, so a long chain of imports is no deep recursion.
   for (const { name } of source.imports) loadImport(name);
   return load(source.text, how);
 
-  function load(text: string, rigour: "strict" | "lenient"): Loaded {
+  function load(text: string, rigour: "strict" | "lenient"): ProtobufSchema {
     const file = read(text);
     const visible = new Set([file]);
     const exported = new Set([file]);
     const knownImports: Import[] = [];
+    const publicImports: ProtobufSchema[] = [];
     const missing: string[] = [];
     for (const wanted of new Map(file.imports.map((found) => [found.path, found])).values()) {
       const imported = loadImport(wanted.path);
       if (imported === null) missing.push(wanted.path);
       else knownImports.push(wanted);
+      if (imported !== null && wanted.kind === "public") publicImports.push(imported);
       for (const other of imported?.exported ?? []) {
         visible.add(other);
         if (wanted.kind === "public") exported.add(other);
       }
     }
     linkFile(file, { symbols, isVisible: (other) => visible.has(other), missing, how: rigour, optionsType });
-    return { file, knownImports, symbols, exported };
+    return { file, knownImports, symbols, publicImports, exported };
   }
 
-  function loadImport(path: string): Loaded | null {
+  function loadImport(path: string): ProtobufSchema | null {
     const known = loaded.get(path);
     if (known === "loading") throw new SchemaError(`Invalid Protobuf: ${path} imports itself`);
     if (known !== undefined) return known;

@@ -94,6 +94,8 @@ export interface Message extends Declaration, Container, Reserving {
   readonly extensionRanges: readonly (Range & { readonly options: Options })[];
   /** It has the option `map_entry`, and the shape of one. */
   readonly isMapEntry: boolean;
+  /** The text declares this map entry as a message, as Confluent's Java serializer does. */
+  readonly isDeclaredEntry?: boolean;
   fullName: string;
   /** The full name without the package. */
   localName: string;

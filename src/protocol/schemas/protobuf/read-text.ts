@@ -145,7 +145,7 @@ class TextReader {
     this.#depth--;
     // Confluent's serializer for Java writes the entries of maps as messages.
     const isMapEntry = flag(options, "map_entry") === true && hasMapEntryShape(message.fields);
-    return { ...message, options: optionsOf(options), isMapEntry };
+    return { ...message, options: optionsOf(options), isMapEntry, isDeclaredEntry: isMapEntry };
   }
 
   /** @param siblings takes the message that a map or a group declares */

@@ -1,29 +1,42 @@
 /** A message in proto3's JSON mapping. @see https://protobuf.dev/programming-guides/json/ */
 
-import { SchemaError } from "../format.js";
+import { hasReplacedBytes, NOT_UTF8 } from "../exact-values.js";
+import { type DecodeOptions, SchemaError } from "../format.js";
 import { isJsonObject, JsonNumber, type Json } from "../json-text.js";
 import { messageOfUrl } from "./load.js";
 import { mapOf, type Field, type Message } from "./model.js";
 import type { Symbols } from "./symbols.js";
 import { floatText, MessageValue, readMessage, type Scalar, type Value } from "./values.js";
 import { isAny, specialFormOf } from "./well-known-json.js";
+import { flawOf, isConfluentDecimal, misleadingDecimal } from "./well-known-values.js";
 import { bufferOf, utf8 } from "./wire.js";
 
 /** Two bytes of a record can stand for a long name, so the names in one record's JSON have a limit. */
 export const MAX_NAME_CHARACTERS = 64 * 1024 * 1024;
 
-export function toJson(root: MessageValue, symbols: Symbols): Json {
+export function toJson(root: MessageValue, symbols: Symbols, { warn, onIncomplete }: DecodeOptions = {}): Json {
   let nameCharacters = 0;
   return show(root, 1);
 
   function show(message: MessageValue, depth: number): Json {
+    check(message);
     const any = isAny(message.type) ? showAny(message, depth) : undefined;
     if (any !== undefined) return any;
     const plain = new Map<string, Json>();
     for (const { field, values } of message.entries())
       plain.set(counted(keyOf(field, message.type)), showField(field, values, depth));
+    const misleading = isConfluentDecimal(message.type) ? misleadingDecimal(plain) : undefined;
+    if (misleading !== undefined) plain.set("value", misleading.value);
+    if (message.type.fullName === "google.protobuf.Value" && typeof plain.get("numberValue") === "string")
+      onIncomplete?.("google.protobuf.Value: a number that is not finite is shown as a string");
     const special = specialFormOf(message.type)?.show(plain);
     return special === undefined ? plain : special;
+  }
+
+  function check(message: MessageValue): void {
+    if (message.dropped !== undefined) onIncomplete?.(`${message.type.fullName}: ${message.dropped}`);
+    const flaw = flawOf(message);
+    if (flaw !== undefined) warn?.(`${message.type.fullName}: ${flaw}`);
   }
 
   function showField(field: Field, values: readonly Value[], depth: number): Json {
@@ -34,6 +47,7 @@ export function toJson(root: MessageValue, symbols: Symbols): Json {
     }
     const object = new Map<string, Json>();
     for (const entry of values.filter((value) => value instanceof MessageValue)) {
+      check(entry);
       const key = showValue(map.key, entry.get(map.key), depth);
       object.set(
         key instanceof JsonNumber ? key.text : String(key),
@@ -46,6 +60,11 @@ export function toJson(root: MessageValue, symbols: Symbols): Json {
   function showValue(field: Field, value: Value, depth: number): Json {
     if (value instanceof MessageValue) return show(value, depth + 1);
     if (field.enum?.fullName === "google.protobuf.NullValue") return null;
+    if (field.type === "string" && typeof value === "object") {
+      const text = utf8(value);
+      if (hasReplacedBytes(text, value)) onIncomplete?.(`${field.fullName}: ${NOT_UTF8}`);
+      return text;
+    }
     const name = field.enum?.names.get(Number(value));
     return name === undefined ? showScalar(field, value) : counted(name);
   }
@@ -78,7 +97,7 @@ function keyOf(field: Field, owner: Message): string {
 }
 
 function showScalar({ type }: Field, value: Scalar): Json {
-  if (typeof value === "object") return type === "string" ? utf8(value) : bufferOf(value).toString("base64");
+  if (typeof value === "object") return bufferOf(value).toString("base64");
   if (typeof value === "number") return Number.isFinite(value) ? new JsonNumber(floatText(type, value)) : `${value}`;
   if (type === "bool") return value !== 0n;
   return type?.endsWith("64") === true ? `${value}` : new JsonNumber(`${value}`);

@@ -15,6 +15,8 @@ export interface Entry {
 export class MessageValue {
   /** The fields of a oneof share one key, so that the last one replaces the others. */
   readonly #entries = new Map<Field | Oneof, Entry>();
+  /** Describes the first data that was dropped while this message was read. */
+  dropped: string | undefined;
 
   constructor(readonly type: Message) {}
 
@@ -58,7 +60,9 @@ export function readMessage(type: Message, bytes: Uint8Array, extensionOf: Exten
     checkDepth(level);
     for (let tag = reader.tag(group); tag !== null; tag = reader.tag(group)) {
       const field = message.type.fieldsByNumber.get(tag.number) ?? extensionOf(message.type, tag.number);
-      if (field === undefined || !readField(message, field, tag, reader, level)) reader.skip(tag, level);
+      if (field !== undefined && readField(message, field, tag, reader, level)) continue;
+      reader.skip(tag, level);
+      message.dropped ??= `field ${tag.number} is left out, because ${field === undefined ? "the schema does not declare it" : "it has another type than in the schema"}`;
     }
     return message;
   }
@@ -68,13 +72,13 @@ export function readMessage(type: Message, bytes: Uint8Array, extensionOf: Exten
     if (field.type === null) return false;
     if (tag.wireType === WIRE.delimited && isPackable(field)) {
       const packed = new WireReader(reader.delimited());
-      while (!packed.isAtEnd) message.add(field, readScalar(field.type, packed));
+      while (!packed.isAtEnd) message.add(field, readScalar(field.type, packed, message));
       return true;
     }
     if (tag.wireType !== wireTypeOf(field.type)) return false;
     // A message that occurs twice is merged.
     const known = field.label === "repeated" ? zeroOf(field) : message.get(field);
-    if (!(known instanceof MessageValue)) message.add(field, readScalar(field.type, reader));
+    if (!(known instanceof MessageValue)) message.add(field, readScalar(field.type, reader, message));
     else if (field.type === "group") message.add(field, readInto(known, reader, field.number, level + 1));
     else message.add(field, readInto(known, new WireReader(reader.delimited()), 0, level + 1));
     return true;
@@ -155,14 +159,20 @@ function wireTypeOf(type: FieldType): number {
   return type === "group" ? WIRE.groupStart : WIRE.varint;
 }
 
-function readScalar(type: FieldType, reader: WireReader): Scalar {
+function readScalar(type: FieldType, reader: WireReader, owner: MessageValue): Scalar {
   if (type === "double") return reader.take(8).readDoubleLE();
   if (type === "float") return reader.take(4).readFloatLE();
-  if (type === "sint32") return unzigzag(BigInt.asUintN(32, reader.varint()));
-  if (type === "sint64") return unzigzag(reader.varint());
   const wireType = wireTypeOf(type);
   if (wireType === WIRE.delimited) return reader.delimited();
-  if (wireType === WIRE.varint) return narrow(type, reader.varint());
+  if (wireType === WIRE.varint) {
+    const raw = reader.varint();
+    const value = type.startsWith("sint")
+      ? unzigzag(BigInt.asUintN(type === "sint32" ? 32 : 64, raw))
+      : narrow(type, raw);
+    if (raw > 0xffff_ffffn && type !== "sint64" && BigInt.asUintN(64, value) !== raw)
+      owner.dropped ??= `a 64-bit integer is truncated to its field's type, ${type}`;
+    return value;
+  }
   return narrow(
     type,
     wireType === WIRE.fixed64 ? reader.take(8).readBigInt64LE() : BigInt(reader.take(4).readInt32LE()),

@@ -18,7 +18,11 @@ export interface SpecialForm {
   read(json: Json): JsonObject | undefined;
 }
 
-const SECONDS = { firstTimestamp: -62_135_596_800, lastTimestamp: 253_402_300_799, longestDuration: 315_576_000_000 };
+export const SECONDS = {
+  firstTimestamp: -62_135_596_800,
+  lastTimestamp: 253_402_300_799,
+  longestDuration: 315_576_000_000,
+};
 const TIMESTAMP = /^(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
 const ZERO = new JsonNumber("0");
 
@@ -103,7 +107,7 @@ export function isAny(type: Message): boolean {
   return type.fullName === "google.protobuf.Any" && shapeOf(type) === "1 type_url,2 value";
 }
 
-function shapeOf({ fields }: Message): string {
+export function shapeOf({ fields }: Message): string {
   return fields.map(({ number, name }) => `${number} ${name}`).join();
 }
 

@@ -34,7 +34,6 @@ test.each([
   [["null", map("int")], '{"map":1,"a":1}', "0204066d61700202610200"],
   [PRICE, "-0.05", "0002fb"],
   [PRICE, "1.28", "00040080"],
-  [PRICE, '"\\u007fÿ"', "00047fff"],
   [fixed("F", 2, { ...MONEY, type: "fixed" }), "-0.01", "ffff"],
   [
     fixed("F", 16, { logicalType: "uuid" }),
@@ -43,7 +42,7 @@ test.each([
   ],
   [logical("int", "date"), '"1969-12-31"', "01"],
   [logical("int", "time-millis"), '"00:00:00.001"', "02"],
-  [logical("long", "time-micros"), "-1", "01"],
+  [logical("bytes", "big-decimal"), "12.30", "0404ce04"],
   [TIMESTAMP, '"1969-12-31T23:59:59.999Z"', "01"],
   [TIMESTAMP, "9223372036854775807", "feffffffffffffffff01"],
   [logical("long", "timestamp-nanos"), '"2262-04-11T23:47:16.854775807Z"', "feffffffffffffffff01"],
@@ -62,10 +61,34 @@ test.each([
   [TIMESTAMP, "1", '"1970-01-01T00:00:00.001Z"'],
   [TIMESTAMP, '"1970-01-01T02:00:00+02:00"', '"1970-01-01T00:00:00.000Z"'],
   [PRICE, '"\\u0001"', "0.01"],
+  [["float", "long"], "16777217", '{"long":16777217}'],
+  [["float", "double"], "0.123456789012", '{"double":0.123456789012}'],
+  [[MONEY, "string"], '"N/A"', '{"string":"N/A"}'],
+  [["null", MONEY], '{"bytes":"9.99"}', "9.99"],
   [PRICE, "1.500e1", "15.00"],
   [record("R", [field("a", ["null", "int"], { default: null })]), "{}", '{"a":null}'],
   [record("R", [field("a", [map("int"), "int"], { default: { int: 1 } })]), "{}", '{"a":{"map":{"int":1}}}'],
 ])("%j also takes %s", (schema, json, same) => expect(decode(schema, encode(schema, json))).toBe(same));
+
+test.each([
+  [PRICE, '"\\u007fÿ"', "00047fff", "327.67"],
+  [logical("long", "time-micros"), "-1", "01", "-1"],
+])("%j takes the invalid %s only as a raw value, and shows it with a warning", (schema, json, hex, shown) => {
+  const [codec, warnings] = [codecOf(schema), new Array<string>()];
+  expect(() => codec.encode(json)).toThrow("--raw-values");
+  const bytes = Buffer.from(codec.encode(json, { rawValues: true }));
+  expect(bytes.toString("hex")).toBe(hex);
+  expect(codec.decode(bytes, { warn: (text) => warnings.push(text) })).toBe(shown);
+  expect(warnings).toHaveLength(1);
+});
+
+test("a quoted number is ambiguous once the input has had a byte string", () => {
+  const [codec, warnings] = [codecOf(PRICE), new Array<string>()];
+  codec.encode('"\\u0001"', { warn: (text) => warnings.push(text) });
+  expect(warnings.join()).toContain("read as the decimal 0.01");
+  expect(() => codec.encode('"5"')).toThrow("ambiguous");
+  expect(codec.decode(codec.encode('"5"', { rawValues: true }))).toBe("0.53");
+});
 
 test("blocks may come with their size", () => expect(decode(array("int"), "03040204020600")).toBe("[1,2,3]"));
 
@@ -81,6 +104,13 @@ test.each([
   [A, "{}", 'the field "a" is missing'],
   [A, '{"a":1,"b":2}', 'n.A has no field "b"'],
   [PRICE, "0.001", "at most 4 digits, 2 of them after the point"],
+  [[MONEY, "string"], '"9.99"', "fits bytes and string: name the branch"],
+  [[logical("int", "date"), "long"], "5", "fits int and long"],
+  [[A, { ...A, name: "n.C" }], '{"a":1}', "fits n.A and n.C"],
+  ["string", '"\\ud83d"', "unpaired surrogate"],
+  [{ ...MONEY, precision: "4" }, '"9.99"', "no valid precision"],
+  [record("R", [field("a", "bytes", MONEY)]), '{"a":"9.99"}', "logicalType is outside its type"],
+  [record("R", [field("a", MONEY, { default: "0" })]), "{}", "a byte string that means 0.48"],
   [PRICE, "100", "at most 4 digits"],
   [PRICE, "1e999999999", "at most 4 digits"],
   [TIMESTAMP, '"2023-02-30T00:00:00Z"', 'such as "1970-01-01T00:00:00.000Z"'],

@@ -36,7 +36,6 @@ describe("JSON and bytes", () => {
     ["oneof o { int32 a = 1; M b = 2; }", '{"b":{}}', "12 00"],
     ["map<bool, string> a = 1;", '{"a":{"false":""}}', "0a 04 0800 1200"],
     ["Timestamp a = 1;", '{"a":"1970-01-01T00:00:01.500Z"}', "0a 08 0801 1080cab5ee01"],
-    ["Timestamp a = 1;", '{"a":{"seconds":"281474976710656"}}', "0a 08 0880808080808040"],
     ["Duration a = 1;", '{"a":"-0.000000001s"}', "0a 0b 10ffffffffffffffffff01"],
     ["FieldMask a = 1;", '{"a":"aB,c"}', "0a 08 0a03615f62 0a0163"],
     ["Int64Value a = 1;", '{"a":"0"}', "0a 00"],
@@ -52,6 +51,23 @@ describe("JSON and bytes", () => {
     const codec = codecOf(fields);
     expect(hexOf(codec.encode(json))).toBe(hexOf(bytes(`00 ${hex}`)));
     expect(codec.decode(bytes(`00 ${hex}`))).toBe(json);
+  });
+
+  test("an invalid timestamp is written only as a raw value, and shown with a warning", () => {
+    const [codec, json] = [codecOf("Timestamp a = 1;"), '{"a":{"seconds":"281474976710656"}}'];
+    const [payload, warnings] = [bytes("00 0a08 0880808080808040"), new Array<string>()];
+    expect(() => codec.encode(json)).toThrow("--raw-values");
+    expect(codec.encode(json, { rawValues: true })).toEqual(payload);
+    expect(codec.decode(payload, { warn: (text) => warnings.push(text) })).toBe(json);
+    expect(warnings).toHaveLength(1);
+  });
+
+  test("the base64 of Confluent's decimal never passes for its digits, and is not rounded", () => {
+    const codec = PROTOBUF.codec(parse('import public "confluent/type/decimal.proto";'));
+    const json = '{"value":"1230","scale":2}';
+    expect(() => codec.encode(json)).toThrow("stands for the decimal -26588.28");
+    expect(codec.decode(codec.encode(json, { rawValues: true }))).toBe('{"value":"/9dt9A==","scale":2}');
+    expect(() => codec.encode('{"value":"BM4=","precision":3}')).toThrow("readers round");
   });
 
   test("proto2 has groups, extensions and zeros that are set", () => {
@@ -96,6 +112,17 @@ describe("decoding", () => {
     ["00 0f", "unknown wire type 7"],
     ["02 0a", "index path names no message"],
   ])("refuses %s", (hex, message) => expect(() => codecOf("M m = 1;").decode(bytes(hex))).toThrow(message));
+
+  test.each([
+    ["M a = 1;", "0a02 1005", "field 2 is left out"],
+    ["int32 a = 1;", "0d 00000000", "another type"],
+    ["int32 a = 1;", "08 8180808010", "truncated"],
+    ["string a = 1;", "0a01 ff", "not valid UTF-8"],
+  ])("reports what the JSON of %s %s lacks", (fields, hex, reason) => {
+    const reasons: string[] = [];
+    codecOf(fields).decode(bytes(`00 ${hex}`), { onIncomplete: (text) => reasons.push(text) });
+    expect(reasons.join()).toContain(reason);
+  });
 
   test("a record with a byte changed is refused, or gives JSON that can be written again", () => {
     const codec = PROTOBUF.codec(parse(corpus("shop")));
@@ -142,6 +169,11 @@ describe("encoding", () => {
     ["oneof o { E a = 1; E b = 2; }", '{"a":0,"b":0}', "b: a is set already"],
     ["Timestamp a = 1;", '{"a":"2026-02-30T00:00:00Z"}', "is not a google.protobuf.Timestamp"],
     ["Any a = 1;", '{"a":{"@type":"/X"}}', 'does not declare the type "/X"'],
+    ["Any a = 1;", '{"a":{"@type":"/google.protobuf.Duration","value":"1s","nanos":1}}', "exactly the keys"],
+    ["map<int32, E> a = 1;", '{"a":{"1":0,"01":1}}', 'duplicate key "01"'],
+    ["int32 a_b = 1;", '{"a_b":1,"aB":null}', "a_b is set already"],
+    ["string a = 1;", '{"a":"\\ud83d"}', "unpaired surrogate"],
+    ["bytes a = 1;", '{"a":"secret"}', "is not a valid bytes"],
     ["", "[]", "an array is not a google.protobuf.M"],
   ])("%s refuses %s", (fields, json, message) => expect(() => codecOf(fields).encode(json)).toThrow(message));
 
@@ -161,6 +193,31 @@ describe("the index path", () => {
     expect(hexOf(PROTOBUF.codec(schema, "B.C").encode("{}"))).toBe("040202");
     expect(PROTOBUF.codec(schema).decode(bytes("040202 0801"))).toBe('{"c":1}');
     expect(PROTOBUF.codec(schema).decode(bytes("0200 0801"))).toBe('{"a":1}');
+  });
+
+  test("is not guessed where clients count differently", () => {
+    const nested = "message Paid { int32 paid = 1; } message Refunded { int32 refunded = 1; bool all = 2; }";
+    const codec = PROTOBUF.codec(parse(proto3(`message Event { map<bool, bool> tags = 1; ${nested} }`)));
+    expect(() => codec.decode(bytes("040002 0807"))).toThrow(/Event.Paid if .* Event.Refunded if .*--map-entries/);
+    expect(codec.decode(bytes("040002 0807"), { mapEntries: "counted" })).toBe('{"paid":7}');
+    expect(codec.decode(bytes("040002 0807"), { mapEntries: "skipped" })).toBe('{"refunded":7}');
+    expect(codec.decode(bytes("040002 0807 1001"))).toBe('{"refunded":7,"all":true}');
+    expect(codec.decode(bytes("040000 0807"))).toBe('{"paid":7}');
+    expect(codec.decode(bytes("040004 0807"))).toBe('{"refunded":7}');
+  });
+
+  test("refers to the public import of a schema that has no message", () => {
+    const imports = {
+      a: proto3("message A {} message B { int32 b = 1; }"),
+      b: 'import public "a";',
+      c: "message C {}",
+    };
+    const codec = PROTOBUF.codec(parse('import public "b";', imports), "B");
+    expect(hexOf(codec.encode('{"b":1}'))).toBe("02020801");
+    expect(codec.decode(bytes("02020801"))).toBe('{"b":1}');
+    expect(() => PROTOBUF.codec(parse('import public "a"; import public "c";', imports))).toThrow(
+      "which of its public",
+    );
   });
 
   test("may be missing, as in the records of kafkajs' client", () => {
