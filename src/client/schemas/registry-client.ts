@@ -90,6 +90,12 @@ export class RegistryClient {
     return unlessMissing(this.#get(`/config/${encodeURIComponent(subject)}`, shapes.level));
   }
 
+  /** All settings in force. @param subject null for the whole registry */
+  config(subject: string | null): Promise<{ readonly [name: string]: unknown }> {
+    const target = subject === null ? "/config" : `/config/${encodeURIComponent(subject)}?defaultToGlobal=true`;
+    return this.#get(target, (json) => (typeof json === "object" ? { ...json } : {}));
+  }
+
   /** The mode in force. @param subject null: of the whole registry */
   mode(subject: string | null): Promise<string> {
     const target = subject === null ? "/mode" : `/mode/${encodeURIComponent(subject)}?defaultToGlobal=true`;
