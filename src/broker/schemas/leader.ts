@@ -92,6 +92,7 @@ class Leader implements RegistryLeader {
       const [path = ""] = target.split("?", 1);
       const request: ApiRequest = {
         state: this.#state,
+        idFloor: this.log.idFloor ?? 0,
         parser: this.#parser,
         may,
         slices: this.world.slices,

@@ -28,6 +28,8 @@ export interface RegistryLog {
   readonly replayed: number;
   /** From this size of the state on, no version is added. */
   readonly bytesMax: number;
+  /** Deleted records may have assigned ids up to this one. Left out: 0. */
+  readonly idFloor?: number;
   /**
    * Appends the records as one batch, unless others have come since the decision at `replayed`: that is "outdated".
    * It stays pending for as long as the batch may still be committed in this epoch, and is "committed" once the state

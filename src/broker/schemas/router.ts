@@ -8,6 +8,7 @@
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Epoch, NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
+import { schemaIdFloor } from "../../controller/metadata/schema-ids.js";
 import { registryError, type RegistryCall, type RegistryResponse } from "../../protocol/schemas/call.js";
 import { within } from "../../platform/world/within.js";
 import type { World } from "../../platform/world/world.js";
@@ -182,7 +183,9 @@ export class RegistryRouter implements SchemaRegistry {
     this.#isListening = true;
     const epoch = this.#topic?.partition(0)?.leaderEpoch;
     const log = epoch === undefined || this.#closed ? null : replicas.leaderLog(SCHEMAS_TOPIC, 0, epoch as Epoch);
-    if (log !== null) this.#shard = new RegistryShard(this.world, log, settings, () => peers.registryGroups());
+    const idFloorAt = (logStart: number) => schemaIdFloor(this.parts.coordination.image, logStart);
+    if (log !== null)
+      this.#shard = new RegistryShard(this.world, log, settings, () => peers.registryGroups(), idFloorAt);
     return this.#shard;
   }
 

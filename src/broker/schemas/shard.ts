@@ -57,6 +57,7 @@ export class RegistryShard implements RegistryLog {
     readonly log: LeaderLog,
     readonly settings: { number(name: string): number },
     registryGroups: () => Promise<RegistryGroups>,
+    private readonly idFloorAt: (logStart: number) => number,
   ) {
     this.#inherited = log.end;
     this.#next = log.start;
@@ -70,6 +71,10 @@ export class RegistryShard implements RegistryLog {
 
   get leading(): boolean {
     return !this.#closed && this.log.leading;
+  }
+
+  get idFloor(): number {
+    return this.idFloorAt(this.log.start);
   }
 
   get bytesMax(): number {

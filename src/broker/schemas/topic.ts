@@ -31,7 +31,7 @@ export function partitionsFault(count: number): string | null {
   if (count === 1) return null;
   return (
     `The topic ${SCHEMAS_TOPIC} has ${count} partitions, and a registry needs exactly one. ` +
-    `If nothing in it is needed, delete it with "kontiki topics delete ${SCHEMAS_TOPIC}": the next registration creates it.`
+    `If nothing in it is needed, delete it with "kontiki topics delete ${SCHEMAS_TOPIC} --delete-schemas": the next registration creates it.`
   );
 }
 

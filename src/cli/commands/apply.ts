@@ -21,6 +21,7 @@ export function applyCommands(program: Command): void {
     .option("--reset-settings", "Remove the settings that the files leave out, of the topics and groups that they name")
     .option("--yes", "Do not ask for confirmation")
     .option("--delete-records", "Allow a retention or a cleanup policy that deletes records at once")
+    .option("--delete-schemas", "Allow a setting by which retention can delete the schemas in the topic _schemas")
     .option("--set-passwords", "Set all passwords, without comparing them")
     .addOption(throttleOption())
     .option("--no-wait", "Do not wait until new replicas are copied")

@@ -36,6 +36,7 @@ export function restoreCommand(program: Command): void {
       "For a cluster that only follows the backups: stop before open transactions, and delete the records, users and ACLs that the source has deleted",
     )
     .option("--replace", "Delete topics of the same name that have other records; asks first on a terminal")
+    .option("--delete-schemas", "Allow --replace to delete schemas in the topic _schemas that the backup may not have")
     .option("--yes", "Do not ask before --replace deletes")
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
     .option("--same-retention", "Do not raise a retention that would delete restored records")
@@ -54,6 +55,8 @@ export function restoreCommand(program: Command): void {
       if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
       if (given.standby === true && given.until !== undefined)
         throw new UsageError("--standby and --until do not go together: choose an earlier backup with --backup");
+      if (given.deleteSchemas === true && given.replace !== true)
+        throw new UsageError("--delete-schemas needs --replace");
       const both = given.with?.find((part) => given.without?.includes(part));
       if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
       await (await import("../runs/restore.js")).runRestore({ ...given, topics });

@@ -77,6 +77,7 @@ export function topicsCommands(program: Command): void {
     .description("Delete a topic and all its records. On a terminal it shows how many, and asks first.")
     .option("--dry-run", "Show how many records it has, and delete nothing")
     .option("--yes", "Do not ask for confirmation")
+    .option("--delete-schemas", "For the topic _schemas: accept the loss of the schema registry's schemas")
     .option("--if-exists", "Do not fail if there is no such topic")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("write", async (client, name: string, given: CautionGiven & { readonly ifExists?: boolean }) => {
@@ -98,15 +99,16 @@ export function topicsCommands(program: Command): void {
     )
     .option("--dry-run", "Show what would be deleted, and delete nothing")
     .option("--yes", "Do not ask for confirmation")
+    .option("--delete-schemas", "For the topic _schemas: accept the loss of the schema registry's schemas")
     .examples(
       "kontiki topics empty orders",
       "kontiki topics empty orders --before -7d --dry-run",
       "kontiki topics empty orders --partition 2 --before 1500 --yes",
     )
     .onCluster("leaders", async (client, name: string, given: EmptyGiven) => {
-      const { partition: partitions = null, before = null, dryRun = false, yes } = given;
+      const { partition: partitions = null, before = null, dryRun = false, yes, deleteSchemas } = given;
       const { emptyAfterAsking } = await import("../../tools/cluster/empty.js");
-      return emptyAfterAsking(client, name, { partitions, before }, { dryRun, ask: confirmation(yes) });
+      return emptyAfterAsking(client, name, { partitions, before }, { dryRun, deleteSchemas, ask: confirmation(yes) });
     });
 
   topics
@@ -117,6 +119,7 @@ export function topicsCommands(program: Command): void {
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .option("--dry-run", "Show the changes and the records that they delete, and change nothing")
     .option("--yes", "Do not ask before a retention or a cleanup policy deletes records")
+    .option("--delete-schemas", "Allow a setting by which retention can delete the schemas in the topic _schemas")
     .examples(
       "kontiki topics alter orders --partitions 12",
       "kontiki topics alter prices --config cleanup.policy=compact",
@@ -173,9 +176,14 @@ export function topicsCommands(program: Command): void {
 export interface CautionGiven {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly deleteSchemas?: boolean;
 }
 
-export const cautionOf = ({ dryRun = false, yes }: CautionGiven) => ({ dryRun, ask: confirmationOnTerminal(yes) });
+export const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) => ({
+  dryRun,
+  deleteSchemas,
+  ask: confirmationOnTerminal(yes),
+});
 
 interface EmptyGiven extends CautionGiven {
   readonly partition?: readonly number[];

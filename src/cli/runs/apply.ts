@@ -27,7 +27,14 @@ export interface ApplyGiven
     RegistryOptions,
     Pick<
       ApplyOptions,
-      "dryRun" | "deleteTopics" | "deleteRecords" | "setPasswords" | "resetSettings" | "throttle" | "wait"
+      | "dryRun"
+      | "deleteTopics"
+      | "deleteRecords"
+      | "deleteSchemas"
+      | "setPasswords"
+      | "resetSettings"
+      | "throttle"
+      | "wait"
     > {
   readonly file: readonly string[];
   readonly recursive?: boolean;

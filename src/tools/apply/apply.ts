@@ -23,11 +23,12 @@ import { unnamedSettingsNotes, withSettingsReset } from "../cluster-file/unnamed
 import { commandOn } from "../common/advice.js";
 import { lossTable } from "../common/loss.js";
 import type { Ask } from "../common/operator.js";
+import { type SchemaConsent, withSchemaAdvice } from "../common/schema-loss.js";
 import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
 import { type Interest, observe, type Observed } from "./observe.js";
 import { compareHashes, comparePasswords } from "./passwords.js";
-import { lossesOf, misspellings, withRecordCounts } from "./records-at-risk.js";
+import { lossesOf, misspellings, schemaLossOf, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./schemas.js";
 
 /** How long a broker may take to show what the controller has done. */
@@ -35,7 +36,7 @@ const SETTLE_MS = 5_000;
 const LOOK_MS = 50;
 const DEAD_LETTERS = "errors.deadletterqueue";
 
-export interface ApplyOptions extends ReassignOptions {
+export interface ApplyOptions extends ReassignOptions, SchemaConsent {
   readonly dryRun?: boolean;
   readonly deleteTopics?: boolean;
   readonly deleteRecords?: boolean;
@@ -161,6 +162,8 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
   const plan = planChanges(file, state, { deleteTopics, stalePasswords: new Set(usersWith("stale")) });
   const { changes, deleted } = await withRecordCounts(cluster, plan.changes);
   const doomed = new Set(deleted.map(({ topic }) => topic));
+  const schemaLoss = await schemaLossOf(cluster, file, state);
+  if (schemaLoss !== null) doomed.add(SCHEMAS_TOPIC); // its loss is reported once, with its own option
   const risks = risksOf(file, state).filter(({ topic }) => !doomed.has(topic));
   const losses = await lossesOf(cluster, risks);
   const unenforced = state.hasAuthorizer || plannedBrokers !== null ? [] : file.acls.slice(0, 1);
@@ -172,6 +175,9 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
       line,
       message: `${message}; --delete-records allows it`,
     })),
+    ...(schemaLoss === null || options.deleteSchemas === true
+      ? []
+      : [{ ...schemaLoss, message: withSchemaAdvice(schemaLoss.message) }]),
     ...unenforced.map(({ line }) => ({
       line,
       message: "acls: this cluster has no authorizer; set authorizer.class.name on its nodes",
@@ -189,6 +195,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
     ...unnamedSettingsNotes(file, state),
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
+    ...(schemaLoss !== null && options.deleteSchemas === true ? [schemaLoss.message] : []),
     ...notesOf(file, state, usersWith("unknown")),
   ];
   return { file, changes, deleted, problems, notes };

@@ -12,37 +12,42 @@ import { accepted, type AlterOptions, alterTopic, deleteTopic, existingTopic } f
 import { countRecords, lossTable, lossText } from "../common/loss.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
+import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
 import { type SettingChange, settingChanges } from "../common/typed-settings.js";
 import { validate } from "./carry-out.js";
 import { observe } from "./observe.js";
-import { lossesOf } from "./records-at-risk.js";
+import { lossesOf, schemaLossOf } from "./records-at-risk.js";
 import { changesTable } from "./text.js";
 
 const NEWS_MS = 1_000;
 const NOTHING = "nothing was changed";
 
-export interface Caution {
+export interface Caution extends SchemaConsent {
   readonly dryRun: boolean;
   readonly ask: Ask;
 }
 
-export function deleteAfterAsking(client: KafkaClient, name: string, { dryRun, ask }: Caution): Promise<CommandResult> {
+export function deleteAfterAsking(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
+  const { dryRun, ask } = caution;
   return withClusterClient(client, async (cluster) => {
     await untilKnown(client, name);
     const [loss] = await countRecords(cluster, [name]);
     if (loss === undefined && dryRun) await existingTopic(client, name, `cannot count the records of topic ${name}`);
     const lost = loss === undefined ? "all its records" : lossText([loss]);
     const { partitions = null, records = null, uncountedPartitions = null } = loss ?? {};
-    const data = { name, partitions, records, uncountedPartitions };
+    const schemas = await schemaLoss(client, name);
+    const warnings = requireSchemaConsent(schemas, caution);
+    const withWarnings = (text: string) => [...warnings, text].join("\n");
+    const data = { name, partitions, records, uncountedPartitions, ...(schemas !== null && { schemaLoss: schemas }) };
     if (dryRun) {
       await refuseInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
-      return { text: `would delete ${name} with ${lost}; ${NOTHING}`, data: { ...data, deleted: false } };
+      return { text: withWarnings(`would delete ${name} with ${lost}; ${NOTHING}`), data: { ...data, deleted: false } };
     }
     const list = loss === undefined ? `${name}, which this user cannot see` : lossTable([loss]);
-    if (!(await ask(`Going to be deleted with all records:\n${list}`)))
+    if (!(await ask(withWarnings(`Going to be deleted with all records:\n${list}`))))
       throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
-    await deleteTopic(client, name);
-    return { text: `deleted ${name} with ${lost}`, data: { ...data, deleted: true } };
+    await deleteTopic(client, name, caution);
+    return { text: withWarnings(`deleted ${name} with ${lost}`), data: { ...data, deleted: true } };
   });
 }
 
@@ -59,15 +64,20 @@ export function alterAfterAsking(
   client: KafkaClient,
   name: string,
   options: AlterOptions,
-  { dryRun, ask }: Caution,
+  caution: Caution,
 ): Promise<CommandResult> {
+  const { dryRun, ask } = caution;
   return withClusterClient(client, async (cluster) => {
     const settings = settingChanges(options);
-    const losses = await lossesBy(cluster, name, settings);
+    const { records, schemas } = await lossesBy(cluster, name, settings);
+    const losses = [...requireSchemaConsent(schemas, caution), ...records];
     if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
       const changes = await alterations(client, name, settings, options.partitions);
       await refuseInvalid(cluster, changes);
-      return { text: [changesTable(changes), "", ...losses, NOTHING].join("\n"), data: { name, changed: [], losses } };
+      return {
+        text: [changesTable(changes), "", ...losses, NOTHING].join("\n"),
+        data: { name, changed: [], losses, ...(schemas !== null && { schemaLoss: schemas }) },
+      };
     }
     if (losses.length > 0 && !(await ask(losses.join("\n"))))
       throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
@@ -78,18 +88,19 @@ export function alterAfterAsking(
 
 type Settings = readonly SettingChange[];
 
-/** None where this user may change the topic's settings and not read them: that must not keep the change from being made. */
-async function lossesBy(cluster: ClusterClient, name: string, settings: Settings): Promise<readonly string[]> {
+/** No records where this user may change the topic's settings and not read them: that must not keep the change from being made. */
+async function lossesBy(cluster: ClusterClient, name: string, settings: Settings) {
   const config = settings
     .filter(([key]) => RETENTION.some((one) => one === key))
     .map(([key, value]) => ({ line: 1, name: key, value }));
-  if (config.length === 0) return [];
+  if (config.length === 0) return { records: [], schemas: null };
   const nothingElse = { users: false, acls: false, quotas: false, settings: false };
   const state = await answered(observe(cluster.first, { configsOf: (topic) => topic === name, ...nothingElse }));
-  if (state === null) return [];
   const topics = [{ line: 1, name, partitions: null, replicas: null, config }];
   const file: ClusterFile = { topics, groups: [], users: [], acls: [], quotas: [], settings: [] };
-  return (await lossesOf(cluster, risksOf(file, state))).map(({ message }) => message);
+  const losses = state === null ? [] : await lossesOf(cluster, risksOf(file, state));
+  const schemas = await schemaLossOf(cluster, file, state);
+  return { records: losses.map(({ message }) => message), schemas: schemas?.message ?? null };
 }
 
 /** The same for the brokers' defaults, in all topics that have no value of their own. @param broker null: all */
@@ -102,6 +113,11 @@ export async function lossesByDefaults(cluster: ClusterClient, changes: Settings
   if (state === null) return ["this may delete records of topics whose settings this user may not read"];
   // What is removed from one broker may have been set there, whatever the cluster has.
   const before = broker === null ? state : { ...state, settings: new Map(changes) };
+  const schemas = await schemaLossOf(cluster, file, before);
+  if (schemas !== null)
+    throw new UserError(
+      `${schemas.message}; run "kontiki topics alter _schemas --config cleanup.policy=compact" first; ${NOTHING}`,
+    );
   return (await lossesOf(cluster, risksOf(file, before))).map(({ message }) => message);
 }
 

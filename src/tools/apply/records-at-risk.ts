@@ -3,14 +3,16 @@ import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
 import { listOffsetsAtLeaders } from "../../client/admin/offsets.js";
 import type { ClusterClient, LedPartition } from "../../client/cluster/cluster-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
-import type { ClusterFile } from "../cluster-file/cluster-file.js";
-import type { Risk } from "../cluster-file/data-loss.js";
+import type { ClusterFile, ClusterState } from "../cluster-file/cluster-file.js";
+import { type Risk, schemasRisk } from "../cluster-file/data-loss.js";
 import { type Change, mayBeMisspelled } from "../cluster-file/plan.js";
 import { countRecords, lossText, type TopicLoss } from "../common/loss.js";
+import { schemaLoss } from "../common/schema-loss.js";
 import { logDirectories } from "../reassign/cluster-state.js";
 
 export interface Loss {
@@ -65,6 +67,22 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
         return loss("may delete records, if the default keeps fewer: give a value to see what it would delete");
     }
   });
+}
+
+/** The schemas that the file's settings expose to retention; null if there are none. */
+export async function schemaLossOf(
+  cluster: ClusterClient,
+  file: ClusterFile,
+  state: ClusterState | null,
+): Promise<Loss | null> {
+  const risk = schemasRisk(file, state);
+  if (risk === null) return null;
+  const message = await schemaLoss(
+    cluster.first,
+    SCHEMAS_TOPIC,
+    `with ${risk.cause.replace(": ", "=")} retention can delete them`,
+  );
+  return message === null ? null : { line: risk.line, message };
 }
 
 async function sizesOf(cluster: ClusterClient, partitions: readonly LedPartition[]): Promise<Offsets> {

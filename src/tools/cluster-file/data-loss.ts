@@ -1,6 +1,7 @@
 /** Which topics would lose records at once by the settings of a file. Whether they hold such records is for the caller to find out. */
 import { listOf } from "../../controller/metadata/setting-value.js";
 import type { ClusterFile, ClusterState, TopicState, WantedSetting } from "./cluster-file.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { amountText } from "../../platform/format/amounts.js";
 
 /** Settings of a topic; `log.` in front gives the default of all. */
@@ -31,6 +32,23 @@ export function risksOf(file: ClusterFile, state: ClusterState): readonly Risk[]
   return [...state.topics].flatMap(([topic, { config }]) =>
     config.size === 0 ? [] : topicRisks(config, named.get(topic) ?? [], defaults).map((one) => ({ topic, ...one })),
   );
+}
+
+/**
+ * Finds a setting that lets retention delete from the registry's topic. The age of its records does not matter, because
+ * schemas must never expire.
+ *
+ * @param state null if this user may not read settings
+ */
+export function schemasRisk(file: ClusterFile, state: ClusterState | null): Pick<Risk, "line" | "cause"> | null {
+  const own = file.topics.find(({ name }) => name === SCHEMAS_TOPIC)?.config ?? [];
+  const policy = own.find(({ name }) => name === "cleanup.policy");
+  const before = state?.topics.get(SCHEMAS_TOPIC)?.config.get("cleanup.policy")?.value ?? "compact";
+  const deletes = (value: string | null) => value === null || listOf(value).includes("delete");
+  if (policy !== undefined && deletes(policy.value) && !deletes(before))
+    return { line: policy.line, cause: `${policy.name}: ${policy.value ?? "default"}` };
+  const risks = state === null ? [] : risksOf(file, state);
+  return risks.find(({ topic, loses }) => topic === SCHEMAS_TOPIC && loses.kind !== "superseded") ?? null;
 }
 
 function topicRisks(

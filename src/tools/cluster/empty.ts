@@ -2,6 +2,7 @@
 import { counted } from "../../platform/base/counted.js";
 import { commaList, named } from "../../platform/format/lists.js";
 import { type Moment, timeText } from "../../platform/format/times.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { configValues } from "../../client/admin/configs.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -15,6 +16,7 @@ import { retryFor, SHORT } from "../../client/cluster/retry.js";
 import { commandOn } from "../common/advice.js";
 import type { Ask } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
+import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
 import { offsetsInTopic } from "../groups/of-topic.js";
 import {
   behindNotes,
@@ -41,18 +43,27 @@ export async function emptyAfterAsking(
   client: KafkaClient,
   name: string,
   choice: EmptyChoice,
-  { dryRun, ask }: { readonly dryRun: boolean; readonly ask: Ask },
+  { dryRun, ask, deleteSchemas }: SchemaConsent & { readonly dryRun: boolean; readonly ask: Ask },
 ): Promise<CommandResult> {
   const plan = await planEmptying(client, name, choice);
-  const shown = [cutsTable(plan.partitions), ...plan.notes.map((note) => `note: ${note}`)].join("\n");
+  const schemas = await schemaLossOfEmptying(client, plan);
+  const warnings = requireSchemaConsent(schemas, { dryRun, deleteSchemas });
+  const shown = [cutsTable(plan.partitions), ...warnings, ...plan.notes.map((note) => `note: ${note}`)].join("\n");
   const records = `${counted(plan.records, "record")} of ${name}`;
-  const result = (text: string, deleted: boolean) => ({ text, data: { ...plan, deleted } });
+  const result = (text: string, deleted: boolean) => ({
+    text,
+    data: { ...plan, deleted, ...(schemas !== null && { schemaLoss: schemas }) },
+  });
   if (plan.records === 0) return result(`${shown}\n${name} has no records to delete; ${NOTHING}`, false);
   if (dryRun) return result(`${shown}\nwould delete ${records}; ${NOTHING}`, false);
   if (!(await ask(`${shown}\n\nThis deletes ${records} for good.`)))
     throw new UserError(`emptying ${name} was not confirmed; ${NOTHING}`);
   await emptyTopic(client, plan);
   return result(`${shown}\ndeleted ${records}`, true);
+}
+
+export async function schemaLossOfEmptying(client: KafkaClient, { name, records }: EmptyPlan): Promise<string | null> {
+  return records === 0 ? null : schemaLoss(client, name, `this deletes ${counted(records, "record")} of it`);
 }
 
 /** Changes nothing. @throws UserError for all that would keep `emptyTopic` from carrying the plan out */
@@ -142,6 +153,10 @@ async function cleanupPolicy(client: KafkaClient, { name, rights }: TopicDescrip
 
 /** The advice lifts the retention too, which a compacted topic ignores and would then obey. */
 function compacted(name: string): UserError {
+  if (name === SCHEMAS_TOPIC)
+    return new UserError(
+      `cannot empty topic ${name}: it is compacted, and stores the schemas of the schema registry; "kontiki schemas delete SUBJECT" deletes one subject, and "${commandOn("topics delete", name, "--dry-run")}" shows what deleting all would lose`,
+    );
   const settings = [`${POLICY}=compact,delete`, "retention.ms=-1", "retention.bytes=-1"];
   const command = commandOn("topics alter", name, ...settings.map((setting) => `--config ${setting}`));
   return new UserError(

@@ -27,6 +27,7 @@ import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
 import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
+import { type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
 import { settingChanges, type TypedSettings } from "../common/typed-settings.js";
 import { compactionTable, topicOnDisks } from "./compaction.js";
 import { deletedEarlyNotesFor, deletedEarlyTable, sparedNotes } from "./deleted-early.js";
@@ -125,7 +126,14 @@ export async function createUnlessExists(
   return { text: `${name} exists already; nothing was changed${note}`, data: { name, ...sizes, created: false } };
 }
 
-export async function deleteTopic(client: KafkaClient, name: string): Promise<CommandResult> {
+export async function deleteTopic(
+  client: KafkaClient,
+  name: string,
+  { deleteSchemas }: SchemaConsent = {},
+): Promise<CommandResult> {
+  const loss = deleteSchemas === true ? null : await schemaLoss(client, name);
+  if (loss !== null)
+    throw new UserError(`${loss}; "kontiki topics delete ${name} --delete-schemas" allows it; nothing was changed`);
   const [result] = await deleteTopics(client, [name], { timeoutMs: TIMEOUT_MS });
   await accepted(client, name, `cannot delete topic ${name}`, result, "DeleteTopics");
   return { text: `deleted ${name}`, data: { name, deleted: true } };

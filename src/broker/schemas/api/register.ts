@@ -66,7 +66,7 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
         `Schema being registered is incompatible with an earlier schema for subject "${subject}", ${details}`,
       );
     }
-    return decideRegistration(state, posted, text);
+    return decideRegistration(request, posted, text);
   });
 }
 
@@ -86,7 +86,7 @@ function checkMode(state: RegistryState, { subject, id }: Posted): void {
 }
 
 /** For a schema that is valid, compatible and new to its subject. */
-function decideRegistration(state: RegistryState, posted: Posted, text: string): Decision {
+function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text: string): Decision {
   const { subject } = posted;
   for (const reference of posted.content.references)
     if (state.version(reference.subject, reference.version)?.deleted !== false) refuseReference(reference);
@@ -106,7 +106,7 @@ function decideRegistration(state: RegistryState, posted: Posted, text: string):
   checkNewVersion(state, subject, content);
   const guid = guidOf(content);
   const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
-  const id = twin?.id ?? state.highestId + 1;
+  const id = twin?.id ?? Math.max(state.highestId, idFloor) + 1;
   if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
   return added(posted, { subject, version, id, content, guid, unknown: undefined }, twin);
 }

@@ -19,6 +19,8 @@ export interface Decision {
 
 export interface ApiRequest extends PendingCall {
   readonly state: RegistryState;
+  /** New schemas get ids above this number. */
+  readonly idFloor: number;
   readonly parser: SchemaParser;
   readonly may: Rights;
   readonly slices: Slices;

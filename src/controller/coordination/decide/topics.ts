@@ -15,6 +15,7 @@ import {
   SCHEMAS_TOPIC,
   topicNameFault,
 } from "../../metadata/topic-name.js";
+import { schemasDeletedRecord } from "../../metadata/schema-ids.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
 import { checkAssignment, place, Refused } from "./placement.js";
@@ -276,6 +277,7 @@ export function decideDeleteTopics(
       };
     }
     gone.add(topic.id);
+    if (topic.name === SCHEMAS_TOPIC) records.push(schemasDeletedRecord(image));
     records.push({ kind: "topic-deleted", topicId: topic.id });
     return { error: "NONE", message: null, name: topic.name, topicId: topic.id };
   });

@@ -34,6 +34,7 @@ export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): s
     ...(options.sizeCheck === false ? ["--no-size-check"] : []),
     ...(options.standby === true ? ["--standby"] : []),
     ...(options.replace === true ? ["--replace"] : []),
+    ...(options.replace === true && options.deleteSchemas === true ? ["--delete-schemas"] : []),
     ...(options.dryRun === true ? ["--dry-run"] : []),
     ...given.places.cluster,
   ];

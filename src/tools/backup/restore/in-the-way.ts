@@ -5,6 +5,9 @@ import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
 import { timeText } from "../../../platform/format/times.js";
 import { countRecords, lossTable, lossText, type TopicLoss } from "../../common/loss.js";
+import { schemaLoss } from "../../common/schema-loss.js";
+import { listOffsetsAtLeaders } from "../../../client/admin/offsets.js";
+import { partitionKey } from "../../../client/cluster/topic-partition.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
 import type { Header } from "../manifest.js";
@@ -113,6 +116,21 @@ export function countReplaced(side: ClusterClient, topics: readonly TopicPlan[])
   const names = replacedIn(topics).map(({ name }) => name);
   if (names.length === 0) return Promise.resolve([]);
   return countRecords(side, names);
+}
+
+/** The schemas that --replace deletes and may not restore; null if the registry is unchanged since the backup. */
+export async function replacedSchemas(side: ClusterClient, topics: readonly TopicPlan[]): Promise<string | null> {
+  const topic = replacedIn(topics).find(({ name }) => name === SCHEMAS_TOPIC);
+  if (topic === undefined) return null;
+  if (isOtherRegistry(topic))
+    return schemaLoss(
+      side.first,
+      topic.name,
+      "--replace deletes them, and the backup may have other schemas under their ids",
+    );
+  const ends = await listOffsetsAtLeaders(side, await side.leaders([topic.name]), "latest");
+  if (topic.cuts.every(({ log, end }) => ends.get(partitionKey(log)) === end)) return null;
+  return schemaLoss(side.first, topic.name, "--replace deletes those that are newer than the restored state");
 }
 
 /** `payments with 1,200 records`. */

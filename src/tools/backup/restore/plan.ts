@@ -24,7 +24,8 @@ import { type ClusterPlan, planCluster } from "./cluster.js";
 import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
 import { activeGroups, groupsAt, requireCoordinator } from "./groups.js";
-import { refuseInTheWay } from "./in-the-way.js";
+import { requireSchemaConsent } from "../../common/schema-loss.js";
+import { refuseInTheWay, replacedSchemas } from "./in-the-way.js";
 import { type Continuation, Continuations } from "./continuation.js";
 import { markOfBackup } from "./marks.js";
 import { schemaNotes } from "./schemas.js";
@@ -81,6 +82,7 @@ export async function planRestore(
     notes.push(...shortfallNotes(topics, context));
   }
   await refuseInTheWay(side, store, topics, { ...context, header });
+  notes.push(...requireSchemaConsent(await replacedSchemas(side, topics), options));
   notes.push(...topUpNotes(topics, context));
   notes.push(...schemaNotes(manifest, topics, names.has(SCHEMAS_TOPIC) ? side.topicId(SCHEMAS_TOPIC) : null));
 

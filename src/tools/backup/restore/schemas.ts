@@ -22,8 +22,7 @@ export function schemaNotes(
   topics: readonly TopicPlan[],
   existing: Uuid | null,
 ): readonly string[] {
-  if (topics.some(isOtherRegistry))
-    return [`${SCHEMAS_TOPIC} is replaced: records that were written with this cluster's schemas cannot be read then`];
+  if (topics.some(isOtherRegistry)) return [`${SCHEMAS_TOPIC} is replaced by that of another registry: ${OTHER_IDS}`];
   const stored = manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
   if (stored === undefined || stored.id === existing || topics.length === 0) return [];
   if (topics.some((one) => one.stored.name === SCHEMAS_TOPIC)) return [];

@@ -3,6 +3,7 @@ import type { Cut } from "./committed.js";
 import type { Older, Tail } from "./target.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Ask } from "../../common/operator.js";
+import type { SchemaConsent } from "../../common/schema-loss.js";
 import type { StoredTopic } from "../manifest.js";
 import type { WantedParts } from "../parts.js";
 
@@ -14,7 +15,7 @@ export interface Places {
 
 export type Placed = RestoreOptions & { readonly places: Places };
 
-export interface RestoreOptions extends WantedParts {
+export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly backup?: string | undefined;
   /** The id of the cluster whose backups count. Unlike `backup`, it accepts no shortfall. */
   readonly cluster?: string | undefined;

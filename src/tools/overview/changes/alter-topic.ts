@@ -9,12 +9,12 @@ import { alterAfterAsking } from "../../apply/one-topic.js";
 import { type AlterOptions, alterTopic } from "../../cluster/topics.js";
 import { INT32_MOST, wholeNumber } from "../../common/input-values.js";
 import { typed } from "../forms.js";
-import { checkPreviewed, commandText, digestOf, firstRows, sentence } from "./preview.js";
+import { checkPreviewed, commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
 
 export async function previewConfigure(client: KafkaClient, form: ConfigureTopic): Promise<Preview> {
   const { topic, name } = form;
-  const { now, value, losses, plan } = await settingPlan(client, form);
+  const { now, value, losses, schemaLoss, plan } = await settingPlan(client, form);
   const isSame = now.source === "topic" ? now.value === value : value === null;
   const shown = (text: string | null) => (text ? valueWithAmount(name, text) : "empty");
   const becomes = value === null ? "follow the cluster's default again" : `be ${shown(value)}`;
@@ -25,9 +25,10 @@ export async function previewConfigure(client: KafkaClient, form: ConfigureTopic
     notes: losses.map(sentence),
     command: commandText("topics alter", topic, [
       value === null ? ["--remove-config", name] : ["--config", `${name}=${form.value?.trim()}`],
+      ["--delete-schemas", schemaLoss === undefined ? null : true],
     ]),
     plan: isSame ? null : digestOf(plan),
-    ...(losses.length > 0 && { confirm: topic }),
+    ...(losses.length > 0 && { confirm: schemaLoss === undefined ? topic : SCHEMAS_CONSENT }),
   };
 }
 
@@ -45,11 +46,11 @@ async function settingPlan(client: KafkaClient, { topic, name, value: given }: C
   const { id } = await permittedTopic(client, topic, "alter-configs", "change the settings of");
   const value = given === null ? null : withoutUnit(name, given.trim());
   const options: AlterOptions = value === null ? { removeConfig: [name] } : { config: [[name, value]] };
-  const losses = await dryRun(client, topic, options);
+  const { losses, schemaLoss } = await dryRun(client, topic, options);
   const [{ configs }] = await describeConfigs(client, "topic", [topic], { keys: [name] });
   const now = configs.find((one) => one.name === name);
   if (now === undefined) throw new UserError(`topic ${topic} has no setting ${name}`);
-  return { now, value, options, losses, plan: [id, name, now.source, now.value, value, losses.length] };
+  return { now, value, options, losses, schemaLoss, plan: [id, name, now.source, now.value, value, losses.length] };
 }
 
 export async function previewAddPartitions(client: KafkaClient, form: AddPartitions): Promise<Preview> {
@@ -89,7 +90,11 @@ async function partitionsPlan(client: KafkaClient, { topic, partitions: given }:
 }
 
 /** The controller checks the change. @returns sentences about the records that it deletes */
-async function dryRun(client: KafkaClient, topic: string, options: AlterOptions): Promise<readonly string[]> {
-  const { data } = await alterAfterAsking(client, topic, options, { dryRun: true, ask: () => Promise.resolve(false) });
-  return (data as { readonly losses: readonly string[] }).losses; // the released form of --json
+async function dryRun(client: KafkaClient, topic: string, options: AlterOptions) {
+  const { data } = await alterAfterAsking(client, topic, options, {
+    dryRun: true,
+    deleteSchemas: true,
+    ask: () => Promise.resolve(false),
+  });
+  return data as { readonly losses: readonly string[]; readonly schemaLoss?: string }; // the released form of --json
 }

@@ -8,33 +8,40 @@ import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { deleteAfterAsking } from "../../apply/one-topic.js";
 import { accepted } from "../../cluster/topics.js";
 import { lossText, type TopicLoss } from "../../common/loss.js";
+import { schemaLoss as schemaLossOf } from "../../common/schema-loss.js";
 import { offsetsInTopic } from "../../groups/of-topic.js";
-import { commandText, digestOf, firstRows } from "./preview.js";
+import { commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
 
 export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic): Promise<Preview> {
-  const plan = digestOf(await idOf(client, topic));
+  const id = await idOf(client, topic);
   const { data } = await deleteAfterAsking(client, topic, { dryRun: true, ask: () => Promise.resolve(false) });
-  const loss = data as Omit<TopicLoss, "topic">; // the released form of --json
+  const { schemaLoss, ...loss } = data as TopicLoss & { readonly schemaLoss?: string }; // the released form of --json
   const groups = [...(await offsetsInTopic(client, topic)).offsets].map(([group]) => group);
   return {
     summary: `Topic ${topic} is going to be deleted, with ${lossText([loss])}. It has ${counted(loss.partitions, "partition")}.`,
     columns: [],
     ...firstRows([]),
     notes: [
+      ...(schemaLoss === undefined ? [] : [sentence(schemaLoss)]),
       ...(groups.length === 0 ? [] : [`These groups read it, and lose their offsets in it: ${someNames(groups)}.`]),
       "Records that arrive until you confirm are deleted too.",
     ],
-    command: commandText("topics delete", topic, []),
-    plan,
-    confirm: topic,
+    command: commandText("topics delete", topic, schemaLoss === undefined ? [] : [["--delete-schemas", true]]),
+    plan: planOf(id, schemaLoss !== undefined),
+    confirm: schemaLoss === undefined ? topic : SCHEMAS_CONSENT,
   };
 }
 
 export async function applyDelete(client: KafkaClient, { topic }: DeleteTopic, previewed: string): Promise<Applied> {
   const id = await idOf(client, topic);
+  const hasSchemas = (await schemaLossOf(client, topic)) !== null;
+  if (previewed === planOf(id, !hasSchemas))
+    throw new UserError(
+      `nothing was deleted, because the schemas in ${topic} have changed after the preview: preview it again`,
+    );
   // By its id, because this broker may not have heard yet that the name is another topic's.
-  const [result] = digestOf(id) === previewed ? await deleteTopics(client, [{ id }]) : [null];
+  const [result] = planOf(id, hasSchemas) === previewed ? await deleteTopics(client, [{ id }]) : [null];
   if (result === null || result.error === "UNKNOWN_TOPIC_ID")
     throw new UserError(
       `nothing was deleted, because topic ${topic} is no longer the one of the preview: that one was deleted meanwhile`,
@@ -42,6 +49,8 @@ export async function applyDelete(client: KafkaClient, { topic }: DeleteTopic, p
   await accepted(client, topic, `cannot delete topic ${topic}`, result, "DeleteTopics");
   return { summary: `Topic ${topic} was deleted.` };
 }
+
+const planOf = (id: string, hasSchemas: boolean): string => digestOf(hasSchemas ? [id, SCHEMAS_CONSENT] : id);
 
 async function idOf(client: KafkaClient, topic: string) {
   const { id, isInternal } = await permittedTopic(client, topic, "delete", "delete");

@@ -4,10 +4,19 @@ import { numberRanges } from "../../../platform/format/lists.js";
 import type { Applied, EmptyTopic, Preview } from "../../../protocol/reports/changes.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { emptyTopic, planEmptying } from "../../cluster/empty.js";
+import { emptyTopic, planEmptying, schemaLossOfEmptying } from "../../cluster/empty.js";
 import { cutOf, offsetOrTime } from "../../cluster/empty-plan.js";
 import { typed } from "../forms.js";
-import { checkPreviewed, commandText, digestOf, firstRows, offsetsIn, planWith, sentence } from "./preview.js";
+import {
+  checkPreviewed,
+  commandText,
+  digestOf,
+  firstRows,
+  offsetsIn,
+  planWith,
+  SCHEMAS_CONSENT,
+  sentence,
+} from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
 
 export async function previewEmpty(client: KafkaClient, form: EmptyTopic): Promise<Preview> {
@@ -17,7 +26,9 @@ export async function previewEmpty(client: KafkaClient, form: EmptyTopic): Promi
     typed("before", form.before, offsetOrTime),
   ];
   await permittedTopic(client, topic, "delete", "empty");
-  const { id, records, notes, partitions: all } = await planEmptying(client, topic, { partitions, before });
+  const plan = await planEmptying(client, topic, { partitions, before });
+  const { id, records, notes, partitions: all } = plan;
+  const schemaLoss = await schemaLossOfEmptying(client, plan);
   const cuts = all.filter((one) => one.records > 0);
   const offsets = new Map(cuts.map((one) => [one.partition, one.before]));
   return {
@@ -27,13 +38,14 @@ export async function previewEmpty(client: KafkaClient, form: EmptyTopic): Promi
         : `${counted(records, "record")} of ${topic} ${records === 1 ? "is" : "are"} going to be deleted. The topic stays, and so do records that arrive from now on.`,
     columns: ["Partition", "New start", "Deleted", "Kept"],
     ...firstRows(cuts.map((one) => [one.partition, ...[one.before, one.records, one.end - one.before].map(thousands)])),
-    notes: notes.map(sentence),
+    notes: [...(schemaLoss === null ? [] : [schemaLoss]), ...notes].map(sentence),
     command: commandText("topics empty", topic, [
       ["--partition", partitions === null ? null : form.partitions.trim()],
       ["--before", before === null ? null : form.before.trim()],
+      ["--delete-schemas", schemaLoss === null ? null : true],
     ]),
     plan: records === 0 ? null : planWith(digestOf([id, [...offsets]]), offsets),
-    ...(records > 0 && { confirm: topic }),
+    ...(records > 0 && { confirm: schemaLoss === null ? topic : SCHEMAS_CONSENT }),
   };
 }
 

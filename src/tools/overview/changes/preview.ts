@@ -7,6 +7,9 @@ import { quoted } from "../../../platform/format/shell.js";
 
 const ROWS_MAX = 200;
 
+/** The user types this in place of `--delete-schemas`. */
+export const SCHEMAS_CONSENT = "delete schemas";
+
 export function firstRows(rows: readonly (readonly (string | number)[])[]): Pick<Preview, "rows" | "moreRows"> {
   const shown = rows.slice(0, ROWS_MAX).map((row) => row.map(String));
   return { rows: shown, moreRows: rows.length - shown.length };
