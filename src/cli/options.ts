@@ -3,7 +3,9 @@ import { UsageError } from "../client/cluster/errors.js";
 import { parseDuration } from "../platform/format/durations.js";
 import { type Moment, parseTime, timeOf, withDay } from "../platform/format/times.js";
 import { wallMs } from "../platform/host/disk/input-file.js";
-import { INT32_MOST, startAt, type StartAt, wholeNumber } from "../tools/common/input-values.js";
+import { INT32_MOST, startAt, type StartAt } from "../tools/common/input-values.js";
+
+export { subjectAndVersion } from "../tools/common/subject-values.js";
 
 /** A wait or a timeout: at most 24 days, which is the limit of a timer. @returns ms. @throws UsageError */
 function timerDuration(text: string, bareUnit: "ms" | "s"): number {
@@ -49,14 +51,6 @@ export function separator(text: string): string {
   );
 }
 const ESCAPES: { readonly [sign: string]: string } = { t: "\t", n: "\n", r: "\r", 0: "\0" };
-
-/** `orders-value`, or `orders-value:3`. A version of null is the latest. @throws UsageError */
-export function subjectAndVersion(text: string): { readonly subject: string; readonly version: number | null } {
-  const [, subject = text, version = "latest"] = /^(.*):(\d+|latest)$/s.exec(text) ?? [];
-  if (subject === "" || Number(version) === 0)
-    throw new UsageError("must be SUBJECT or SUBJECT:VERSION, such as orders-value:3");
-  return { subject, version: version === "latest" ? null : wholeNumber(version, [1, INT32_MOST]) };
-}
 
 /** Where to start reading. A time of day is today's, in this machine's zone. @throws UsageError */
 export const place = (text: string): StartAt => startAt(withDay(text, wallMs()));

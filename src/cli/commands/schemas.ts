@@ -1,10 +1,8 @@
 /** `kontiki schemas`. */
-import { UsageError } from "../../client/cluster/errors.js";
 import { LEVELS } from "../../protocol/schemas/levels.js";
-import type { WantedReference } from "../../tools/cluster-file/schemas/wanted.js";
 import { oneOf } from "../../tools/common/input-values.js";
+import { schemaReference } from "../../tools/common/subject-values.js";
 import { type Command, count, numberFromZero, parsed, repeated } from "../command-line.js";
-import { subjectAndVersion } from "../options.js";
 import type { DeleteGiven, FileGiven, Given, ShowGiven } from "../runs/schemas.js";
 import { registryOptions } from "./registry-options.js";
 
@@ -83,19 +81,11 @@ function withFile(command: Command, aboutLevel: string): Command {
     .option(
       "--reference <name=subject>",
       "Take this import from a subject and not from a file; SUBJECT:2 names a version; repeatable",
-      repeated(parsed(reference)),
+      repeated(parsed(schemaReference)),
     )
     .option(
       "--compatibility <level>",
       `${aboutLevel}: ${LEVELS.join(", ")}, or default`,
       parsed(oneOf(...LEVELS, "default")),
     );
-}
-
-/** The last `=` ends the name, which may be a URL. @throws UsageError */
-function reference(text: string): WantedReference {
-  const cut = text.lastIndexOf("=");
-  if (cut < 1 || cut === text.length - 1)
-    throw new UsageError("must be NAME=SUBJECT or NAME=SUBJECT:VERSION, such as money.proto=money:2");
-  return { name: text.slice(0, cut), ...subjectAndVersion(text.slice(cut + 1)) };
 }

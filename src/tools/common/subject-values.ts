@@ -1,0 +1,20 @@
+/** Parses subjects and references as they are typed into options and into the console's forms. */
+import { UsageError } from "../../client/cluster/errors.js";
+import type { WantedReference } from "../cluster-file/schemas/wanted.js";
+import { INT32_MOST, wholeNumber } from "./input-values.js";
+
+/** `orders-value`, or `orders-value:3`. A version of null is the latest. @throws UsageError */
+export function subjectAndVersion(text: string): { readonly subject: string; readonly version: number | null } {
+  const [, subject = text, version = "latest"] = /^(.*):(\d+|latest)$/s.exec(text) ?? [];
+  if (subject === "" || Number(version) === 0)
+    throw new UsageError("must be SUBJECT or SUBJECT:VERSION, such as orders-value:3");
+  return { subject, version: version === "latest" ? null : wholeNumber(version, [1, INT32_MOST]) };
+}
+
+/** The last `=` ends the name, which may be a URL. @throws UsageError */
+export function schemaReference(text: string): WantedReference {
+  const cut = text.lastIndexOf("=");
+  if (cut < 1 || cut === text.length - 1)
+    throw new UsageError("must be NAME=SUBJECT or NAME=SUBJECT:VERSION, such as money.proto=money:2");
+  return { name: text.slice(0, cut), ...subjectAndVersion(text.slice(cut + 1)) };
+}
