@@ -6,6 +6,8 @@
 
 export function builtInImport(path: string): string | undefined {
   const name = path.slice(0, -".proto".length);
+  if (Object.hasOwn(LANGUAGE_FEATURES, path))
+    return `syntax = "proto2"; package pb; import "google/protobuf/descriptor.proto"; ${LANGUAGE_FEATURES[path]}`;
   if (!path.endsWith(".proto") || !Object.hasOwn(DECLARATIONS, name)) return undefined;
   const syntax = name === "google/protobuf/descriptor" ? "proto2" : "proto3";
   return `syntax = "${syntax}"; package ${name.split("/").slice(0, -1).join(".")}; ${DECLARATIONS[name]}`;
@@ -14,6 +16,28 @@ export function builtInImport(path: string): string | undefined {
 export function builtInPaths(): string[] {
   return Object.keys(DECLARATIONS).map((name) => `${name}.proto`);
 }
+
+/** Schemas in an edition import these for options only, so `builtInPaths` leaves them out. */
+const LANGUAGE_FEATURES: { readonly [path: string]: string } = {
+  "google/protobuf/cpp_features.proto": `
+    extend google.protobuf.FeatureSet { CppFeatures cpp=1000; }
+    message CppFeatures { bool legacy_closed_enum=1; StringType string_type=2; bool enum_name_uses_string_view=3;
+      enum StringType { STRING_TYPE_UNKNOWN=0; VIEW=1; CORD=2; STRING=3; } }`,
+  "google/protobuf/java_features.proto": `
+    extend google.protobuf.FeatureSet { JavaFeatures java=1001; }
+    message JavaFeatures { bool legacy_closed_enum=1; Utf8Validation utf8_validation=2; bool large_enum=3;
+      bool use_old_outer_classname_default=4; NestInFileClassFeature.NestInFileClass nest_in_file_class=5;
+      enum Utf8Validation { UTF8_VALIDATION_UNKNOWN=0; DEFAULT=1; VERIFY=2; } message NestInFileClassFeature {
+      enum NestInFileClass { NEST_IN_FILE_CLASS_UNKNOWN=0; NO=1; YES=2; LEGACY=3; } } }`,
+  "google/protobuf/go_features.proto": `
+    extend google.protobuf.FeatureSet { GoFeatures go=1002; }
+    message GoFeatures { bool legacy_unmarshal_json_enum=1; APILevel api_level=2; StripEnumPrefix strip_enum_prefix=3;
+      OptimizeModeFeature.OptimizeMode optimize_mode=4;
+      enum APILevel { API_LEVEL_UNSPECIFIED=0; API_OPEN=1; API_HYBRID=2; API_OPAQUE=3; }
+      enum StripEnumPrefix { STRIP_ENUM_PREFIX_UNSPECIFIED=0; STRIP_ENUM_PREFIX_KEEP=1;
+      STRIP_ENUM_PREFIX_GENERATE_BOTH=2; STRIP_ENUM_PREFIX_STRIP=3; }
+      message OptimizeModeFeature { enum OptimizeMode { OPTIMIZE_MODE_UNSPECIFIED=0; SPEED=1; CODE_SIZE=2; } } }`,
+};
 
 const DECLARATIONS: { readonly [name: string]: string } = {
   "google/protobuf/any": `message Any { string type_url=1; bytes value=2; }`,

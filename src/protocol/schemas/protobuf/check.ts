@@ -40,7 +40,7 @@ function checkMessage(message: Message, refuse: Refuse): void {
 function checkField({ fullName, number, syntax, label, type, defaultValue }: Field, refuse: Refuse): void {
   if (number < 1 || number > MAX_FIELD_NUMBER || (number >= KEPT_BY_PROTOBUF.first && number <= KEPT_BY_PROTOBUF.last))
     refuse(fullName, `a field's number is from 1 to ${MAX_FIELD_NUMBER}, and not from 19000 to 19999`);
-  if (syntax === "proto2") return;
+  if (syntax !== "proto3") return;
   if (label === "required") refuse(fullName, "proto3 has no required fields");
   if (type === "group") refuse(fullName, "proto3 has no groups");
   if (defaultValue !== null) refuse(fullName, "proto3 has no defaults");

@@ -83,6 +83,11 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
     const value = named === undefined ? scalarOf(field.type, json) : BigInt(named);
     if (value === null)
       throw invalid(path, `${describeJson(json)} is not a valid ${field.enum?.fullName ?? field.type}`);
+    if (field.enum?.isClosed && !field.enum.names.has(Number(value)))
+      rejectFlaw(
+        path,
+        `readers ignore ${describeJson(json)}, which the closed enum ${field.enum.fullName} does not declare`,
+      );
     if (typeof json === "string" && hasLoneSurrogate(json)) throw invalid(path, LONE_SURROGATE);
     if ((field.type === "float" || field.type === "double") && Number.isFinite(value)) {
       const rounding = roundingOf(numberText(json), field.type);

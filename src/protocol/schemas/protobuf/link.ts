@@ -2,8 +2,9 @@
 
 import { SchemaError } from "../format.js";
 import { checkFile, type Refuse } from "./check.js";
+import { applyFeatures } from "./features.js";
 import { allMessages, qualify } from "./model.js";
-import type { Container, Declaration, Field, Message, Options, ProtoFile } from "./model.js";
+import type { Container, Declaration, Field, Message, Option, Options, ProtoFile } from "./model.js";
 import { canonicalDefault, interpretOptions } from "./options.js";
 import type { Definition, Symbols, Visibility } from "./symbols.js";
 import { isIdentifier } from "./tokens.js";
@@ -49,6 +50,7 @@ class Linker {
     const messages = allMessages(file);
     this.#resolveFields(file, scope, []);
     for (const message of messages) this.#resolveFields(message, message.fullName, message.fields);
+    applyFeatures(file, (options, type) => this.#standardOptions(options, type), this.#refuse);
     if (this.#linking.how === "strict") checkFile(file, this.#refuse);
 
     this.#options(file.options, "FileOptions", qualify(scope, "(file)"));
@@ -187,6 +189,15 @@ class Linker {
     const scope = place.slice(0, Math.max(0, place.lastIndexOf(".")));
     const refuse = (reason: string) => this.#refuse(place, reason);
     interpretOptions(options, optionsType(typeName), { symbols, isVisible, scope, refuse });
+  }
+
+  /** Custom options are encoded by the features of their own fields, so those are read first, from a copy. */
+  #standardOptions(options: Options, typeName: string): readonly Option[] {
+    if (options.list.length + options.bytes.length === 0) return [];
+    const { symbols, isVisible, optionsType } = this.#linking;
+    const copy = { ...options };
+    interpretOptions(copy, optionsType(typeName), { symbols, isVisible, scope: "", refuse: () => undefined });
+    return copy.list;
   }
 
   readonly #refuse: Refuse = (place, reason) => {

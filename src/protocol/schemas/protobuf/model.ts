@@ -15,7 +15,21 @@ export type FieldType = (typeof FIELD_TYPES)[number];
 export const LABELS = ["optional", "required", "repeated"] as const;
 export type Label = (typeof LABELS)[number];
 
-export type Syntax = "proto2" | "proto3";
+/** In the order of google.protobuf.Edition, which counts from FIRST_EDITION_NUMBER. */
+export const EDITIONS = ["2023", "2024"] as const;
+export const FIRST_EDITION_NUMBER = 1000;
+export type Edition = (typeof EDITIONS)[number];
+export type Syntax = "proto2" | "proto3" | Edition;
+
+export const isEdition = (syntax: Syntax): syntax is Edition => syntax !== "proto2" && syntax !== "proto3";
+
+/** In the order of google.protobuf.SymbolVisibility, which counts from 1. */
+export const VISIBILITIES = ["local", "export"] as const;
+
+export interface Exportable {
+  /** The keyword before a message or an enum, since edition 2024. */
+  readonly visibility?: (typeof VISIBILITIES)[number] | undefined;
+}
 
 export const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 export const MAX_INT32 = 2 ** 31 - 1;
@@ -49,7 +63,8 @@ export type Oneof = Declaration;
 
 export interface Field extends Declaration {
   readonly number: number;
-  readonly label: Label;
+  /** In an edition, linking derives the label "required" and the type "group" from features. */
+  label: Label;
   /** Null while `typeName` is not resolved. */
   type: FieldType | null;
   /** Empty for a scalar. Linking makes it the full name with a leading dot. */
@@ -62,7 +77,9 @@ export interface Field extends Declaration {
   readonly oneof: Oneof | null;
   readonly isProto3Optional: boolean;
   /** Whether a list of numbers is written in one piece. */
-  readonly isPacked: boolean;
+  isPacked: boolean;
+  /** In an edition: zero is not written, as for a proto3 field without a label. */
+  isImplicit: boolean;
   /** Of its file, which for an extension need not be that of the message. */
   readonly syntax: Syntax;
   fullName: string;
@@ -88,7 +105,7 @@ export interface Container {
   readonly extensions: readonly Field[];
 }
 
-export interface Message extends Declaration, Container, Reserving {
+export interface Message extends Declaration, Container, Reserving, Exportable {
   readonly fields: readonly Field[];
   readonly oneofs: readonly Oneof[];
   readonly extensionRanges: readonly (Range & { readonly options: Options })[];
@@ -108,8 +125,10 @@ export interface EnumValue extends Declaration {
   readonly number: number;
 }
 
-export interface Enum extends Declaration, Reserving {
+export interface Enum extends Declaration, Reserving, Exportable {
   readonly values: readonly EnumValue[];
+  /** Readers treat a number that it does not declare as an unknown field. */
+  isClosed: boolean;
   fullName: string;
   /** Of several names for one number, the first. */
   names: ReadonlyMap<number, string>;
@@ -132,7 +151,7 @@ export interface Service extends Declaration {
 
 export interface Import {
   readonly path: string;
-  readonly kind: "plain" | "public" | "weak";
+  readonly kind: "plain" | "public" | "weak" | "option";
 }
 
 export interface ProtoFile extends Container {
@@ -146,16 +165,17 @@ export interface ProtoFile extends Container {
 export const NO_BYTES = Buffer.alloc(0);
 const NOT_LINKED: ReadonlyMap<never, never> = new Map<never, never>();
 
-export const UNLINKED_FIELD = { fullName: "", message: null, enum: null } as const;
+export const UNLINKED_FIELD = { fullName: "", message: null, enum: null, isImplicit: false } as const;
 export const UNLINKED_MESSAGE = {
   fullName: "",
   localName: "",
   fieldsByNumber: NOT_LINKED,
   fieldsByKey: NOT_LINKED,
 } as const;
-export const UNLINKED_ENUM = { fullName: "", names: NOT_LINKED, numbers: NOT_LINKED } as const;
+export const UNLINKED_ENUM = { fullName: "", names: NOT_LINKED, numbers: NOT_LINKED, isClosed: false } as const;
 
-export const EDITIONS_REFUSAL = 'editions are not supported: use syntax = "proto2" or "proto3"';
+export const UNKNOWN_EDITION = 'the edition must be "2023" or "2024"';
+export const NOT_IN_EDITIONS = 'editions have features in place of "optional", "required" and "group"';
 
 export function optionsOf(list: readonly Option[], bytes: Uint8Array = NO_BYTES): Options {
   return { list, bytes };
@@ -194,11 +214,14 @@ export function mapOf(field: Field): { readonly key: Field; readonly value: Fiel
   return key === undefined || value === undefined ? null : { key, value };
 }
 
-/** The label as `.proto` text has it, or null where it has none. */
+/** The label as proto2 or proto3 text has it, or null where it has none. */
 export function writtenLabel(field: Field): Label | null {
-  if (field.oneof !== null) return null;
+  if (field.oneof !== null || field.isImplicit) return null;
   return field.syntax === "proto3" && field.label === "optional" && !field.isProto3Optional ? null : field.label;
 }
+
+/** Whether the field is declared with proto2's `group`. */
+export const isGroup = (field: Field): boolean => field.type === "group" && !isEdition(field.syntax);
 
 /** Every message in a file or a message, each before those nested in it. */
 export function allMessages(container: Container, found: Message[] = []): Message[] {

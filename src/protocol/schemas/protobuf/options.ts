@@ -7,7 +7,16 @@ import { SchemaError } from "../format.js";
 import { integerOf, printLiteral, word } from "./literals.js";
 import type { Field, Literal, Message, Option, Options } from "./model.js";
 import type { Symbols, Visibility } from "./symbols.js";
-import { floatText, MessageValue, narrow, readMessage, writeMessage, type Scalar, type Value } from "./values.js";
+import {
+  floatText,
+  MessageValue,
+  narrow,
+  readMessage,
+  writeMessage,
+  type Entry,
+  type Scalar,
+  type Value,
+} from "./values.js";
 
 export interface OptionScope {
   readonly symbols: Symbols;
@@ -39,13 +48,30 @@ export function interpretOptions(options: Options, type: Message, at: OptionScop
     return field !== undefined && at.symbols.get(field.fullName, at.isVisible) !== undefined ? field : undefined;
   };
   const message = readMessage(type, Buffer.concat(parts), visibleExtension);
-  const known = message
-    .entries()
-    .flatMap(({ field, values }) =>
-      values.map((value) => ({ path: [optionName(field, at)], value: literalOf(field, value) })),
-    );
+  const known = message.entries().flatMap((entry) => optionsFor([], entry, at));
   options.list = [...known, ...kept];
   options.bytes = writeMessage(message);
+}
+
+/**
+ * A message is printed in braces, or else as one option for each of its fields. protobufjs 7, which kafkajs' client
+ * uses, needs the second form for features and for extensions.
+ */
+function optionsFor(parent: readonly string[], { field, values }: Entry, at: OptionScope): Option[] {
+  const path = [...parent, optionName(field, at)];
+  const inner = innerEntries({ field, values });
+  if (inner.length > 0 && (path[0] === "features" || inner.some(hasExtension)))
+    return inner.flatMap((entry) => optionsFor(path, entry, at));
+  return values.map((value) => ({ path, value: literalOf(field, value) }));
+}
+
+/** The fields that a longer option name can reach. */
+function innerEntries({ field, values: [value] }: Entry): Entry[] {
+  return field.label !== "repeated" && value instanceof MessageValue ? value.entries() : [];
+}
+
+function hasExtension(entry: Entry): boolean {
+  return entry.field.extendee !== "" || innerEntries(entry).some(hasExtension);
 }
 
 /** An alias in an enum becomes the first name of its number, as with `buf`. @throws SchemaError if it does not fit */
@@ -112,7 +138,7 @@ function optionName(field: Field, at: OptionScope): string {
 
 function textName(field: Field): string {
   if (field.extendee !== "") return `[${field.fullName}]`;
-  return field.type === "group" ? (field.message?.name ?? field.name) : field.name;
+  return field.type === "group" && field.message?.name.toLowerCase() === field.name ? field.message.name : field.name;
 }
 
 function scalarOf(field: Field, literal: Literal): Scalar {
@@ -144,9 +170,9 @@ function floatOf(text: string): number | null {
 
 function literalOf(field: Field, value: Value): Literal {
   if (value instanceof MessageValue) {
-    const fields = value.entries().map(({ field: inner, values }): [string, Literal] => {
+    const fields = value.entries().flatMap(({ field: inner, values }): [string, Literal][] => {
       const items = values.map((item) => literalOf(inner, item));
-      return [textName(inner), (inner.label === "repeated" ? undefined : items[0]) ?? { kind: "list", items }];
+      return (isList(inner) ? [{ kind: "list", items } as const] : items).map((item) => [textName(inner), item]);
     });
     return { kind: "message", fields };
   }
@@ -155,6 +181,14 @@ function literalOf(field: Field, value: Value): Literal {
     return word(field.type === "bool" ? `${value !== 0n}` : (field.enum?.names.get(Number(value)) ?? `${value}`));
   if (Number.isFinite(value)) return word(floatText(field.type, value));
   return word(Number.isNaN(value) ? "nan" : value > 0 ? "inf" : "-inf");
+}
+
+/**
+ * protobufjs 7 cannot parse a list of messages, so their key is repeated. Confluent's parameters are the exception:
+ * its Java client reads a single one outside a list as two parameters named "key" and "value".
+ */
+function isList({ label, message, fullName }: Field): boolean {
+  return label === "repeated" && (message === null || fullName === "confluent.Meta.params");
 }
 
 function brief(literal: Literal): string {

@@ -5,6 +5,8 @@ import { SCHEMA_LIMITS, SchemaError } from "../format.js";
 import { printLiteral, printOption, quote } from "./literals.js";
 import {
   defaultJsonName,
+  isEdition,
+  isGroup,
   mapEntryName,
   mapOf,
   MAX_FIELD_NUMBER,
@@ -12,6 +14,7 @@ import {
   writtenLabel,
   type Container,
   type Enum,
+  type Exportable,
   type Field,
   type Message,
   type MethodSide,
@@ -21,6 +24,7 @@ import {
   type Reserving,
   type Service,
 } from "./model.js";
+import { isIdentifier } from "./tokens.js";
 
 /** @param order "sorted" sorts all whose order has no meaning. Messages stay, since records name them by index. */
 export function printText(file: ProtoFile, order: "declared" | "sorted"): string {
@@ -36,16 +40,19 @@ class TextPrinter {
   #bytes = 0;
   #margin = "";
   #wantsGap = false;
+  #isEdition = false;
 
   constructor(order: "declared" | "sorted") {
     this.#order = order;
   }
 
   file(file: ProtoFile): string {
-    this.#line(`syntax = "${file.syntax}";`);
+    this.#isEdition = isEdition(file.syntax);
+    this.#line(`${this.#isEdition ? "edition" : "syntax"} = "${file.syntax}";`);
     if (file.package !== "") this.#line(`package ${file.package};`);
     this.#wantsGap = true;
-    for (const { path, kind } of this.#sorted(file.imports, ({ path }) => path))
+    // Option imports must come last.
+    for (const { path, kind } of this.#sorted(file.imports, ({ path, kind }) => `${Number(kind === "option")}${path}`))
       this.#line(`import ${kind === "plain" ? "" : `${kind} `}${quoteText(path)};`);
     this.#wantsGap = true;
     this.#options(file.options);
@@ -73,7 +80,7 @@ class TextPrinter {
     const waiting = container.messages.map((message) => (siblings.has(message) ? message : null));
     const printWaiting = () => {
       for (let message = waiting[next]; message !== null && message !== undefined; message = waiting[++next])
-        this.#block(`message ${message.name}`, () => this.#messageBody(message));
+        this.#block(`${prefixOf(message)}message ${message.name}`, () => this.#messageBody(message));
     };
     const runs = [...groupBy(fields, (field) => field.oneof ?? field).values(), ...extensionRuns(extensions, inlined)];
     for (const run of runs) {
@@ -106,7 +113,7 @@ class TextPrinter {
     if (field.defaultValue !== null) pseudo.push(`default = ${printLiteral(field.defaultValue)}`);
     if (field.jsonName !== defaultJsonName(field.name)) pseudo.push(`json_name = ${quoteText(field.jsonName)}`);
     const tail = `= ${field.number}${bracketed(field.options, pseudo)}`;
-    const label = writtenLabel(field)?.concat(" ") ?? "";
+    const label = this.#isEdition && field.label !== "repeated" ? "" : (writtenLabel(field)?.concat(" ") ?? "");
     const map = mapOf(field);
     if (inlined === undefined) this.#line(`${label}${typeOf(field)} ${field.name} ${tail};`);
     else if (map !== null) this.#line(`map<${typeOf(map.key)}, ${typeOf(map.value)}> ${field.name} ${tail};`);
@@ -125,7 +132,7 @@ class TextPrinter {
   }
 
   #enum(type: Enum): void {
-    this.#block(`enum ${type.name}`, () => {
+    this.#block(`${prefixOf(type)}enum ${type.name}`, () => {
       this.#options(type.options);
       this.#reserved(type, MAX_INT32);
       // The first value is the default, and so it stays the first.
@@ -148,7 +155,8 @@ class TextPrinter {
 
   #reserved({ reservedRanges, reservedNames }: Reserving, max: number): void {
     const ranges = this.#sorted(reservedRanges, ({ first }) => first).map((range) => printRange(range, max));
-    const names = this.#sorted(reservedNames, (name) => name).map(quoteText);
+    const isBare = this.#isEdition && reservedNames.every(isIdentifier);
+    const names = this.#sorted(reservedNames, (name) => name).map((name) => (isBare ? name : quoteText(name)));
     for (const list of [ranges, names]) if (list.length > 0) this.#line(`reserved ${list.join(", ")};`);
   }
 
@@ -186,7 +194,7 @@ class TextPrinter {
 
 /** Whether the syntax of a group or a map says all that there is to say of the field's type. */
 function declaresItsType(field: Field): boolean {
-  if (field.type === "group") return true;
+  if (isGroup(field)) return true;
   const entry = field.message;
   if (entry === null || mapOf(field) === null || field.extendee !== "") return false;
   const isBare = entry.options.list.length + entry.messages.length + entry.enums.length + entry.extensions.length === 1;
@@ -202,6 +210,10 @@ function extensionRuns(extensions: readonly Field[], inlined: ReadonlyMap<Field,
     else runs.push([field]);
   }
   return runs;
+}
+
+function prefixOf({ visibility }: Exportable): string {
+  return visibility === undefined ? "" : `${visibility} `;
 }
 
 function typeOf(field: Field): string {

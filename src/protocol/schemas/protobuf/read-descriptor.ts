@@ -4,16 +4,21 @@ import { SchemaError } from "../format.js";
 import { word } from "./literals.js";
 import {
   defaultJsonName,
-  EDITIONS_REFUSAL,
+  EDITIONS,
   FIELD_TYPES,
+  FIRST_EDITION_NUMBER,
   hasMapEntryShape,
+  isEdition,
   LABELS,
   NO_BYTES,
+  NOT_IN_EDITIONS,
   optionsOf,
   scalarType,
+  UNKNOWN_EDITION,
   UNLINKED_ENUM,
   UNLINKED_FIELD,
   UNLINKED_MESSAGE,
+  VISIBILITIES,
   type Declaration,
   type Enum,
   type Field,
@@ -32,22 +37,40 @@ import { checkDepth, utf8, WIRE, WireReader } from "./wire.js";
 
 export function readDescriptor(bytes: Uint8Array): ProtoFile {
   const file = new Fields(bytes);
-  const syntax = file.text(12) || "proto2";
-  if (syntax === "editions") throw new SchemaError(EDITIONS_REFUSAL);
-  if (syntax !== "proto2" && syntax !== "proto3") throw new SchemaError('the syntax must be "proto2" or "proto3"');
+  const syntax = readSyntax(file);
   const [publics, weaks] = [new Set(file.integers(10)), new Set(file.integers(11))];
   const kindOf = (index: number): Import["kind"] =>
-    publics.has(index) ? "public" : weaks.has(index) ? "weak" : "plain";
+    publics.has(index) ? "public" : weaks.has(index) && syntax !== "2024" ? "weak" : "plain";
+  const optionImports = (syntax === "2024" ? file.all(15) : []).map((path): Import => ({
+    path: utf8(path),
+    kind: "option",
+  }));
   return {
     syntax,
     package: file.text(2),
-    imports: file.all(3).map((path, index) => ({ path: utf8(path), kind: kindOf(index) })),
+    imports: file
+      .all(3)
+      .map((path, index) => ({ path: utf8(path), kind: kindOf(index) }))
+      .concat(optionImports),
     messages: file.messages(4).map((message) => readMessage(message, syntax, 1)),
-    enums: file.messages(5).map(readEnum),
+    enums: file.messages(5).map((type) => readEnum(type, syntax)),
     services: file.messages(6).map(readService),
     extensions: file.messages(7).map((field) => readField(field, syntax, null)),
     options: optionsOf([], file.merged(8)),
   };
+}
+
+function readSyntax(file: Fields): Syntax {
+  const syntax = file.text(12) || "proto2";
+  if (syntax === "proto2" || syntax === "proto3") return syntax;
+  if (syntax !== "editions") throw new SchemaError('the syntax must be "proto2" or "proto3"');
+  const edition = EDITIONS[(file.integer(14) ?? 0) - FIRST_EDITION_NUMBER];
+  if (edition === undefined) throw new SchemaError(UNKNOWN_EDITION);
+  return edition;
+}
+
+function readVisibility(number: number | undefined, syntax: Syntax): Message["visibility"] {
+  return syntax === "2024" ? VISIBILITIES[(number ?? 0) - 1] : undefined;
 }
 
 function readMessage(message: Fields, syntax: Syntax, depth: number): Message {
@@ -57,10 +80,11 @@ function readMessage(message: Fields, syntax: Syntax, depth: number): Message {
   const used = new Set(fields.map((field) => field.oneof));
   return {
     ...declaration(message, 7),
+    visibility: readVisibility(message.integer(11), syntax),
     fields,
     oneofs: oneofs.filter((oneof) => used.has(oneof)),
     messages: message.messages(3).map((nested) => readMessage(nested, syntax, depth + 1)),
-    enums: message.messages(4).map(readEnum),
+    enums: message.messages(4).map((type) => readEnum(type, syntax)),
     extensions: message.messages(6).map((field) => readField(field, syntax, null)),
     extensionRanges: message
       .messages(5)
@@ -82,6 +106,7 @@ function readField(field: Fields, syntax: Syntax, oneofs: readonly Oneof[] | nul
   const oneof = index === undefined ? null : oneofs?.[index];
   if (label === undefined || oneof === undefined || (oneof !== null && label !== "optional"))
     throw new SchemaError(`field ${JSON.stringify(name)} has an invalid label or oneof`);
+  if (isEdition(syntax) && (label === "required" || type === "group")) throw new SchemaError(NOT_IN_EDITIONS);
   return {
     name,
     options: optionsOf([], field.merged(8)),
@@ -106,9 +131,10 @@ function readDefault(bytes: Uint8Array | undefined, type: FieldType | null): Lit
   return string === null ? word(utf8(bytes)) : { kind: "string", bytes: string };
 }
 
-function readEnum(type: Fields): Enum {
+function readEnum(type: Fields, syntax: Syntax): Enum {
   return {
     ...declaration(type, 3),
+    visibility: readVisibility(type.integer(6), syntax),
     values: type.messages(2).map((value) => ({ ...declaration(value, 3), number: value.integer(2) ?? 0 })),
     reservedRanges: type.messages(4).map((range) => readRange(range, "inclusive")),
     reservedNames: type.all(5).map(utf8),

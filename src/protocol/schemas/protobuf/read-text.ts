@@ -9,18 +9,22 @@ import { SCHEMA_LIMITS } from "../format.js";
 import { integerOf, readOption, word } from "./literals.js";
 import {
   defaultJsonName,
-  EDITIONS_REFUSAL,
+  EDITIONS,
   hasMapEntryShape,
+  isEdition,
   isMapKey,
   LABELS,
   mapEntryName,
   MAX_FIELD_NUMBER,
   MAX_INT32,
+  NOT_IN_EDITIONS,
   optionsOf,
   scalarType,
+  UNKNOWN_EDITION,
   UNLINKED_ENUM,
   UNLINKED_FIELD,
   UNLINKED_MESSAGE,
+  VISIBILITIES,
   type Enum,
   type EnumValue,
   type Field,
@@ -37,7 +41,7 @@ import {
   type Service,
   type Syntax,
 } from "./model.js";
-import { Tokens } from "./tokens.js";
+import { isIdentifier, Tokens } from "./tokens.js";
 import { utf8 } from "./wire.js";
 
 export function readText(text: string): ProtoFile {
@@ -66,8 +70,8 @@ class TextReader {
 
   file(): ProtoFile {
     const tokens = this.#tokens;
-    if (tokens.peek() === "edition") throw tokens.error(EDITIONS_REFUSAL);
-    if (tokens.take("syntax")) this.#syntax = this.#syntaxLine();
+    if (tokens.take("edition")) this.#syntax = this.#editionLine();
+    else if (tokens.take("syntax")) this.#syntax = this.#syntaxLine();
     const declared: Declared = { messages: [], enums: [], extensions: [] };
     const imports: Import[] = [];
     const services: Service[] = [];
@@ -93,8 +97,18 @@ class TextReader {
     return syntax;
   }
 
+  #editionLine(): Syntax {
+    this.#tokens.expect("=");
+    const name = this.#tokens.bytes().toString();
+    const edition = EDITIONS.find((known) => known === name);
+    if (edition === undefined) throw this.#tokens.error(UNKNOWN_EDITION);
+    this.#tokens.expect(";");
+    return edition;
+  }
+
   #import(): Import {
-    const kind = this.#tokens.take("public") ? "public" : this.#tokens.take("weak") ? "weak" : "plain";
+    const kinds = ["public", this.#syntax === "2024" ? "option" : "weak"] as const;
+    const kind = kinds.find((keyword) => this.#tokens.take(keyword)) ?? "plain";
     const path = this.#tokens.bytes().toString();
     this.#tokens.expect(";");
     return { path, kind };
@@ -103,8 +117,10 @@ class TextReader {
   /** Reads what may stand both in a file and in a message, if that comes next. */
   #declaration(into: Declared): boolean {
     const tokens = this.#tokens;
-    if (tokens.take("message")) into.messages.push(this.#message(tokens.identifier()));
-    else if (tokens.take("enum")) into.enums.push(this.#enum());
+    const isPrefixed = this.#syntax === "2024" && /^(message|enum)$/.test(tokens.peekSecond());
+    const visibility = isPrefixed ? VISIBILITIES.find((keyword) => tokens.take(keyword)) : undefined;
+    if (tokens.take("message")) into.messages.push({ ...this.#message(tokens.identifier()), visibility });
+    else if (tokens.take("enum")) into.enums.push({ ...this.#enum(), visibility });
     else if (tokens.take("extend")) {
       const extendee = tokens.dottedName();
       this.#block(null, () => into.extensions.push({ ...this.#field(into.messages, null), extendee }));
@@ -154,6 +170,8 @@ class TextReader {
     const label = LABELS.find((candidate) => tokens.take(candidate));
     if (label !== undefined && oneof !== null) throw tokens.error("a field in a oneof has no label");
     const typeName = tokens.dottedName();
+    if (isEdition(this.#syntax) && (label === "optional" || label === "required" || typeName === "group"))
+      throw tokens.error(NOT_IN_EDITIONS);
     const entry = typeName === "map" && tokens.take("<") ? this.#mapEntryFields() : null;
     if (entry !== null && (label !== undefined || oneof !== null))
       throw tokens.error("a map has no label, and cannot be in a oneof");
@@ -173,7 +191,10 @@ class TextReader {
     tokens.expect(";");
     if (entry === null) return field;
     const options = optionsOf([{ path: ["map_entry"], value: word("true") }]);
-    siblings.push({ ...emptyMessage(mapEntryName(name)), fields: entry, options, isMapEntry: true });
+    // protoc copies a map's features to its key and value.
+    const features = field.options.list.filter(({ path }) => path[0] === "features");
+    const fields = entry.map((part) => ({ ...part, options: optionsOf(features) }));
+    siblings.push({ ...emptyMessage(mapEntryName(name)), fields, options, isMapEntry: true });
     return { ...field, label: "repeated", typeName: mapEntryName(name) };
   }
 
@@ -255,6 +276,9 @@ class TextReader {
   #reserved(into: Reserved, max: number): void {
     if (this.#tokens.isAtString()) {
       do into.reservedNames.push(this.#tokens.bytes().toString());
+      while (this.#tokens.take(","));
+    } else if (isEdition(this.#syntax) && isIdentifier(this.#tokens.peek())) {
+      do into.reservedNames.push(this.#tokens.identifier());
       while (this.#tokens.take(","));
     } else for (const range of this.#ranges(max)) into.reservedRanges.push(range);
     this.#tokens.expect(";");

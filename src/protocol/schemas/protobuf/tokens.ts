@@ -54,6 +54,14 @@ export class Tokens {
     return this.#token;
   }
 
+  /** The token after the one that `peek` gives. */
+  peekSecond(): string {
+    const saved = [this.#start, this.#end, this.next()] as const;
+    const second = this.#token;
+    [this.#start, this.#end, this.#token] = saved;
+    return second;
+  }
+
   next(): string {
     const token = this.#token;
     this.#start = this.#end;

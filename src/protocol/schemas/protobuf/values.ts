@@ -133,8 +133,9 @@ function isZero(value: Value | undefined): boolean {
 }
 
 function hasPresence(field: Field): boolean {
+  if (field.syntax !== "proto3") return !field.isImplicit;
   const isPlain = field.label === "optional" && !field.isProto3Optional && field.oneof === null;
-  return field.syntax === "proto2" || !isPlain || field.extendee !== "";
+  return !isPlain || field.extendee !== "";
 }
 
 /** Of two entries with one key the last counts. */

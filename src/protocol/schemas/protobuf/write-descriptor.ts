@@ -2,10 +2,15 @@
 
 import { escapeBytes } from "./literals.js";
 import {
+  EDITIONS,
   FIELD_TYPES,
+  FIRST_EDITION_NUMBER,
+  isEdition,
   LABELS,
+  VISIBILITIES,
   type Declaration,
   type Enum,
+  type Exportable,
   type Field,
   type Import,
   type Message,
@@ -22,8 +27,9 @@ const FILE_NAME = "default";
 /** Null is left out. */
 type Part = string | number | Uint8Array | null;
 
-/** @param imports those that are known, since a client fails on a dependency that it cannot load */
-export function writeDescriptor(file: ProtoFile, imports: readonly Import[]): Buffer {
+/** @param known the imports that are known, since a client fails on a dependency that it cannot load */
+export function writeDescriptor(file: ProtoFile, known: readonly Import[]): Buffer {
+  const imports = known.filter(({ kind }) => kind !== "option");
   const indexesOf = (kind: Import["kind"]) => imports.map((found, index) => (found.kind === kind ? index : null));
   return write({
     1: FILE_NAME,
@@ -36,7 +42,9 @@ export function writeDescriptor(file: ProtoFile, imports: readonly Import[]): Bu
     8: writeOptions(file.options),
     10: indexesOf("public"),
     11: indexesOf("weak"),
-    12: file.syntax === "proto3" ? file.syntax : null,
+    12: isEdition(file.syntax) ? "editions" : file.syntax === "proto3" ? file.syntax : null,
+    14: isEdition(file.syntax) ? FIRST_EDITION_NUMBER + EDITIONS.indexOf(file.syntax) : null,
+    15: known.filter(({ kind }) => kind === "option").map(({ path }) => path),
   });
 }
 
@@ -62,16 +70,20 @@ function writeMessage(message: Message): Buffer {
     8: oneofs,
     9: message.reservedRanges.map((range) => write(exclusive(range))),
     10: [...message.reservedNames],
+    11: writeVisibility(message),
   });
 }
 
 function writeField(field: Field, oneofIndex: number | null): Buffer {
+  // An edition's descriptor has these two only as features.
+  const label = isEdition(field.syntax) && field.label === "required" ? "optional" : field.label;
+  const type = isEdition(field.syntax) && field.type === "group" ? "message" : field.type;
   return write({
     1: field.name,
     2: field.extendee || null,
     3: field.number,
-    4: LABELS.indexOf(field.label) + 1,
-    5: field.type === null ? null : FIELD_TYPES.indexOf(field.type) + 1,
+    4: LABELS.indexOf(label) + 1,
+    5: type === null ? null : FIELD_TYPES.indexOf(type) + 1,
     6: field.typeName || null,
     7: writeDefault(field),
     8: writeOptions(field.options),
@@ -94,6 +106,7 @@ function writeEnum(type: Enum): Buffer {
     3: writeOptions(type.options),
     4: type.reservedRanges.map(({ first, last }) => write({ 1: first, 2: last })),
     5: [...type.reservedNames],
+    6: writeVisibility(type),
   });
 }
 
@@ -109,6 +122,10 @@ function writeService(service: Service): Buffer {
     }),
   );
   return write({ 1: service.name, 2: methods, 3: writeOptions(service.options) });
+}
+
+function writeVisibility({ visibility }: Exportable): Part {
+  return visibility === undefined ? null : VISIBILITIES.indexOf(visibility) + 1;
 }
 
 function writeOptions({ bytes }: Options): Part {

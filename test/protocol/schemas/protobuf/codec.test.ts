@@ -246,3 +246,24 @@ test("a small record does not become a huge text by a long name", () => {
   const codec = codecOf(`repeated M m = 1; bool b = 2 [json_name = "${"n".repeat(100_000)}"];`);
   expect(() => codec.decode(bytes(`00${"0a021001".repeat(1000)}`))).toThrow("its JSON is too large");
 });
+
+describe("the features of an edition", () => {
+  const codec = PROTOBUF.codec(parse(corpus("edition2023")));
+
+  test.each([
+    ['{"explicit":0}', "1000"],
+    ['{"packed":[1,2],"expanded":[1,2]}', "1a020102 2001 2002"],
+    ['{"delimited":{"id":0},"prefixed":{"id":0}}', "2b 0800 2c 3202 0800"],
+    ['{"items":{"":{"id":1}}}', "3a06 0a00 12020801"],
+    ['{"card":"","[e23.bonus]":0}', "4a00 a00600"],
+  ])("give %s its encoding", (json, hex) => {
+    expect(codec.encode(json)).toEqual(bytes(`00 ${hex}`));
+    expect(codec.decode(bytes(`00 ${hex}`))).toBe(json);
+  });
+
+  test("decide on presence and on the numbers of an enum", () => {
+    expect(hexOf(codec.encode('{"implicit":0}'))).toBe("00");
+    expect(() => codec.encode('{"prefixed":{}}')).toThrow("required field id");
+    expect(() => codec.encode('{"state":5}')).toThrow("closed enum");
+  });
+});

@@ -108,3 +108,15 @@ test.each(CORPUS)("%s.proto and its descriptor read each other", (name) => {
   const descriptor = parse(PROTOBUF.print(text, "serialized"));
   expect([found(text, descriptor), found(descriptor, text)]).toEqual(["", ""]);
 });
+
+test.each([
+  ["proto3", "int32 a = 1; repeated int32 b = 2;", "int32 a = 1; repeated int32 b = 2;", []],
+  ["proto2", "required int32 a = 1;", "int32 a = 1 [features.field_presence = LEGACY_REQUIRED];", []],
+  ["proto2", "optional group G = 1 {}", "message G {} G g = 1 [features.message_encoding = DELIMITED];", []],
+  ["proto3", "M m = 1;", "M m = 1 [features.message_encoding = DELIMITED];", ["FIELD_KIND_CHANGED"]],
+  ["proto3", "", "int32 a = 1 [features.field_presence = LEGACY_REQUIRED];", ["REQUIRED_FIELD_ADDED"]],
+])("%s with %s is compared with an edition by its features: %s", (syntax, written, read, kinds) => {
+  const reader = parse(`edition = "2023"; message M { ${read} }`);
+  const writer = parse(`syntax = "${syntax}"; message M { ${written} }`);
+  expect(PROTOBUF.incompatibilities(reader, writer).map(({ kind }) => kind)).toEqual(kinds);
+});

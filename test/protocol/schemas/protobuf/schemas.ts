@@ -13,7 +13,7 @@ export const proto2 = (body: string) => `syntax = "proto2"; ${body}`;
 export const proto3 = (body: string) => `syntax = "proto3"; ${body}`;
 
 /** test/foreign/buf.sh has `buf` judge these too. */
-export const CORPUS = ["shop", "proto2", "options", "scopes"] as const;
+export const CORPUS = ["shop", "proto2", "options", "scopes", "edition2023", "edition2024"] as const;
 
 export function corpus(name: (typeof CORPUS)[number]): string {
   return fs.readFileSync(path.join(__dirname, "corpus", `${name}.proto`), "utf8");

@@ -54,6 +54,16 @@ describe("the stored form", () => {
     expect(root.lookup("shop.v1")?.toJSON().nested).toSatisfy((nested: object) => Object.keys(nested)[0] === "Order");
   });
 
+  test("has no list of messages and no extension in braces, which protobufjs 7 cannot parse", () => {
+    const rules = `import "google/protobuf/descriptor.proto"; message R { repeated R all = 1; R one = 2; int32 n = 3; }
+      extend R { bool own = 9; } extend google.protobuf.FileOptions { R r = 50000; }`;
+    const printed = (options: string) => oneLine(stored(`import "r"; ${options}`, { r: rules }));
+    expect(printed("option (r).all = { n: 1 }; option (r).all = {};")).toContain("(r) = { all: { n: 1 }, all: {} };");
+    expect(printed("option (r).n = 1; option (r).one.(own) = true;")).toContain(
+      "(r).one.(own) = true; option (r).n = 1;",
+    );
+  });
+
   test("keeps an import and an option that nothing declares, which the descriptor leaves out", () => {
     const text = proto3(
       'import "validate.proto"; message M { string s = 1 [(validate.rules).string = { min_len: 1 }]; }',
@@ -113,8 +123,9 @@ describe("imports", () => {
 describe("a schema is refused", () => {
   test.each([
     ["", "the schema is empty"],
-    ['edition = "2023";', "editions are not supported"],
-    [Buffer.from("\x62\x08editions").toString("base64"), "editions are not supported"],
+    ['edition = "2022";', "the edition must be"],
+    ['edition = "2023"; message M { optional int32 a = 1; }', "editions have features"],
+    [Buffer.from("\x62\x08editions").toString("base64"), "the edition must be"],
     ['syntax = "proto4";', 'must be "proto2" or "proto3"'],
     ["nonsense", "Invalid Protobuf descriptor"],
     ['{"type":"string"}', "line 1, column 1: expected a message"],
@@ -149,6 +160,8 @@ describe("a schema is refused", () => {
     [proto3("message M { int32 a = 1 [default = 1]; }"), "proto3 has no defaults"],
     [proto3("message M { optional group G = 1 {} }"), "proto3 has no groups"],
     [proto3("message M { oneof o {} }"), "a oneof needs at least one field"],
+    ['edition = "2023"; message M { repeated int32 a = 1 [packed = false]; }', "in place of packed"],
+    ['edition = "2023"; message M { option features.field_presence = IMPLICIT; }', "belongs on a file"],
     [proto3("enum E {}"), "an enum needs at least one value"],
     [proto3("enum E { A = 0; } service S { rpc R(E) returns (E); }"), "S.R: E is not a message"],
     [proto3("option java_package = 5;"), "option java_package: 5 is not a valid string"],
