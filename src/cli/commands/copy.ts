@@ -17,6 +17,7 @@ interface Given extends ClusterOptions, StoredUsersOptions {
   readonly follow?: boolean;
   readonly final?: boolean;
   readonly skipMissing?: boolean;
+  readonly acceptUnservedSchemas?: boolean;
   readonly rewind?: boolean;
   readonly dryRun?: boolean;
   readonly sizeCheck: boolean;
@@ -53,6 +54,10 @@ export function copyCommand(program: Command): void {
     .option("--follow", "Go on with new records, partitions and matching topics until Ctrl-C")
     .option("--final", "Exit with 1 unless the target has all records, and no transaction or group is active")
     .option("--skip-missing", "Go on where records were deleted before they were copied")
+    .option(
+      "--accept-unserved-schemas",
+      "Copy _schemas even if it has contexts, encryption or settings that the registry lacks",
+    )
     .option("--rewind", "With --group: set its offsets back where they are further in the target")
     .addOption(
       new Option("--dry-run", "Only check the topics, and that the target has room").conflicts(["follow", "final"]),

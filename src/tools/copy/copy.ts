@@ -20,6 +20,7 @@ import { arrivedText, planResult, progressText, resultOf } from "./report.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../client/cluster/cluster-client.js";
 import { rightTo } from "../../client/cluster/refusals.js";
 import { needsOf, roomForCopy } from "./sizes.js";
+import { checkSchemas } from "./schemas.js";
 import { CopyScope } from "./scope.js";
 import { TopicSelection } from "./selection.js";
 import { planTopics, prepareTopics, type TopicPlan } from "./topics.js";
@@ -44,6 +45,8 @@ export interface CopyOptions {
   /** The exit code is 1 unless the copy is complete. */
   readonly final?: boolean | undefined;
   readonly skipMissing?: boolean | undefined;
+  /** Copies `_schemas` even if the target's registry cannot serve all of it. */
+  readonly acceptUnservedSchemas?: boolean | undefined;
   /** Groups that are further in the target are set back. */
   readonly rewind?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
@@ -85,6 +88,11 @@ export async function copy(
     }
     await initCodecs();
     const plans = await during(planTopics(sides, selection, { replicas, mayGrow: follow }), () => "checking topics");
+    const chosen = {
+      topics: new Set(plans.map(({ name }) => name)),
+      acceptsUnserved: options.acceptUnservedSchemas === true,
+    };
+    const unservedSchemas = await during(checkSchemas(sides, selection, chosen), () => "checking schemas");
     const isChecked = options.sizeCheck !== false;
     const needs =
       isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
@@ -121,6 +129,7 @@ export async function copy(
       );
     const found = {
       hiddenGroups: hidden,
+      unservedSchemas,
       newTopics: (await scope.newTopics()).map(({ name }) => name),
       outgrown: scope.outgrown.map(({ name }) => name),
       pressed: await pressedTopics(

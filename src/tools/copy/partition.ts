@@ -145,7 +145,7 @@ export class PartitionCopy {
   }
 }
 
-function wayOut(topic: string): string {
+export function wayOut(topic: string): string {
   if (topic !== SCHEMAS_TOPIC) return "; copy into a new topic of this name";
   return [
     "",

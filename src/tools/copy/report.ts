@@ -45,6 +45,8 @@ export interface Outcome {
   readonly groups: readonly CopiedGroup[];
   readonly rewind: readonly OffsetChange[];
   readonly hiddenGroups: readonly string[];
+  /** What the copied `_schemas` has and Kontiki's registry does not serve. */
+  readonly unservedSchemas?: readonly string[];
   /** Of --all-topics or a pattern: the source has them, and the copy does not. */
   readonly newTopics: readonly string[];
   /** Topics that have more partitions in the source. */
@@ -57,7 +59,7 @@ export interface Outcome {
 
 /** @param mustBeComplete otherwise the exit code is 1 */
 export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResult {
-  const { groups, rewind, hiddenGroups, newTopics, skipMissing, spentMs } = outcome;
+  const { groups, rewind, hiddenGroups, newTopics, skipMissing, spentMs, unservedSchemas = [] } = outcome;
   const topics = outcome.topics.map((topic) => {
     const own = outcome.partitions.filter((one) => one.of === topic);
     return {
@@ -95,6 +97,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
       ? []
       : [`records beyond the source's retention are already gone from ${someNames(expired)}`]),
     ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
+    ...(unservedSchemas.length === 0 ? [] : ["Kontiki's registry cannot serve all of the schemas"]),
   ];
   const verdict =
     open.length > 0
@@ -119,6 +122,7 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
       newTopics,
       open,
       expired,
+      unservedSchemas,
     },
     exitCode: mustBeComplete && open.length > 0 ? 1 : 0,
   };

@@ -1,7 +1,7 @@
 /** Records do not get into a cluster unnoticed whose registry has other schemas under their ids. */
 import { expect, test } from "vitest";
 import type { TestCluster } from "../../../src/testing.js";
-import { client, producerOf } from "../../testing/kit/stage.js";
+import { client, cluster, producerOf } from "../../testing/kit/stage.js";
 import { messageOf, typed } from "../backup/shell.js";
 import { backedUp, emptyCluster, restored, stage } from "../backup/stage.js";
 import { copied } from "../copy/stage.js";
@@ -24,7 +24,8 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
 
   await register(target, "counts-value", '"long"');
   const otherIds = "may stand for another schema";
-  expect((await copied({ source, target }, { dryRun: true })).warnings).toEqual([expect.stringContaining(otherIds)]);
+  await expect(copied({ source, target })).rejects.toThrow(/nothing was copied.* orders-value[^]*--exclude _schemas/);
+  expect((await copied({ source, target }, { dryRun: true, exclude: ["_schemas"] })).warnings).toEqual([]);
   const partly = await restored(target, store, { topics: ["orders"], dryRun: true });
   expect([partly.text, ...partly.warnings].join()).toContain(otherIds);
   const refusal = await messageOf(restored(target, store));
@@ -39,4 +40,31 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
   const [read, write] = (refusal.match(/kontiki \w+ TOPIC[^"]*/g) ?? []).map((one) => one.replace("TOPIC", "orders"));
   expect(await typed(`${read} --bootstrap ${source.bootstrap.join()} | ${write}`, target)).toMatchObject({ code: 0 });
   expect((await target.records("orders")).map(({ value }) => String(value))).toEqual(["\0\0\0\0\x02\x06tea"]);
+});
+
+test("a copy stops before a _schemas that the target's registry cannot serve, unless that is accepted", async () => {
+  const source = await cluster({ topics: { orders: {}, _schemas: { config: { "cleanup.policy": "compact" } } } });
+  const ruleSet = { domainRules: [{ name: "hide", type: "ENCRYPT" }] };
+  const record = (keytype: string, subject: string | null, value: object | null) => ({
+    key: JSON.stringify({ keytype, subject, version: 1 }),
+    value: value && JSON.stringify(value),
+  });
+  const messages = [
+    record("SCHEMA", "orders-value", { id: 1, schema: '"string"', ruleSet }),
+    record("SCHEMA", ":.eu:stock-value", { id: 1, schema: '"long"' }),
+    record("SCHEMA", ":.eu:gone", { id: 2, schema: '"int"' }),
+    record("SCHEMA", ":.eu:gone", null),
+    record("CONFIG", null, { overrideRuleSet: ruleSet, validateFields: false }),
+  ];
+  await (await producerOf(client(source))).producer.send({ topic: "_schemas", messages });
+  const both = { source, target: await emptyCluster({ schemas: true }) };
+  const findings = /1 subject in a context.*\n.*1 subject with encryption.*\n.*1 setting .*overrideRuleSet/;
+  await expect(copied(both, { topics: null })).rejects.toThrow(findings);
+  const accepted = await copied(both, { topics: null, acceptUnservedSchemas: true });
+  expect(accepted.data).toMatchObject({ records: 5, topics: [{ created: true }, { created: true }] });
+  expect(accepted.text).toContain("cannot serve all of the schemas");
+  // The ids agree now, so a later copy of one topic only warns.
+  expect((await copied(both)).warnings).toEqual([expect.stringContaining("may stand for another schema")]);
+  const withoutRegistry = await copied({ source, target: await emptyCluster() }, { topics: null });
+  expect(withoutRegistry.warnings.join()).toMatch(findings);
 });
