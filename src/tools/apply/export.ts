@@ -41,7 +41,7 @@ export async function exportCluster(
   const [refusal] = groups.refused.values();
   if (refusal !== undefined)
     note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
-  const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry);
+  const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry, note);
   if (Object.keys(schemas).length > 0)
     note('earlier versions of schemas are left out, and so are the ids that records name: "kontiki backup" keeps both');
   const level = (await registry?.defaultLevel()) ?? "BACKWARD";

@@ -2,6 +2,7 @@
 import { Retriable, UserError } from "../../client/cluster/errors.js";
 import { NoRegistry, RegistryRefusal } from "../../client/schemas/errors.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
+import { someNames } from "../../platform/format/lists.js";
 import type { Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan.js";
 import { breakProblems, planSchemas, type SubjectPlan } from "../cluster-file/schemas/plan.js";
@@ -84,8 +85,16 @@ async function carryOut(
 }
 
 /** The latest version of each subject. A reference to a latest version has no number, since another registry counts from 1. */
-export async function exportSchemas(registry: RegistryClient): Promise<{ readonly [subject: string]: object }> {
+export async function exportSchemas(
+  registry: RegistryClient,
+  note?: (text: string) => void,
+): Promise<{ readonly [subject: string]: object }> {
   const all = await latestSchemas(registry);
+  const withRules = all.filter(({ rules = [] }) => rules.length > 0).map(({ subject }) => subject);
+  if (withRules.length > 0)
+    note?.(
+      `the rules of ${someNames(withRules)} are left out: in a registry created from this file, producers neither encrypt nor validate by them; "kontiki backup" keeps them`,
+    );
   const latest = new Map(all.map(({ subject, version }) => [subject, version]));
   const entries = all.map((schema): [string, object] => {
     const references = schema.references.map(({ version, ...named }) =>

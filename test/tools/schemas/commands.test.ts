@@ -69,6 +69,39 @@ describe("add and check", () => {
     expect(verdicts.size).toBe(2);
   });
 
+  test.each([
+    [
+      "a $ref to a neighbour's $id",
+      { "a.json": '{"items":{"$ref":"https://shop.example/money"}}', "b.json": '{"$id":"https://shop.example/money"}' },
+      ["https://shop.example/money"],
+    ],
+    [
+      "a $ref to its own $id",
+      { "a.json": '{"$id":"urn:a","items":{"$ref":"urn:a"}}', "b.json": '{"$id":"urn:a"}' },
+      [],
+    ],
+    [
+      "two types of one list",
+      { "a.json": record("R", { a: "Money", b: "Tax" }), "b.avsc": `[${record("Tax", {})},${MONEY}]` },
+      ["shop.Money"],
+    ],
+  ])("a schema with %s is added", async (_, files, subjects) => {
+    const { data } = await addSchema(memoryRegistry().registry, wanted(folderWith(files)("a.json")));
+    expect(data).toMatchObject({ added: true, imports: subjects.map((subject) => ({ subject })) });
+  });
+
+  test("invalid names are accepted where the registry accepts them, and no setting is removed with the level", async () => {
+    const { registry, stage } = memoryRegistry();
+    const add = (type: string, more = {}) =>
+      addSchema(registry, wanted(folderWith({ "a.avsc": record("pg-prod.R", { a: type }) })("a.avsc"), more));
+    await expect(add("int")).rejects.toThrow("not a valid name");
+    await stage.ask("PUT /config/orders-value", { compatibility: "FULL", validateNewSchemas: false });
+    expect((await add("int")).data).toMatchObject({ version: 1 });
+    await expect(add("int", { level: "default" })).rejects.toThrow("would also remove its validateNewSchemas");
+    await stage.ask("DELETE /config/orders-value");
+    expect((await add("long")).data).toMatchObject({ version: 2 });
+  });
+
   test("the verdict of a registry with other rules counts", async () => {
     const { registry } = memoryRegistry();
     await registry.register("orders-value", avro('"int"'));
@@ -160,6 +193,14 @@ describe("schemas in a cluster's file", () => {
     const other = memoryRegistry().registry;
     await apply(other, exported);
     expect(await exportSchemas(other)).toEqual(schemas);
+  });
+
+  test("are exported with a warning if they have rules", async () => {
+    const [{ registry, stage }, notes] = [memoryRegistry(), new Array<string>()];
+    const ruleSet = { domainRules: [{ name: "hide", type: "ENCRYPT" }] };
+    await stage.ask("POST /subjects/cards-value/versions", { schema: '"string"', ruleSet });
+    await exportSchemas(registry, (text) => notes.push(text));
+    expect(notes).toEqual([expect.stringMatching(/rules of cards-value are left out/)]);
   });
 
   test("that end with .json are not read as descriptions in a folder", () => {

@@ -9,7 +9,7 @@ import { absolutePath, pathBeside } from "../../../platform/host/process/process
 import { SCHEMA_LIMITS, type SchemaType } from "../../../protocol/schemas/format.js";
 import type { Problem } from "../cluster-file.js";
 import { attempt, Mistake } from "../yaml.js";
-import { avroNames, importsOf, typeOfFile } from "./imports.js";
+import { avroNames, importsOf, jsonIds, listedAvroNames, typeOfFile } from "./imports.js";
 import type { SchemaEntry, WantedReference, WantedSchema, WantedSubject } from "./wanted.js";
 
 /** UTF-16 takes twice the bytes of the text that is sent. */
@@ -43,11 +43,16 @@ interface Trail {
   readonly references: readonly WantedReference[];
 }
 
+/** The names under which a file can be imported: its outermost Avro type, the types of its list, or its `$id`. */
+type Declared = { readonly [kind in "outermost" | "listed" | "id"]: readonly string[] };
+
+const ABSOLUTE = /^([a-z][a-z\d+.-]*:|\/)/i;
+
 class SchemaFiles {
   readonly subjects = new Map<string, WantedSubject>();
   readonly paths = new Set<string>();
-  /** The full name of the outermost type, by path. */
-  readonly #avroNames = new Map<string, string | undefined>();
+  /** By path. */
+  readonly #declared = new Map<string, Declared>();
 
   constructor(private readonly entries: readonly SchemaEntry[]) {}
 
@@ -85,13 +90,17 @@ class SchemaFiles {
     const importers = path === null ? [] : [path, ...trail.importers];
     const references = [...entry.references];
     const missing: string[] = [];
+    const ownIds = type === "JSON" ? jsonIds(text, "all").filter((id) => ABSOLUTE.test(id)) : [];
+    const imported = new Set([path]);
     for (const name of importsOf(type, text)) {
       if (references.some((reference) => reference.name === name)) continue;
       const given = trail.references.find((reference) => reference.name === name);
-      const file = given === undefined ? this.#find(line, type, name, importers) : null;
+      const file = given === undefined && !ownIds.includes(name) ? this.#find(line, type, name, importers) : null;
       if (given !== undefined) references.push(given);
       else if (file === null) missing.push(name);
-      else if (file !== path) {
+      else if (!imported.has(file)) {
+        // One reference brings all types of a list, and a second would define them twice.
+        if (type === "AVRO") imported.add(file);
         const subject = name.replace(/^(\.\.?\/)+/, "");
         const stated = this.entries.find((other) => other.subject === subject)?.references ?? [];
         this.add({ line, subject, level: null, source: { file }, type, references: stated }, { ...trail, importers });
@@ -118,7 +127,8 @@ class SchemaFiles {
   #find(line: number, type: SchemaType, name: string, importers: readonly string[]): string | null {
     const folders = importers.map((path) => pathBeside(path, ".."));
     const [beside] = folders;
-    if (beside === undefined || /^([a-z][a-z\d+.-]*:|\/)|\p{Cc}/iu.test(name)) return null;
+    if (beside === undefined || /\p{Cc}/u.test(name)) return null;
+    if (ABSOLUTE.test(name)) return type === "JSON" ? this.#findById(line, name, beside) : null;
     if (type === "AVRO") return this.#findAvro(line, name, beside);
     // Protobuf's paths begin at the root of all files, which may lie above.
     const roots = type === "JSON" ? [beside] : [...folders, ...(name.includes("/") ? foldersAbove(beside) : [])];
@@ -127,9 +137,8 @@ class SchemaFiles {
 
   /** Of several files that define the type, the one that is named after it. */
   #findAvro(line: number, name: string, folder: string): string | null {
-    const entries = readInputFolder(folder);
-    const files = entries === null || "wrong" in entries ? [] : entries;
-    const defining = files.filter(({ path }) => /\.(avsc|json)$/i.test(path) && this.#avroNameOf(path) === name);
+    const outermost = this.#declaring(folder, "outermost", name);
+    const defining = outermost.length > 0 ? outermost : this.#declaring(folder, "listed", name);
     const stems = [name, name.replace(/.*\./, "")].map((stem) => stem.toLowerCase());
     const named = defining.filter((file) => stems.includes(file.name.replace(/\.\w+$/, "").toLowerCase()));
     const [first, second] = named.length === 1 ? named : defining;
@@ -138,12 +147,32 @@ class SchemaFiles {
     throw new Mistake(line, `${all} define ${name}: rename the right one to ${name}.avsc, or give a reference`);
   }
 
-  #avroNameOf(path: string): string | undefined {
-    if (!this.#avroNames.has(path)) {
-      const bytes = readInputFile(path, SCHEMA_FILE_MAX_BYTES);
-      this.#avroNames.set(path, "wrong" in bytes ? undefined : avroNames(schemaTextOf(bytes)).defined[0]);
-    }
-    return this.#avroNames.get(path);
+  #findById(line: number, id: string, folder: string): string | null {
+    const files = this.#declaring(folder, "id", id);
+    if (files.length <= 1) return files[0]?.path ?? null;
+    throw new Mistake(line, `${listed(files.map(({ name }) => name))} have the $id ${id}: give a reference`);
+  }
+
+  #declaring(folder: string, kind: keyof Declared, name: string) {
+    const entries = readInputFolder(folder);
+    const files = entries === null || "wrong" in entries ? [] : entries;
+    return files.filter(
+      ({ path }) => /\.(avsc|json|jsonschema)$/i.test(path) && this.#declaredIn(path)[kind].includes(name),
+    );
+  }
+
+  #declaredIn(path: string): Declared {
+    const known = this.#declared.get(path);
+    if (known !== undefined) return known;
+    const bytes = readInputFile(path, SCHEMA_FILE_MAX_BYTES);
+    const text = "wrong" in bytes ? "" : schemaTextOf(bytes);
+    const declared = {
+      outermost: avroNames(text).defined.slice(0, 1),
+      listed: listedAvroNames(text),
+      id: jsonIds(text, "root"),
+    };
+    this.#declared.set(path, declared);
+    return declared;
   }
 }
 

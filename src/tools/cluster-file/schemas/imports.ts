@@ -1,6 +1,6 @@
 /** What a schema's text needs of other files, found without parsing it as a schema. Pure. */
 import { SchemaError, type SchemaType } from "../../../protocol/schemas/format.js";
-import { isJsonArray, isJsonObject, type Json, parseJson } from "../../../protocol/schemas/json-text.js";
+import { isJsonArray, isJsonObject, type Json, parseJson, printJson } from "../../../protocol/schemas/json-text.js";
 
 const AVRO_PRIMITIVES = /^(null|boolean|int|long|float|double|bytes|string)$/;
 const AVRO_NAMED = /^(record|error|enum|fixed)$/;
@@ -44,6 +44,22 @@ export function avroNames(text: string): { readonly defined: readonly string[]; 
   };
   visit(jsonOf(text), "");
   return { defined, used };
+}
+
+/** The full names of the types at the top of a text that is a list of types. */
+export function listedAvroNames(text: string): readonly string[] {
+  const json = jsonOf(text);
+  return isJsonArray(json) ? json.flatMap((type) => avroNames(printJson(type)).defined.slice(0, 1)) : [];
+}
+
+/** The `$id` of a JSON Schema, without a fragment. @param depth "all" adds those of the schemas inside it */
+export function jsonIds(text: string, depth: "root" | "all"): readonly string[] {
+  const visit = (json: Json): readonly string[] => {
+    const id = isJsonObject(json) ? (json.get("$id") ?? json.get("id")) : null;
+    const inner = depth === "all" && (isJsonArray(json) || isJsonObject(json)) ? [...json.values()].flatMap(visit) : [];
+    return typeof id === "string" ? [id.replace(/#.*/s, ""), ...inner] : inner;
+  };
+  return visit(jsonOf(text));
 }
 
 /** By the extension. Avro is JSON too, and is often saved as that. */

@@ -9,7 +9,7 @@ import type { RegistryClient } from "../../../client/schemas/registry-client.js"
 import type { Level } from "../../../protocol/schemas/levels.js";
 import type { RegisteredSchema, Schema, SchemaReference } from "../../../client/schemas/responses.js";
 import { listed } from "../../../platform/format/lists.js";
-import { SchemaError, type SchemaImport } from "../../../protocol/schemas/format.js";
+import { SchemaError, type SchemaImport, type SchemaSource } from "../../../protocol/schemas/format.js";
 import { formatOf } from "../../../protocol/schemas/formats.js";
 import type { Problem } from "../cluster-file.js";
 import { type Break, breaksOf, breakText, comparedVersions, type TypedSource } from "./compare.js";
@@ -105,6 +105,7 @@ class Planner {
     const level = to ?? (this.#defaultLevel ??= await registry.defaultLevel());
     const versions = ((await unlessMissing(registry.versions(subject))) ?? []).toSorted((a, b) => a - b);
     const levelChange = from === to ? null : { from, to };
+    if (levelChange?.to === null) await this.#requireOnlyLevel(subject);
     const plan = { wanted, levelChange, level, latest: versions.at(-1) ?? null, found: null, added: null, breaks: [] };
     if (wanted.schema === null) return { plan, source: null };
 
@@ -114,12 +115,41 @@ class Planner {
     if (found !== null) return { plan: { ...plan, found }, source: null };
 
     const source = await this.#sourceOf(added);
-    requireValid(added, source);
+    await this.#requireValid(subject, added, source, plan.latest);
     const compared = comparedVersions(level, versions);
     const verdict = schema && compared.length > 0 && !levelChange ? await registry.check(subject, schema) : null;
     const breaks = verdict?.isCompatible === true ? [] : await this.#breaks(subject, level, source, compared);
     const reported = verdict?.isCompatible === false && breaks.length === 0 ? [reportedBreak(verdict.messages)] : [];
     return { plan: { ...plan, added, breaks: [...breaks, ...reported] }, source };
+  }
+
+  /** The API removes a subject's level only together with its other settings, which may include encryption rules. */
+  async #requireOnlyLevel(subject: string): Promise<void> {
+    const [own, shared] = [await this.registry.config(subject), await this.registry.config(null)];
+    const lost = Object.keys(own).filter(
+      (name) =>
+        name !== "compatibilityLevel" &&
+        own[name] != null &&
+        JSON.stringify(own[name]) !== JSON.stringify(shared[name]),
+    );
+    if (lost.length === 0) return;
+    const request = `DELETE /config/${encodeURIComponent(subject)}`;
+    throw new Unplanned(
+      `the default compatibility would also remove its ${listed(lost)}: name a level, or send ${request} to the registry`,
+    );
+  }
+
+  /** Tolerates what the registry does: any flaw if validation is off, and by default those of the latest version. */
+  async #requireValid(subject: string, added: WantedSchema, source: TypedSource, latest: number | null): Promise<void> {
+    if (flawOf(added, source, "strict") === null) return;
+    const { registry } = this;
+    const validates = (await unlessMissing(registry.config(subject)))?.["validateNewSchemas"];
+    const earlier =
+      latest === null || validates != null
+        ? undefined
+        : await registry.sourceOf(await registry.version(subject, latest));
+    const flaw = flawOf(added, source, validates === false ? "lenient" : "strict", earlier);
+    if (flaw !== null) throw new Unplanned(flaw);
   }
 
   async #withVersions(references: readonly WantedReference[], trail: readonly string[]) {
@@ -179,16 +209,22 @@ function ifInvalid(error: unknown): null {
   throw error;
 }
 
-function requireValid({ path, type, missing }: WantedSchema, source: TypedSource): void {
+function flawOf(
+  { path, type, missing }: WantedSchema,
+  source: TypedSource,
+  how: "strict" | "lenient",
+  earlier?: SchemaSource,
+): string | null {
   try {
-    formatOf(type).parse(source, "strict");
+    formatOf(type).parse(source, how, earlier);
+    return null;
   } catch (error) {
     if (!(error instanceof SchemaError)) throw error;
     const lacking = missing.filter((name) => error.message.includes(name.replace(type === "AVRO" ? /.*\./ : /^/, "")));
     const beside = path === null ? "" : "put its file beside this one, or ";
     const advice =
       lacking.length === 0 ? "" : `; to import ${listed(lacking)}, ${beside}give a reference to its subject`;
-    throw new Unplanned(`${path ?? "the schema"} is not valid ${TYPE_NAMES[type]}: ${error.message}${advice}`);
+    return `${path ?? "the schema"} is not valid ${TYPE_NAMES[type]}: ${error.message}${advice}`;
   }
 }
 
