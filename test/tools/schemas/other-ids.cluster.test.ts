@@ -37,6 +37,8 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
   expect(await messageOf(restored(source, store))).not.toMatch(/another schema|_schemas-restored/);
 
   await register(target, "orders-value", '"string"');
+  // The rejected copies have not created it.
+  expect(await typed("kontiki topics create orders", target)).toMatchObject({ code: 0 });
   const [read, write] = (refusal.match(/kontiki \w+ TOPIC[^"]*/g) ?? []).map((one) => one.replace("TOPIC", "orders"));
   expect(await typed(`${read} --bootstrap ${source.bootstrap.join()} | ${write}`, target)).toMatchObject({ code: 0 });
   expect((await target.records("orders")).map(({ value }) => String(value))).toEqual(["\0\0\0\0\x02\x06tea"]);
