@@ -85,6 +85,14 @@ export interface BrokerImage {
   readonly patienceMs?: number;
   /** Its usable heap. Absent if the broker, or the controller that registered it, runs an older build. */
   readonly heapBytes?: number;
+  /** It has registered after a takeover, and has not been unfenced yet. Older builds ignore the field. */
+  readonly firstStart?: true;
+}
+
+/** Whether a takeover has built this broker's logs, and the broker has had no chance to lead since. */
+export function awaitsFirstStart(broker: BrokerImage | null): boolean {
+  if (broker === null || !broker.fenced || broker.unregistered === true) return false;
+  return broker.firstStart ?? (broker.epoch === 0n && broker.nodePort.port === 0 && broker.directories.length > 0);
 }
 
 /** The broker, unless it was unregistered. */

@@ -5,7 +5,7 @@
 import { assert, unreachable } from "../../platform/base/assert.js";
 import { ChangeLog } from "./changes.js";
 import { configKey, TopicState, type ClusterImage } from "./cluster-image.js";
-import type { Position } from "./image.js";
+import { awaitsFirstStart, type Position } from "./image.js";
 import { checkFeatureLevel, endedRegistration, type MetadataRecord } from "./records.js";
 import { PartitionColumns } from "./partition-columns.js";
 
@@ -39,7 +39,13 @@ function apply(image: ClusterImage, record: MetadataRecord, position: Position, 
       changes.brokers.add(record.id);
       const { kind: _, epoch = position, ...facts } = record;
       return image
-        .withBroker({ ...facts, epoch, fenced: true, stopping: false })
+        .withBroker({
+          ...facts,
+          epoch,
+          fenced: true,
+          stopping: false,
+          ...(awaitsFirstStart(old) && { firstStart: true }),
+        })
         .with({ directories: image.directories.with(record.directories) });
     }
 
@@ -58,7 +64,12 @@ function apply(image: ClusterImage, record: MetadataRecord, position: Position, 
         `broker ${record.id} is registered at epoch ${record.epoch}`,
       );
       changes.brokers.add(record.id);
-      return image.withBroker({ ...broker, fenced: record.fenced, stopping: record.stopping });
+      const { firstStart: _, ...started } = broker;
+      return image.withBroker({
+        ...(record.fenced ? broker : started),
+        fenced: record.fenced,
+        stopping: record.stopping,
+      });
     }
 
     case "topic-made":

@@ -193,7 +193,7 @@ function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: 
       const next = elected(p, isr, elr, {
         alive: (other) => isAlive(image, other),
         minIsr: rules.minIsr(p),
-        unclean: rules.unclean,
+        unclean: rules.electsUnclean({ isr, elr }),
       });
       return changed(p, {
         ...next,
@@ -223,7 +223,7 @@ export function fenceBlock(image: ClusterImage, id: NodeId, turn: Turn, context:
   const block = changeBlock(image, { broker: id, wanted: (row) => row.inIsr, ...turn }, context, (p, rules) => {
     const minIsr = rules.minIsr(p);
     const { isr, elr } = withoutMember(p, id, minIsr);
-    return changed(p, elected(p, isr, elr, { alive, minIsr, unclean: rules.unclean }));
+    return changed(p, elected(p, isr, elr, { alive, minIsr, unclean: rules.electsUnclean(p) }));
   });
   return inState(broker, { fenced: true, stopping: false }, block);
 }
@@ -241,7 +241,8 @@ export function unfenceBlock(image: ClusterImage, id: NodeId, turn: Turn, contex
     image,
     { broker: id, wanted: (row) => row.holds && row.leader < 0, ...turn },
     context,
-    (p, rules) => changed(p, elected(p, p.isr, p.elr, { alive, minIsr: rules.minIsr(p), unclean: rules.unclean })),
+    (p, rules) =>
+      changed(p, elected(p, p.isr, p.elr, { alive, minIsr: rules.minIsr(p), unclean: rules.electsUnclean(p) })),
   );
   return inState(broker, { fenced: false, stopping: false }, block);
 }

@@ -110,6 +110,14 @@ function consequences(
   );
   if (!weighty) return [];
   const next = replayed(image, records);
+  // Enabling unclean elections for one topic is how an operator gives up a replica that will not return.
+  const requested = new Set(
+    records.flatMap((record) =>
+      record.kind === "config-changed" && record.type === "topic" && record.changes.some(({ name }) => name === UNCLEAN)
+        ? (next.topic(record.name)?.id ?? [])
+        : [],
+    ),
+  );
   const changes = changeEach(
     next,
     { broker: null, wanted: (row) => row.elrBits !== 0 || row.leader < 0 },
@@ -121,7 +129,7 @@ function consequences(
         elected(p, p.isr, p.isr.length >= minIsr ? [] : p.elr, {
           alive: (id) => isAlive(next, id),
           minIsr,
-          unclean: rules.unclean,
+          unclean: requested.has(p.topicId) ? rules.unclean : rules.electsUnclean(p),
         }),
       );
     },

@@ -1,7 +1,7 @@
 /** Changes of one partition, and who may lead it. Pure; KIP-497, 841, 903, 966. */
 import { epoch, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
-import { replicationFactor, type PartitionImage } from "../../metadata/image.js";
+import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
 import { conditionOf } from "../../metadata/replica-condition.js";
@@ -179,12 +179,19 @@ export function changeEach(
 export interface TopicRules {
   readonly minIsr: (p: Parameters<typeof replicationFactor>[0]) => number;
   readonly unclean: boolean;
+  /**
+   * `unclean`, except while an eligible replica has yet to start after a takeover. The takeover forces a cold start and
+   * has just seen that replica's log, so the order in which brokers start must not lose records.
+   */
+  readonly electsUnclean: (p: Pick<PartitionImage, "isr" | "elr">) => boolean;
 }
 
 export function topicRules(image: ClusterImage, topic: string, { defaults }: DecideContext): TopicRules {
   const minIsr = effectiveMinIsr(image, topic, Infinity, defaults);
+  const unclean = topicSettingText(image, topic, "unclean.leader.election.enable", defaults) === "true";
   return {
     minIsr: (p) => Math.min(minIsr, replicationFactor(p)),
-    unclean: topicSettingText(image, topic, "unclean.leader.election.enable", defaults) === "true",
+    unclean,
+    electsUnclean: ({ isr, elr }) => unclean && ![...isr, ...elr].some((id) => awaitsFirstStart(image.broker(id))),
   };
 }

@@ -64,6 +64,6 @@ function reported(
   for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };
   const alive = (id: NodeId) =>
     isAlive(image, id) || (id === p.leader && !p.isr.some((other) => isAlive(image, other))); // a leader that is stopping keeps what no other can lead
-  const next = elected(p, p.isr, p.elr, { alive, minIsr, unclean: rules.unclean });
+  const next = elected(p, p.isr, p.elr, { alive, minIsr, unclean: rules.electsUnclean(p) });
   return changed(before, directories === before.directories ? next : { ...next, directories });
 }

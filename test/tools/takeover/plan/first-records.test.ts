@@ -1,5 +1,7 @@
 /** The first image under the real decisions of a controller, for seeded clusters and any order in which brokers come. */
 import { expect, test } from "vitest";
+import { decideUnregister } from "../../../../src/controller/coordination/decide/brokers.js";
+import { decideConfigs } from "../../../../src/controller/coordination/decide/configs.js";
 import { rebalanceRecords } from "../../../../src/controller/coordination/decide/elections.js";
 import { decideIsr } from "../../../../src/controller/coordination/decide/isr.js";
 import { decideProducerIds } from "../../../../src/controller/coordination/decide/producer-ids.js";
@@ -13,7 +15,7 @@ import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js"
 import { firstRecords } from "../../../../src/tools/takeover/plan/first-records.js";
 import { FIRST_BROKER_EPOCH, type PlannedPartition, type TakeoverPlan } from "../../../../src/tools/takeover/types.js";
 import { directory, Model } from "../../../controller/coordination/model.js";
-import { cluster, idOf, ids, log, partition, planOf, survey, three, topic } from "./surveys.js";
+import { cluster, idOf, ids, kept, log, partition, planOf, survey, three, topic } from "./surveys.js";
 
 const BROKERS = ids(1, 2, 3, 4, 5);
 
@@ -136,4 +138,32 @@ test("the first image has this build's level, Kafka's next producer id, and a se
   expect(image.featureLevel).toBe(FEATURE_LEVEL);
   expect(decideProducerIds(image, BROKERS[0]!).reply.first).toBe(1000n);
   expect(new Set(image.brokers().map(({ secret }) => secret)).size).toBe(3);
+});
+
+test("an unclean election waits until the planned leader has started once, or is given up", () => {
+  const topics = [topic("orders", partition([1, 2], { isr: ids(2) }))];
+  const entries = [kept("topic", "orders", { "unclean.leader.election.enable": "true" })];
+  const plan = planOf(three(cluster({ topics, kept: entries })));
+  const leaderAfter = (...steps: readonly ((model: Model) => unknown)[]) => {
+    const model = founded(plan, ids(1, 2, 3));
+    for (const step of steps) step(model);
+    return model.image.topic("orders")!.existing(0).leader;
+  };
+  const stale = (model: Model) => model.up(1);
+  const registers = (model: Model) => model.register(2);
+  const complete = (model: Model) => model.up(2);
+  const sets = (name: string, value: string) => (model: Model) => {
+    const resources = [{ type: "topic", name: "orders", operations: [{ op: "set", name, value }] }] as const;
+    model.do(
+      decideConfigs(model.image, { kind: "incremental-alter-configs", resources, validateOnly: false }, model.context),
+    );
+  };
+  expect(leaderAfter(stale)).toBe(null);
+  expect(leaderAfter(stale, sets("min.insync.replicas", "2"))).toBe(null);
+  expect(leaderAfter(stale, sets("unclean.leader.election.enable", "true"))).toBe(1);
+  expect(leaderAfter(registers, registers, stale, (model) => model.mend())).toBe(null);
+  expect(leaderAfter(stale, complete)).toBe(2);
+  expect(leaderAfter(complete, (model) => model.fence(2), registers, stale)).toBe(1);
+  expect(leaderAfter(stale, (model) => model.register(2, { disk: 1 }))).toBe(1);
+  expect(leaderAfter((model) => model.do(decideUnregister(model.image, BROKERS[1]!, model.context)), stale)).toBe(1);
 });
