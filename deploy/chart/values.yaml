@@ -67,6 +67,7 @@ takeover:
   settings: "" # the text of the controllers' server.properties: --set-file takeover.settings=FILE
   brokerSettings: "" # that of the brokers, if Kafka has separate ones
   without: [] # the ids of nodes whose disks are lost
+  acceptLoss: [] # losses that the takeover has named and that you accept, such as retention:orders
   run: "" # in a release of its own, Jobs in place of nodes: dry-run, undo-dry-run, undo
 
 logLevel: info # debug, info, warn, error

@@ -126,6 +126,9 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 kontiki.takeover=true
 kontiki.takeover.from=/data/data
 kontiki.takeover.settings=/etc/kontiki-secrets/{{ include "kontiki.takeoverName" .root }}/{{ .pool }}.properties
+{{- with $takeover.acceptLoss }}
+kontiki.takeover.accept.loss={{ join "," . }}
+{{- end }}
 {{- with $takeover.without }}
 kontiki.takeover.without={{ join "," . }}
 {{- end }}

@@ -10,6 +10,8 @@ the takeover on every node at the same time, with the settings and variables
 that Kafka had there. Kafka's files are not changed. After an interruption the
 same command continues.`;
 
+const ACCEPT_LOSS = "Accept the losses that an error has named, such as retention:orders; repeatable";
+
 const withConfig = (command: Command) =>
   command.option("--config <file>", "Kafka's settings on this node, as for kontiki node; repeatable", repeatable);
 
@@ -25,6 +27,7 @@ export function takeoverCommands(program: Command): void {
     .option("--dry-run", "Report what this node has and what is refused, and change nothing")
     .option("--voters <id@host:port,...>", "From ZooKeeper, with several brokers: those that become controllers too")
     .option("--without <ids>", "Nodes that are dead, and are not waited for", parsed(nodeIds))
+    .option("--accept-loss <kind:topic,...>", ACCEPT_LOSS, repeatable)
     .option(
       "--zookeeper-data <folder,...>",
       "Read ZooKeeper's dataDir and dataLogDir instead of a running server",
@@ -41,7 +44,7 @@ export function takeoverCommands(program: Command): void {
   withConfig(takeover.command("undo"))
     .summary("Give the folders back to Kafka")
     .description(
-      "Give this node's folders back to Kafka, with the node stopped. What was written since the takeover is lost: the command shows it, and asks. Run it on every node.",
+      "Give this node's folders back to Kafka, with all nodes stopped. What was written since the takeover is lost: the command shows it, and asks. Run it on every node.",
     )
     .option("--dry-run", "Only show what would be lost")
     .option("--yes", "Do not ask for confirmation")
@@ -51,9 +54,10 @@ export function takeoverCommands(program: Command): void {
   withConfig(takeover.command("finish"))
     .summary("Remove Kafka's files, and with them the way back")
     .description(
-      "Remove Kafka's files from this node's folders, also while the node runs. Until then, retention and compaction free no room that Kafka's records take. Run it on every node.",
+      "Remove Kafka's files from this node's folders, also while the node runs. It first verifies that no record is lost with them. Until then, retention and compaction free no room that Kafka's records take. Run it on every node.",
     )
     .option("--dry-run", "Only show what would be removed")
+    .option("--accept-loss <kind:topic,...>", ACCEPT_LOSS, repeatable)
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover finish --config server.properties")

@@ -1,4 +1,8 @@
 /** Connects `kontiki takeover undo` and `finish` to the terminal. */
+import { nodeConfig, type NodeConfig } from "../../node/config.js";
+import { nodeSettings, type SettingsSource } from "../../node/load-settings.js";
+import { SettingsError } from "../../node/settings.js";
+import { applyTakeover } from "../../node/taken-over.js";
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -11,15 +15,16 @@ import type { FolderOptions } from "./flags.js";
 import { typedYes } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { printLine } from "../output/note.js";
-import { inWorld, show } from "../run-command.js";
+import { show } from "../run-command.js";
+import { inHostWorld, NodeLine } from "./on-host.js";
 import { fromOption, sourceOf } from "./source.js";
-import { progressText } from "./words.js";
+import { lossNames, progressText } from "./words.js";
 
 const NAMES_SHOWN = 20;
 
 export async function runEnding(which: "undo" | "finish", given: FolderOptions): Promise<void> {
   const source = sourceOf(fromOption(given.config));
-  const result = await withProgress((line) => {
+  const result = await withProgress(async (line) => {
     let hasBegun = false;
     onStopSignal(() => {
       line.warn(hasBegun ? "stopped. The same command continues" : "stopped");
@@ -30,17 +35,40 @@ export async function runEnding(which: "undo" | "finish", given: FolderOptions):
       if (given.yes) printLine(`${text}\n`);
       return (hasBegun = given.yes === true || (await typedYes(text)));
     };
+    const acceptLoss = lossNames(given.acceptLoss);
+    const rpc = new NodeLine(line.warn);
     const options = {
+      acceptLoss,
+      config: await connect(rpc, source, line.warn),
       ask: given.dryRun ? null : ask,
       onProgress: (progress: Parameters<typeof progressText>[0]) => line.show(() => progressText(progress)),
     };
-    return inWorld(async (world) =>
+    return inHostWorld(rpc, async (world) =>
       which === "undo"
         ? undoneResult(await undoTakeover(world, source, options))
         : finishedResult(await finishTakeover(world, source, options)),
-    );
+    ).finally(() => rpc.close());
   });
   await show({ json: given.json ?? false }, result);
+}
+
+/** Prepares to dial the controllers. Invalid settings do not stop the command, since they may be the reason for an undo. */
+async function connect(
+  rpc: NodeLine,
+  source: SettingsSource,
+  warn: (text: string) => void,
+): Promise<NodeConfig | undefined> {
+  const given = source.read();
+  if (applyTakeover(new Map(given.values), source.environment) === null) return undefined;
+  try {
+    const config = nodeConfig(nodeSettings(source, given).settings);
+    await rpc.start(config, null);
+    return config;
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    warn(`warning: the other nodes cannot be asked, since the settings are invalid: ${error.message}`);
+    return undefined;
+  }
 }
 
 function undoneResult(data: Undone): CommandResult {

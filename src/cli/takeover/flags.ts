@@ -3,6 +3,7 @@
 export interface FolderOptions {
   readonly config?: readonly string[];
   readonly dryRun?: boolean;
+  readonly acceptLoss?: readonly string[];
   readonly yes?: boolean;
   readonly json?: boolean;
 }

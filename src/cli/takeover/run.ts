@@ -11,7 +11,7 @@ import { withProgress } from "../output/live-line.js";
 import { show } from "../run-command.js";
 import { dryRunHere, type HostOptions, takeOverHere } from "./on-host.js";
 import { commandWith, type From, fromOption } from "./source.js";
-import { DID, progressText } from "./words.js";
+import { DID, isWarning, lossNames, progressText } from "./words.js";
 
 export async function runTakeover(given: TakeoverFlags): Promise<void> {
   const from = fromOption(given.config);
@@ -26,12 +26,13 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
     const options: HostOptions = {
       voters,
       without: given.without,
+      acceptLoss: lossNames(given.acceptLoss),
       zookeeperData: given.zookeeperData,
       onProgress: (progress) => line.show(() => progressText(progress)),
       onWaiting: line.warn,
     };
     try {
-      return await (given.dryRun ? looked(from, options) : done(from, options));
+      return await (given.dryRun ? looked(from, options) : done(from, options, line.warn));
     } catch (error) {
       if (!(error instanceof TakeoverRefused) || !given.json) throw error;
       return { text: "", data: { refusals: error.refusals }, exitCode: 1 };
@@ -62,9 +63,11 @@ async function looked(from: From, options: HostOptions): Promise<CommandResult> 
   return { text, data: report, exitCode: isRefused ? 1 : 0 };
 }
 
-async function done(from: From, options: HostOptions): Promise<CommandResult> {
+async function done(from: From, options: HostOptions, warn: (text: string) => void): Promise<CommandResult> {
   const outcome = await takeOverHere(from, options);
   const next = "files" in from ? `Start the node: ${commandWith(from, "node")}` : "Start the container as usual";
   const lines = [...(outcome.report === null ? [] : reportLines(outcome.report)), ...outcome.notes];
-  return { text: [...lines, `${DID[outcome.did]}. ${next}`].join("\n"), data: { ...outcome, refusals: [] } };
+  for (const text of lines.filter(isWarning)) warn(`warning: ${text}`);
+  const others = lines.filter((text) => !isWarning(text));
+  return { text: [...others, `${DID[outcome.did]}. ${next}`].join("\n"), data: { ...outcome, refusals: [] } };
 }

@@ -7,7 +7,7 @@ import { threadSide } from "../../platform/host/threads/thread.js";
 import { reportLines } from "../../tools/takeover/plan/report.js";
 import { cameLaterHere, takeOverHere } from "./on-host.js";
 import type { From } from "./source.js";
-import { DID, progressText } from "./words.js";
+import { DID, isWarning, progressText } from "./words.js";
 
 export interface ThreadData {
   readonly from: From;
@@ -38,7 +38,7 @@ async function run({ from, level }: ThreadData): Promise<void> {
       onWaiting: (text) => lines.info({ detail: (doing = text) }, "taking over"),
     });
     for (const detail of [...(report === null ? [] : reportLines(report)), ...notes])
-      lines.info({ detail }, "takeover");
+      lines[isWarning(detail) ? "warn" : "info"]({ detail }, "takeover");
     lines.info({}, DID[did]);
   } finally {
     for (const server of servers) await server.close();

@@ -1,4 +1,7 @@
 /** What the command and a start both say about a takeover. */
+import { UsageError } from "../../client/cluster/errors.js";
+import { commaList } from "../../platform/format/lists.js";
+import { ACCEPTED, isLossName } from "../../tools/takeover/losses.js";
 import type { TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import type { OnProgress } from "../../tools/takeover/types.js";
 
@@ -8,6 +11,29 @@ export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   joined: "the cluster was taken over without this node, which joins it",
   nothing: "these folders are Kontiki's already",
 };
+
+const WARNINGS = [
+  ACCEPTED,
+  "not carried over",
+  "stop ZooKeeper",
+  "offsets are missing",
+  "from a torn write",
+  "cannot tell whether",
+  "fewer replicas remain",
+  "lack a segment",
+];
+
+/** Whether a line of the report says that something is dropped or at risk. */
+export const isWarning = (line: string): boolean => WARNINGS.some((words) => line.includes(words));
+
+/** @throws UsageError */
+export function lossNames(options: readonly string[] = []): readonly string[] {
+  const names = options.flatMap((text) => commaList(text));
+  const wrong = names.find((name) => !isLossName(name));
+  if (wrong !== undefined)
+    throw new UsageError(`--accept-loss ${wrong}: use the names that --dry-run shows, such as retention:orders`);
+  return names;
+}
 
 export function progressText({ step, done, all }: Parameters<OnProgress>[0]): string {
   return all > 0 ? `${step}: ${Math.floor((100 * done) / all)} %` : step;

@@ -85,8 +85,9 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
     ...survey.refusals,
     ...(await occupiedFolders(world, setup, record)),
   ];
-  const { without } = options;
-  return decidePlan([{ ...survey, refusals }], { without, nowMs: world.clock.wallMs(), isDryRun: true }).report;
+  const { without, acceptLoss } = options;
+  return decidePlan([{ ...survey, refusals }], { without, acceptLoss, nowMs: world.clock.wallMs(), isDryRun: true })
+    .report;
 }
 
 const TAKEN_OVER =

@@ -92,7 +92,8 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
     await check(
       `takeover, helm ${major}: one value gives the nodes Kafka's settings, logins and addresses`,
       async () => {
-        const objects = await rendered({ settings: ofPod({ more: KEEPS }), major });
+        const set = ["takeover.acceptLoss={retention:a,unknown:b}"];
+        const objects = await rendered({ settings: ofPod({ more: KEEPS }), set, major });
         const open = JSON.stringify(objects.filter(({ kind }) => kind !== "Secret"));
         const headless = find(objects, "Service", "kafka-controller-headless");
         return [
@@ -101,6 +102,8 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
           ...ofEachPod(objects, (config, listeners, pod) => ({
             ...asBefore(config, listeners, pod),
             "it takes over": config.settings.flag("kontiki.takeover"),
+            "it accepts the named losses":
+              config.settings.text("kontiki.takeover.accept.loss") === "retention:a,unknown:b",
             "it founds no empty cluster": !config.mayBootstrap,
           })),
           ...untrue({

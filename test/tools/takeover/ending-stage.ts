@@ -1,5 +1,6 @@
 /** `undo` and `finish` as processes on simulated disks, after a real takeover. */
 import { expect, test } from "vitest";
+import { Settings } from "../../../src/node/settings.js";
 import { parseTakenOver } from "../../../src/node/taken-over.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { DATA } from "../../../src/testing/simulator/cluster/node.js";
@@ -15,6 +16,10 @@ export const BESIDE: Shape = { ...ONE, isBeside: true };
 type Ending = (world: World, source: Source, options: EndingOptions) => Promise<unknown>;
 
 interface Way {
+  readonly id?: number;
+  readonly acceptLoss?: readonly string[];
+  /** They override the node's. */
+  readonly settings?: Readonly<Record<string, string>>;
   readonly answer?: boolean | null;
   readonly crash?: { readonly call: number; readonly how: "kill" | "power" };
   readonly meanwhile?: () => Promise<unknown>;
@@ -23,8 +28,11 @@ interface Way {
 let processes = 0;
 
 /** Runs it in a process of its own. The result is null after a crash, and a list has the codes of refusals. */
-export async function run(stage: TakeoverStage, ending: Ending, { answer = true, crash, meanwhile }: Way = {}) {
-  const folders = allFolders(stage.setup(1));
+export async function run(stage: TakeoverStage, ending: Ending, way: Way = {}) {
+  const { id = 1, answer = true, crash, meanwhile, acceptLoss } = way;
+  const settings = new Settings(new Map(Object.entries({ ...stage.options(id).nodeSettings, ...way.settings })));
+  const config = { ...stage.setup(id), settings };
+  const folders = allFolders(stage.setup(id));
   const paths = (which: "from" | "into") => folders.map((folder) => folder[which]).join(",");
   const values = new Map(
     Object.entries(
@@ -33,16 +41,19 @@ export async function run(stage: TakeoverStage, ending: Ending, { answer = true,
         : { "log.dirs": paths("from") },
     ),
   );
-  const machine = stage.machine(1);
+  const machine = stage.machine(id);
   const world = machine.start({ name: `ending${processes++}` }).world({ role: "ending", root: DATA });
   const outcome = { result: null as unknown, shown: "", calls: 0 };
   const ask = async (text: string) => ((outcome.shown = text), await meanwhile?.(), answer === true);
   const work = async () => {
     const source = { environment: {}, read: () => ({ values, places: new Map() }) };
-    outcome.result = await ending(world, source, { ask: answer === null ? null : ask }).catch((error: unknown) => {
-      if (!(error instanceof TakeoverRefused)) throw error;
-      return error.refusals.map(({ code }) => code);
-    });
+    outcome.result = await ending(world, source, { ask: answer === null ? null : ask, config, acceptLoss }).catch(
+      (error: unknown) => {
+        if (!(error instanceof TakeoverRefused)) throw error;
+        outcome.shown ||= error.message;
+        return error.refusals.map(({ code }) => code);
+      },
+    );
     outcome.calls = world.life.calls;
     world.halt("done");
   };

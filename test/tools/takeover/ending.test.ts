@@ -1,14 +1,20 @@
 /** `undo` and `finish`. With KONTIKI_TAKEOVER_CRASHES=all there is a crash at each of their steps, and not at a sample. */
 import { describe, expect, test } from "vitest";
+import { deleteTopics } from "../../../src/client/admin/topics.js";
+import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { ourFolderIn } from "../../../src/node/taken-over.js";
-import { DATA } from "../../../src/testing/simulator/cluster/node.js";
+import { BROKER_PORT, DATA } from "../../../src/testing/simulator/cluster/node.js";
 import { finishTakeover } from "../../../src/tools/takeover/ending/finish.js";
 import { undoTakeover } from "../../../src/tools/takeover/ending/undo.js";
 import { BESIDE, crashTests, filesOf, kafkaPaths, run, served, stateOf } from "./ending-stage.js";
-import { APART, ONE, onStage } from "./steps/takeover-stage.js";
+import { APART, ONE, onStage, THREE, type TakeoverStage } from "./steps/takeover-stage.js";
 
 const FIRST = `${DATA}/kafka0`;
 const SEGMENT = `${FIRST}/orders-0/00000000000000000000.log`;
+
+const write = (stage: TakeoverStage, path: string, content: string | Uint8Array, id = 1) =>
+  stage.machine(id).disk.replaceFile(path, Buffer.from(content));
 
 const STEP = process.env["KONTIKI_TAKEOVER_CRASHES"] === "all" ? 1 : 47;
 
@@ -65,6 +71,35 @@ describe("undo", () => {
       expect((await run(stage, undoTakeover)).result).toMatchObject({ changed: true });
     }));
 
+  test("is rejected while another node runs, except on a broker that the cluster has left out", () =>
+    onStage(THREE, async (stage) => {
+      const undo = async (id: number) => (await run(stage, undoTakeover, { id })).result;
+      await stage.takeOver();
+      stage.start(1, 2);
+      await stage.expectServed();
+      expect(await undo(3)).toEqual(["cluster-running"]);
+      for (const id of [1, 2]) stage.machine(id).crash();
+      for (const id of [1, 2]) expect(await undo(id)).toMatchObject({ changed: true });
+      await stage.takeOver([1, 2], { without: [3] });
+      stage.start(1, 2);
+      await stage.expectServed();
+      expect(await undo(3)).toMatchObject({ changed: true });
+    }));
+
+  test("restores the log start offsets that a failed start of Kafka has erased", () =>
+    onStage(ONE, async (stage) => {
+      const [path, starts] = [`${FIRST}/log-start-offset-checkpoint`, "0\n1\norders 0 1\n"];
+      write(stage, path, starts);
+      const interrupted = stage.run(1);
+      await stage.until("it has built", () => stateOf(stage) === "built");
+      stage.machine(1).crash();
+      await stage.results(interrupted);
+      write(stage, path, "0\n0\n");
+      expect(await stage.takeOver()).toEqual([["log-starts-lost"]]);
+      expect((await run(stage, undoTakeover)).shown).toContain("the undo restores: orders-0");
+      expect(Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString()).toBe(starts);
+    }));
+
   test("keeps a finish out while it asks", () =>
     served(ONE, async (stage) => {
       stage.machine(1).crash();
@@ -116,6 +151,100 @@ describe("finish", () => {
   test("says that a Kafka which has run again loses its records", () =>
     served(BESIDE, async (stage) => {
       stage.runKafkaAgain();
-      expect((await run(stage, finishTakeover, { answer: false })).shown).toMatch(/Kafka has run on .* is lost/);
+      expect((await run(stage, finishTakeover)).result).toEqual(["kafka-ran"]);
+      const acceptLoss = ["kafka-writes:orders"];
+      expect((await run(stage, finishTakeover, { answer: false, acceptLoss })).shown).toMatch(
+        /Kafka has run on .* is lost/,
+      );
+    }));
+});
+
+describe("finish verifies", () => {
+  const OURS = `${FIRST}/kontiki/orders-0`;
+  const name = (base: number) => `${String(base).padStart(20, "0")}.log`;
+  const batch = (baseOffset: number, leaderEpoch = 2) =>
+    buildBatch([{ key: null, value: Buffer.from("other"), timestamp: 1 }], { baseOffset, leaderEpoch });
+  const outcome = async (stage: TakeoverStage, way: Parameters<typeof run>[2] = {}) => {
+    const { result, shown } = await run(stage, finishTakeover, { answer: null, ...way });
+    return Array.isArray(result) ? (/--accept-loss (\S+)/.exec(shown)?.[1] ?? shown) : "passes";
+  };
+
+  // prettier-ignore
+  test.each<[string, Record<string, string | Uint8Array | null>, string]>([
+    ["a truncated replica", { [name(2)]: null, [name(3)]: null }, "missing:orders"],
+    ["a gap", { [name(2)]: null }, "missing:orders"],
+    ["offsets that a later leader has reused", { [name(2)]: batch(2, 4) }, "missing:orders"],
+    ["reused offsets that were compacted", { [name(2)]: null, compacted: "3", "leader-epoch-checkpoint": "0\n2\n2 0\n4 2\n" }, "missing:orders"],
+    ["another topic id while no controller runs", { "partition.metadata": `version: 0\ntopic_id: ${"B".repeat(22)}` }, "unverified:orders"],
+    ["compaction", { [name(0)]: batch(1), [name(2)]: null, compacted: "3" }, "passes"],
+    ["retention", { [name(0)]: null }, "passes"],
+  ])("%s", (_, files, expected) =>
+    served(ONE, async (stage) => {
+      stage.machine(1).crash();
+      for (const [file, content] of Object.entries(files)) {
+        await run(stage, ({ disk }) => disk.unlink(`${OURS}/${file}`));
+        if (content !== null) write(stage, `${OURS}/${file}`, content);
+      }
+      expect(await outcome(stage)).toBe(expected);
+      if (expected !== "passes") expect(await outcome(stage, { answer: true })).toBe(expected);
+      stage.expectKafkaUnchanged();
+      expect(await outcome(stage, { answer: true, acceptLoss: [expected] })).toBe("passes");
+      expect(kafkaPaths(stage)).toEqual([]);
+    }),
+  );
+
+  test("the batches that the takeover has not read", () =>
+    served(ONE, async (stage) => {
+      stage.machine(1).crash();
+      write(stage, SEGMENT, Buffer.concat([batch(0), Buffer.alloc(80, 7)]));
+      expect(await outcome(stage)).toBe("corrupt:orders");
+    }));
+
+  test("that a retention which Kafka did not have has deleted nothing", () =>
+    onStage(ONE, async (stage) => {
+      write(stage, SEGMENT, Buffer.concat([batch(0), batch(1)]));
+      await run(stage, async ({ disk, clock }) =>
+        disk.setModified?.(`${FIRST}/replication-offset-checkpoint`, clock.wallMs()),
+      );
+      await stage.takeOver();
+      stage.start(1);
+      await stage.until("it is ready", () => stage.nodes.get(1)?.isReady);
+      await run(stage, ({ disk }) => disk.unlink(`${OURS}/${name(0)}`));
+      expect(await outcome(stage)).toBe("passes");
+      expect(await outcome(stage, { settings: { "log.retention.minutes": "30" } })).toBe("retention:orders");
+    }));
+
+  test("that a topic which the cluster lacks was deleted there, or given up in the takeover", () =>
+    onStage(ONE, async (stage) => {
+      write(stage, `${FIRST}/old-0/${name(0)}`, batch(0));
+      expect(await stage.takeOver()).toEqual([["unknown-logs"]]);
+      expect(stage.ownPaths(1)).toEqual([]);
+      await stage.takeOver([1], { acceptLoss: ["unknown:old"] });
+      stage.start(1);
+      await stage.until("it is ready", () => stage.nodes.get(1)?.isReady);
+      await deleteTopics(
+        await KafkaClient.connect(stage.sim.world("client"), [{ host: "n1", port: BROKER_PORT }], 9_000),
+        ["orders"],
+      );
+      await stage.until("it is deleted", () => !stage.ownPaths(1).includes(OURS));
+      expect(await outcome(stage)).toBe("passes");
+      write(stage, `${FIRST}/payments-0/${name(0)}`, batch(0));
+      expect(await outcome(stage)).toBe("unknown:payments");
+    }));
+
+  test("a broker that was left out, and a partition that is assigned to others", () =>
+    onStage(THREE, async (stage) => {
+      await stage.takeOver([1, 2], { without: [3] });
+      stage.start(1, 2);
+      await stage.expectServed();
+      await stage.takeOver([3]);
+      stage.start(3);
+      await stage.expectServed();
+      for (const { path, bytes } of stage.machine(2).disk.image().files)
+        if (path.startsWith(`${FIRST}/orders-1/`)) write(stage, path, bytes);
+      expect((await run(stage, finishTakeover)).shown).toContain("assigned to other brokers: orders-1");
+      expect(await outcome(stage, { id: 3 })).toBe("passes");
+      write(stage, `${FIRST}/orders-0/${name(2)}`, batch(2), 3);
+      expect(await outcome(stage, { id: 3 })).toBe("missing:orders");
     }));
 });

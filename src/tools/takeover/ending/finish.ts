@@ -3,17 +3,18 @@
  * the node may run meanwhile. The state `finishing` comes first: from then on there is no undo, and a crash is continued.
  */
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
-import { folderName, isDeleted, parseFolderName } from "../../../broker/log/files/file-names.js";
+import { isDeleted, parseFolderName } from "../../../broker/log/files/file-names.js";
 import { readSurvivor } from "../../../controller/raft/unsafe-recovery.js";
 import { OUR_FOLDER, ourFolderIn, type TakenOver } from "../../../node/taken-over.js";
-import { someNames } from "../../../platform/format/lists.js";
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { Disk, DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
-import { METADATA_FOLDER, readKafkaOwner } from "../logs/kafka-folder.js";
-import { hasRunOn, writeRecord } from "../record.js";
+import { readKafkaOwner } from "../logs/kafka-folder.js";
+import { decideLosses } from "../losses.js";
+import { writeRecord } from "../record.js";
 import { FIRST_TERM } from "../steps/found-quorum.js";
-import { refuse } from "../steps/refusals.js";
+import { refuse, refuseIfAny } from "../steps/refusals.js";
+import { lastCopies } from "./last-copies.js";
 import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 import { removeFence } from "./undo.js";
 
@@ -67,7 +68,7 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
       freedBytes: bytes(false),
       sharedBytes: bytes(true),
       unknown: listings.flatMap(({ path, unknown }) => unknown.map((name) => `${path}/${name}`)),
-      warnings: record.state === "done" ? await onlyInKafkas(disk, node, listings) : [],
+      warnings: record.state === "done" ? await verify(world, node, options) : [],
       changed: false,
     };
     if (options.ask === null) return found;
@@ -149,22 +150,11 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
   ];
 }
 
-async function onlyInKafkas(disk: Disk, node: TakenNode, listings: readonly Listing[]): Promise<readonly string[]> {
-  const { record, ends, added } = node;
-  const warnings = [];
-  for (const folder of record.folders)
-    if (await hasRunOn(disk, folder))
-      warnings.push(`Kafka has run on ${folder.from} since the takeover: all that it was sent since then is lost`);
-  const ours = new Set<string>();
-  for (const folder of [...record.folders.map(({ into }) => into), ...added])
-    for (const { name } of await disk.list(folder)) ours.add(name);
-  const taken = new Set(ends.map(({ topic, partition }) => folderName(topic, partition)));
-  const alone = listings
-    .filter(({ files }) => files.some(({ name, bytes }) => name.endsWith(".log") && bytes > 0))
-    .map(({ path }) => path.slice(path.lastIndexOf("/") + 1))
-    .filter((name) => parseFolderName(name) !== null && name !== METADATA_FOLDER && !ours.has(name));
-  const [gone, left] = [alone.filter((name) => taken.has(name)), alone.filter((name) => !taken.has(name))];
-  if (gone.length > 0) warnings.push(`no longer on this node, since they were deleted or moved: ${someNames(gone)}`);
-  if (left.length > 0) warnings.push(`not taken over, since Kafka had no such replicas here: ${someNames(left)}`);
-  return warnings;
+/** @returns warnings @throws TakeoverRefused if a loss is not accepted, also in a dry run */
+async function verify(world: World, node: TakenNode, options: EndingOptions): Promise<readonly string[]> {
+  const findings = await lastCopies(world, node, options);
+  const accepted = [...(node.record.settledLosses ?? []), ...(options.acceptLoss ?? [])];
+  const { refusals, notes } = decideLosses(findings.losses, accepted, "finish");
+  refuseIfAny(refusals);
+  return [...findings.build().notes, ...notes];
 }

@@ -16,6 +16,8 @@ export interface Loss {
   readonly metadata: MetadataChanges | null;
   /** Folders of the node that were not Kafka's. They stay. */
   readonly added: readonly string[];
+  /** Partitions whose log start offsets the undo writes back to Kafka's checkpoint. */
+  readonly restoredStarts: readonly string[];
 }
 
 const NAMES_SHOWN = 10;
@@ -42,7 +44,12 @@ const KINDS: readonly (readonly [KeptType, string])[] = [
   ["ip", "quotas of addresses"],
 ];
 
-export function lossLines({ nodeId, atMs, hasRun, isAlone, written, metadata, added }: Loss): readonly string[] {
+export function lossLines(loss: Loss): readonly string[] {
+  const restored = `a failed start of Kafka has erased log start offsets, which the undo restores: ${someNames(loss.restoredStarts)}`;
+  return [...writtenLines(loss), ...(loss.restoredStarts.length > 0 ? [restored] : [])];
+}
+
+function writtenLines({ nodeId, atMs, hasRun, isAlone, written, metadata, added }: Loss): readonly string[] {
   if (!hasRun) return [`the takeover of node ${nodeId} is not complete, so nothing was written here that Kafka lacks`];
   const names = (what: string, all: readonly string[] = []) =>
     all.length === 0

@@ -1,4 +1,5 @@
 /** What `undo` and `finish` both begin with: the node's record by its settings, which need not be valid, and a lock. */
+import type { NodeConfig } from "../../../node/config.js";
 import type { SettingsSource } from "../../../node/load-settings.js";
 import {
   foldersIn,
@@ -21,7 +22,14 @@ export interface EndingOptions {
   /** Null: a dry run. */
   readonly ask: Ask | null;
   readonly onProgress?: OnProgress;
+  /** Absent if the node's settings are invalid. The controllers cannot be asked then. */
+  readonly config?: Pick<NodeConfig, "voters" | "roles" | "settings"> | undefined;
+  /** Names of losses that do not stop `finish`. */
+  readonly acceptLoss?: readonly string[] | undefined;
 }
+
+/** How long the controllers may be silent when they are asked for the metadata. */
+export const ANSWER_MS = 5_000;
 
 export interface TakenNode {
   /** With the paths that its folders have now. */

@@ -7,6 +7,7 @@
 import { META_PROPERTIES } from "../../../broker/log/directory/meta-properties.js";
 import { folderName } from "../../../broker/log/files/file-names.js";
 import { ourFolderIn, parseTakenOver, TAKEOVER_FILE, type TakenOver } from "../../../node/taken-over.js";
+import { nodeId } from "../../../platform/base/ids.js";
 import { someNames } from "../../../platform/format/lists.js";
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import type { Disk, DiskLock } from "../../../platform/world/disk.js";
@@ -17,11 +18,13 @@ import { surveyFolder } from "../logs/survey-folder.js";
 import { allFolders, hasRunOn, readText, writeRecord } from "../record.js";
 import { placesOf } from "../settings/places.js";
 import { refuse } from "../steps/refusals.js";
+import { imageOf, Lookout } from "../steps/running-cluster.js";
 import type { LogEnd } from "../stored.js";
-import type { LogSurvey } from "../types.js";
+import type { FolderSurvey } from "../types.js";
 import { metadataSince, writtenSince } from "./changes-since.js";
+import { lostStarts, restoreStarts } from "./log-starts.js";
 import { type Loss, lossLines } from "./loss-lines.js";
-import { confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
+import { ANSWER_MS, confirm, type EndingOptions, type Source, type TakenNode, withNode } from "./taken-node.js";
 
 export interface Undone {
   /** Kafka's; none if nothing was taken over. */
@@ -45,10 +48,13 @@ export async function undoTakeover(world: World, source: Source, options: Ending
       );
     const locks = await lockFolders(disk, node);
     try {
-      const loss = state === "undoing" ? null : await lossOf(world, node, options);
+      if (state !== "undoing") await checkClusterStopped(world, node.record, options);
+      const surveys = state === "undoing" ? [] : await surveyKafkas(world, node.record, options);
+      const loss = state === "undoing" ? null : await lossOf(world, node, surveys);
       const result = { folders: folders.map(({ from }) => from), loss, origin, changed: options.ask !== null };
       if (options.ask === null) return { result, emptied: [] };
       if (loss !== null) await confirm(options.ask, lossLines(loss));
+      for (const survey of surveys) await restoreStarts(disk, survey, node.ends);
       await removeOurs(disk, node.record);
       return { result, emptied: folders };
     } finally {
@@ -58,6 +64,28 @@ export async function undoTakeover(world: World, source: Source, options: Ending
   if (undone === null) return withoutRecord(disk, source, options);
   for (const { from } of undone.emptied) await removeFence(disk, from);
   return undone.result;
+}
+
+/** A running cluster counts on this node's replicas, and would not take it back. Another node may have finished, too. */
+async function checkClusterStopped(world: World, record: TakenOver, { config }: EndingOptions): Promise<void> {
+  const voters = config?.voters.filter(({ id }) => id !== record.nodeId) ?? [];
+  const lookout = new Lookout(world, voters);
+  await lookout.look();
+  if (lookout.found?.clusterId !== record.clusterId) return;
+  // A broker that the running cluster has left out must undo its earlier takeover before it can join.
+  const image = config?.roles.broker === true ? await imageOf(world, voters, ANSWER_MS) : null;
+  if (image?.broker(nodeId(record.nodeId))?.directories.length === 0) return;
+  refuse(
+    "cluster-running",
+    `the cluster still runs as Kontiki on node ${lookout.found.nodeId}, and this node may have the only copy of some records. To return to Kafka, stop all nodes and check that "kontiki takeover undo --dry-run" passes on each. Nothing was changed`,
+  );
+}
+
+async function surveyKafkas(world: World, record: TakenOver, options: EndingOptions): Promise<readonly FolderSurvey[]> {
+  const surveys = [];
+  for (const { from } of record.folders.filter(({ wasEmpty }) => wasEmpty !== true))
+    surveys.push((await surveyFolder(world, from, options.onProgress, { depth: "quick" })).survey);
+  return surveys;
 }
 
 /** Those that a node or a takeover holds while it runs. */
@@ -76,7 +104,11 @@ async function lockFolders(disk: Disk, { record, added }: TakenNode): Promise<re
   return locks;
 }
 
-async function lossOf(world: World, { record, ends, added }: TakenNode, options: EndingOptions): Promise<Loss> {
+async function lossOf(
+  world: World,
+  { record, ends, added }: TakenNode,
+  surveys: readonly FolderSurvey[],
+): Promise<Loss> {
   const { disk } = world;
   const ours = [...new Set(record.folders.map(({ into }) => into))];
   for (const into of ours) {
@@ -87,7 +119,7 @@ async function lossOf(world: World, { record, ends, added }: TakenNode, options:
     if (!isOwn)
       refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
   }
-  const fault = await faultInKafkas(world, record, ends, options);
+  const fault = await faultInKafkas(world, record, ends, surveys);
   if (fault !== null)
     refuse(
       "kafka-incomplete",
@@ -100,18 +132,21 @@ async function lossOf(world: World, { record, ends, added }: TakenNode, options:
   for (const folder of added) if (await disk.exists(`${folder}/${META_PROPERTIES}`)) used.push(folder);
   const written = hasRun ? await writtenSince(disk, [...ours, ...used], ends) : { topics: {}, isExact: true };
   const { nodeId, atMs, isAlone = false } = record;
-  return { nodeId, atMs, hasRun, isAlone, written, metadata, added: used };
+  const restoredStarts = surveys.flatMap((survey) => [...lostStarts(survey, ends).keys()]);
+  return { nodeId, atMs, hasRun, isAlone, written, metadata, added: used, restoredStarts };
 }
 
-/** Reads all of Kafka's logs once more. @returns what is missing; null if they have all that was taken over */
+/** @returns what is missing; null if Kafka's files have all that was taken over */
 async function faultInKafkas(
   world: World,
   { folders, origin }: TakenOver,
   ends: readonly LogEnd[],
-  { onProgress }: EndingOptions,
+  surveys: readonly FolderSurvey[],
 ): Promise<string | null> {
   const { disk } = world;
-  const logs = new Map<string, LogSurvey>();
+  const logs = new Map(
+    surveys.flatMap((survey) => survey.logs).map((log) => [folderName(log.topic, log.partition), log]),
+  );
   let hasRunSince = false;
   const kafkas = folders.filter(({ wasEmpty }) => wasEmpty !== true);
   let hasMetadata = origin !== "kraft" || kafkas.length === 0;
@@ -119,8 +154,6 @@ async function faultInKafkas(
     const { from } = folder;
     if (!(await disk.exists(`${from}/${META_PROPERTIES}`))) return `${from}/${META_PROPERTIES} is missing`;
     hasRunSince ||= await hasRunOn(disk, folder);
-    const { survey } = await surveyFolder(world, from, onProgress);
-    for (const log of survey.logs) logs.set(folderName(log.topic, log.partition), log);
     if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_FOLDER}`)))
       hasMetadata = (await readKraft(world, from)).rank[0] >= 0;
   }

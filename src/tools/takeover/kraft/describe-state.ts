@@ -49,6 +49,8 @@ export function describeState(state: KraftState): Described {
     version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
     brokers: [...state.brokers].sort(([a], [b]) => a - b).map(([id, rack]) => ({ id: nodeId(id), rack })),
     topics: [...state.topics].map(([id, topic]) => topicOf(id, topic)).sort((a, b) => (a.name < b.name ? -1 : 1)),
+    deleted: state.deleted,
+    delegationTokens: state.tokens.size,
     kept,
     nextProducerId: state.nextProducerId,
     refusals: [...versionRefusals(state, level), ...migrationRefusals(state), ...refusals],

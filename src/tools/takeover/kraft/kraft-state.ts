@@ -28,6 +28,8 @@ export class KraftState {
   /** Racks by broker id. */
   readonly brokers = new Map<number, string | null>();
   readonly topics = new Map<Uuid, KraftTopic>();
+  /** Topics that were deleted after the snapshot. */
+  readonly deleted: Uuid[] = [];
   readonly configs = new Map<string, KraftConfig>();
   readonly credentials = new Map<string, Fields<"credential">>();
   readonly acls = new Map<Uuid, Fields<"acl">>();
@@ -121,6 +123,7 @@ export class KraftState {
   #removeTopic(id: Uuid): void {
     const { name } = this.#topic(id);
     this.topics.delete(id);
+    this.deleted.push(id);
     this.#topicIds.delete(name);
     this.configs.delete(`${TOPIC_RESOURCE}/${name}`);
   }

@@ -1,9 +1,12 @@
 /**
  * The door of `plan/`: all surveys go in, and the plan or the refusals come out. It is pure.
  *
- *   which copy of the metadata counts ─▶ the nodes agree ─▶ settings ─▶ logs by topic ─▶ who may lead ─▶ retention
+ *   which copy of the metadata counts ─▶ the nodes agree ─▶ settings ─▶ logs by topic ─▶ who may lead ─▶ retention ─▶ losses
  */
+import { counted } from "../../../platform/base/counted.js";
 import type { NodeId } from "../../../platform/base/ids.js";
+import { named } from "../../../platform/format/lists.js";
+import { decideLosses, lossName } from "../losses.js";
 import type { KafkaCluster, NodeSurvey, Refusal, TakeoverPlan, TakeoverReport } from "../types.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
 import { FindingsBuilder } from "./findings.js";
@@ -18,6 +21,7 @@ export interface PlanOptions {
   /** Nodes that are gone. */
   readonly without: readonly NodeId[];
   readonly nowMs: number;
+  readonly acceptLoss?: readonly string[] | undefined;
   /** There is only one node's survey, so nothing is said about the others. */
   readonly isDryRun?: boolean;
 }
@@ -52,15 +56,19 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   }
   const settings = new PlannedSettings(cluster, surveys, findings);
   const logs = logsOf(surveys);
-  const found = matchLogs(cluster, logs, findings);
+  const found = matchLogs(cluster, surveys, logs, findings);
   const attendance = { present: surveys.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
-  const topics = found.map((topic) => planTopic(topic, settings.policyOf(topic.name), attendance, findings));
-  const retention = firstRetention(found, settings, nowMs, findings);
+  const topics = found.map((topic) => planTopic(topic, settings.policyOf(topic.name, nowMs), attendance, findings));
+  const retention = firstRetention(found, topics, settings, nowMs, findings);
+  checkLeftBehind(cluster, without, findings);
+  findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));
 
   const { refusals, notes } = findings.build();
   const report = { refusals, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };
   if (isDryRun || refusals.length > 0) return { plan: null, refusals, report };
   const brokers = surveys.filter(({ roles }) => roles.broker).map(({ nodeId }) => nodeId);
+  // `finish` asks again about missing records, since more of them may be missing by then.
+  const settled = [...findings.losses, ...findings.explained].filter(({ cause }) => cause !== "incomplete-leader");
   const plan: TakeoverPlan = {
     origin: cluster.origin,
     clusterId: cluster.clusterId,
@@ -74,8 +82,19 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
     })),
     notes,
     report,
+    settledLosses: [...new Set(settled.map(lossName))],
   };
   return { plan, refusals, report };
+}
+
+function checkLeftBehind(cluster: KafkaCluster, without: readonly NodeId[], findings: FindingsBuilder): void {
+  const { origin, delegationTokens: tokens = 0 } = cluster;
+  if (tokens > 0)
+    findings.lose({ cause: "delegation-tokens", subject: "delegation-tokens", detail: counted(tokens, "token") });
+  if (origin !== "kraft" && without.length > 0)
+    findings.note(
+      `stop ZooKeeper as soon as the takeover is done: otherwise ${named("broker", without)} can restart the old cluster there, and acknowledge records that this cluster never gets`,
+    );
 }
 
 function findingsOf(surveys: readonly NodeSurvey[], counting: KafkaCluster | null): FindingsBuilder {

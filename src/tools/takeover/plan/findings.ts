@@ -1,5 +1,6 @@
 /** Collects what the parts of the plan find. A cause is said once, with all the topics or nodes that it concerns. */
 import { someNames } from "../../../platform/format/lists.js";
+import type { Loss } from "../losses.js";
 import type { Findings, Refusal } from "../types.js";
 
 /** Makes a message from a list of names. */
@@ -14,6 +15,14 @@ interface Cause {
 
 export class FindingsBuilder {
   readonly #causes = new Map<string, Cause>();
+  /** The input of `decideLosses`. They are not part of what `build` returns. */
+  readonly losses: Loss[] = [];
+  /** Leftover logs that Kafka is known to have discarded. */
+  readonly explained: Loss[] = [];
+
+  lose(loss: Loss): void {
+    this.losses.push(loss);
+  }
 
   refuse(code: string, message: string): void {
     this.#add(code, () => message, "");

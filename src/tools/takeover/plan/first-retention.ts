@@ -3,9 +3,9 @@
  * incomplete. The logs can show that: Kafka would not have kept segments long past their retention.
  */
 import { expiredSegments } from "../../../broker/log/delete/retention.js";
-import { durationText } from "../../../platform/format/durations.js";
 import { retentionOf } from "../../copy/settings.js";
-import type { RetentionReport } from "../types.js";
+import { lostRecords } from "../losses.js";
+import type { LogSurvey, PlannedTopic, RetentionReport } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { FoundLog, FoundTopic } from "./found-logs.js";
 import type { Compared } from "./in-force.js";
@@ -13,6 +13,10 @@ import type { PlannedSettings } from "./plan-settings.js";
 
 /** What has expired within this time, and one of Kafka's checks, may have done so since Kafka stopped. */
 const STOPPED_FOR_MS = 3_600_000;
+/** Kafka stops its retention checks a little before it writes its last checkpoint. */
+const SHUTDOWN_MS = 60_000;
+/** A busy cleaner may take this long to reach a log. */
+const CLEANER_BACKLOG_MS = 3_600_000;
 const NAMES: readonly string[] = ["cleanup.policy", "retention.bytes", "retention.ms"];
 
 interface Rule {
@@ -21,63 +25,101 @@ interface Rule {
   readonly bytes: number;
 }
 
+/** @param planned in the order of `topics` */
 export function firstRetention(
   topics: readonly FoundTopic[],
+  planned: readonly PlannedTopic[],
   settings: PlannedSettings,
   nowMs: number,
   findings: FindingsBuilder,
 ): RetentionReport {
   const report = { expired: new Tally(), overdue: new Tally(), beyondKafka: new Tally() };
-  for (const topic of topics) {
+  for (const [index, topic] of topics.entries()) {
     const logs = [...topic.logs.values()].flat();
+    const mayLead = (log: FoundLog) => planned[index]?.partitions[log.partition]?.isr.includes(log.nodeId) === true;
     for (const on of settings.nodes) {
       const rule = (side: "kafka" | "node") =>
         retentionOf(new Map(NAMES.map((name) => [name, settings.ofTopic(side, on, topic.name, name).value])));
       const [kafka, node] = [rule("kafka"), rule("node")];
-      const isOwn = (name: string) => settings.ofTopic("kafka", on, topic.name, name).isOwn;
-      const isCertain = isOwn("retention.ms") && isOwn("cleanup.policy");
-      const earlierMs = nowMs - STOPPED_FOR_MS - Number(on.kafka.value("log.retention.check.interval.ms"));
-      for (const log of logs.filter(({ nodeId }) => nodeId === on.survey.nodeId)) {
-        const deleted = deletedBytes(log, node, nowMs);
-        const overdue = isCertain ? 0 : deletedBytes(log, { ...node, bytes: Infinity }, earlierMs);
-        report.expired.add(log, deleted);
-        report.overdue.add(log, overdue);
-        report.beyondKafka.add(log, deleted - deletedBytes(log, kafka, nowMs));
-        if (overdue > 0 && !isOwn("retention.ms")) demandRetention(on, topic.name, findings);
+      const { isOwn } = settings.ofTopic("kafka", on, topic.name, "retention.ms");
+      const isDefault = !isOwn && on.kafka.given("log.retention.ms") === null;
+      const intervalMs = Number(on.kafka.value("log.retention.check.interval.ms"));
+      const own = logs.filter(({ nodeId }) => nodeId === on.survey.nodeId);
+      for (const log of own) {
+        // Kafka no longer served what only a stale replica has.
+        const leader = mayLead(log) ? log : (topic.logs.get(log.partition)?.find(mayLead) ?? log);
+        const start = Math.max(log.start, leader.start);
+        const [deleted, dueInKafka] = [expiredEnd(log, node, nowMs), expiredEnd(log, kafka, nowMs)];
+        const overdue = overdueEnd(log, node, lastCheckMs(Math.min(nowMs, log.activeMs ?? nowMs), intervalMs), isOwn);
+        report.expired.add(log, bytesBetween(log, log.start, deleted));
+        report.overdue.add(log, bytesBetween(log, start, overdue));
+        report.beyondKafka.add(log, bytesBetween(log, dueInKafka, deleted));
+        // No record is deleted for a default that nobody has confirmed, however long ago Kafka stopped.
+        const old = expiredEnd(log, { ...node, bytes: Infinity }, nowMs - STOPPED_FOR_MS - intervalMs);
+        if (isDefault && mayLead(log) && old > start)
+          findings.lose(lostRecords("retention-not-given", log, deleted - start));
+        else if (overdue > start || deleted > Math.max(start, dueInKafka))
+          findings.lose(lostRecords("retention", log, deleted - start));
       }
+      if (logs.every(({ cleanedTo }) => cleanedTo === 0)) checkCompaction(own, settings, on, findings);
     }
   }
   return { expired: report.expired.sum(), overdue: report.overdue.sum(), beyondKafka: report.beyondKafka.sum() };
 }
 
-/** No record is deleted for a default that nobody has confirmed. */
-function demandRetention({ survey, kafka }: Compared, topic: string, findings: FindingsBuilder): void {
-  if (kafka.given("log.retention.ms") !== null) return;
-  const standard = durationText(Number(kafka.value("log.retention.ms")));
-  findings.refuseFor(
-    topic,
-    "retention-not-given",
-    (names) =>
-      `Kafka's settings on node ${survey.nodeId} name no retention, and the default of ${standard} would delete records that Kafka has kept for longer: ${names}. Add the log.retention and log.cleanup.policy lines that Kafka ran with; log.retention.hours=-1 keeps all, and log.retention.hours=168 lets them go`,
-  );
+/** With the given default policy, Kafka's cleaner would have reached a segment that was closed long before it stopped. */
+function checkCompaction(
+  uncleaned: readonly FoundLog[],
+  settings: PlannedSettings,
+  on: Compared,
+  findings: FindingsBuilder,
+): void {
+  if (on.node.value("log.cleaner.enable") === "false") return;
+  for (const log of uncleaned) {
+    const policy = settings.ofTopic("node", on, log.topic, "cleanup.policy");
+    if (policy.isOwn || !policy.value.includes("compact")) return;
+    const lagMs = Number(settings.ofTopic("node", on, log.topic, "min.compaction.lag.ms").value);
+    if ((log.segments[1]?.modifiedMs ?? Infinity) < (log.activeMs ?? 0) - lagMs - CLEANER_BACKLOG_MS)
+      findings.lose(lostRecords("compaction", log, log.end - log.start));
+  }
 }
 
-function deletedBytes({ segments, start, end }: FoundLog, { ms, bytes }: Rule, nowMs: number): number {
+/** A time after which Kafka has completed a retention check. */
+export function lastCheckMs(stoppedMs: number, intervalMs: number): number {
+  return stoppedMs - SHUTDOWN_MS - 2 * intervalMs;
+}
+
+/**
+ * The end of the segments that a check at `checkMs` would have deleted under this rule. They exist, so Kafka had another.
+ * @param isStored the metadata has the time limit, so old timestamps in a recently written segment are no evidence
+ */
+export function overdueEnd(log: LogSurvey, rule: Rule, checkMs: number, isStored: boolean): number {
+  // The size that a later written segment had then is unknown. It counts as one byte, since an empty one never expires.
+  const then = log.segments.map((segment) =>
+    (segment.modifiedMs ?? segment.newestMs) < checkMs
+      ? segment
+      : { ...segment, bytes: 1, newestMs: isStored ? checkMs : segment.newestMs },
+  );
+  return expiredEnd({ ...log, segments: then }, rule, checkMs);
+}
+
+/** The log start offset after a retention check. */
+function expiredEnd({ segments, start, end }: LogSurvey, { ms, bytes }: Rule, nowMs: number): number {
   const facts = segments.map((segment, i) => ({
     ...segment,
     next: segments[i + 1]?.base ?? end,
     maxTimestampMs: segment.newestMs,
   }));
   const limit = (value: number) => (value === Infinity ? -1 : value);
-  const expired = expiredSegments(facts, {
-    retentionMs: limit(ms),
-    retentionBytes: limit(bytes),
-    start,
-    nowMs,
-    upTo: end,
-  });
-  // Records below the log's start are deleted already.
-  return facts.slice(0, expired.length).reduce((sum, segment) => sum + (segment.next > start ? segment.bytes : 0), 0);
+  const rule = { retentionMs: limit(ms), retentionBytes: limit(bytes), start, nowMs, upTo: end };
+  return Math.max(start, facts[expiredSegments(facts, rule).length - 1]?.next ?? start);
+}
+
+function bytesBetween({ segments, end }: LogSurvey, from: number, to: number): number {
+  return segments.reduce((sum, { bytes }, i) => {
+    const next = segments[i + 1]?.base ?? end;
+    return sum + (next > from && next <= to ? bytes : 0);
+  }, 0);
 }
 
 /** Counts each partition once, by the replica that loses most. */

@@ -1,7 +1,7 @@
 /** Matches the logs on the disks to the topics of the metadata. A log that the metadata cannot explain casts doubt on it. */
-import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
+import { lostRecords } from "../losses.js";
 import type { KafkaCluster, KafkaTopic, LogSurvey, NodeSurvey } from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
 import { derivedTopicId } from "./topic-id.js";
@@ -10,6 +10,7 @@ export interface FoundLog extends LogSurvey {
   readonly nodeId: NodeId;
   readonly folder: string;
   readonly stoppedCleanly: boolean;
+  readonly activeMs: number | undefined;
 }
 
 export interface FoundTopic extends KafkaTopic {
@@ -20,8 +21,8 @@ export interface FoundTopic extends KafkaTopic {
 
 export function logsOf(surveys: readonly NodeSurvey[]): readonly FoundLog[] {
   return surveys.flatMap(({ nodeId, folders }) =>
-    folders.flatMap(({ path, stoppedCleanly, logs }) =>
-      logs.map((log) => ({ ...log, nodeId, folder: path, stoppedCleanly })),
+    folders.flatMap(({ path, stoppedCleanly, activeMs, logs }) =>
+      logs.map((log) => ({ ...log, nodeId, folder: path, stoppedCleanly, activeMs })),
     ),
   );
 }
@@ -32,15 +33,16 @@ export function hasRecords({ start, end }: LogSurvey): boolean {
 
 export function matchLogs(
   cluster: KafkaCluster,
+  surveys: readonly NodeSurvey[],
   logs: readonly FoundLog[],
   findings: FindingsBuilder,
 ): readonly FoundTopic[] {
   const byTopic = groupBy(logs, ({ topic }) => topic);
-  checkUnknownTopics(cluster, byTopic, findings);
   const topics = cluster.topics.map((topic) => matchTopic(cluster, topic, byTopic.get(topic.name) ?? [], findings));
   for (const same of groupBy(topics, ({ id }) => id).values())
     for (const { name } of same.length > 1 ? same : [])
       findings.refuseFor(name, "topic-id", (names) => `topics share an id: ${names}. Use "kontiki copy"`);
+  checkLeftovers(topics, logs, deletedTopics(cluster, surveys), findings);
   return topics;
 }
 
@@ -62,16 +64,6 @@ function matchTopic(
         `the folders of one topic have different ids, and ZooKeeper has none: ${names}. Move the folders of the earlier topic of that name out of log.dirs, or use "kontiki copy"`,
     );
   const isOwn = (log: FoundLog) => (log.topicId ?? id) === id;
-  for (const log of logs.filter((one) => hasRecords(one) && !(isOwn(one) && isReplica(one)))) {
-    if (isOwn(log) && log.partition >= topic.partitions.length)
-      findings.refuseFor(
-        placeOf(log),
-        "unknown-logs",
-        (names) =>
-          `the metadata has fewer partitions than the disks, so it may be an old copy: ${names}. Give the latest metadata, or move these folders out of log.dirs if they are left over`,
-      );
-    else findings.noteFor(placeOf(log), (names) => `not carried over: logs that are no replicas any more: ${names}`);
-  }
   const own = logs.filter((log) => isOwn(log) && isReplica(log));
   for (const copies of groupBy(own, placeOf).values())
     for (const log of copies.length > 1 ? copies : [])
@@ -87,28 +79,39 @@ function matchTopic(
   return { ...topic, id, partitions, logs: groupBy(own, ({ partition }) => partition) };
 }
 
-/** A broker that was down keeps the logs of topics that were deleted meanwhile. But those are few, and never internal. */
-function checkUnknownTopics(
-  cluster: KafkaCluster,
-  byTopic: ReadonlyMap<string, readonly FoundLog[]>,
+/**
+ * Ids or names that prove a deletion if the current metadata lacks them. A KRaft broker that was down during a deletion
+ * still has the topic in its own, older copy of the metadata.
+ */
+function deletedTopics(cluster: KafkaCluster, surveys: readonly NodeSurvey[]): ReadonlySet<string> {
+  if (cluster.origin !== "kraft") return new Set(cluster.deleted);
+  const copies = surveys.flatMap((survey) => survey.cluster ?? []);
+  return new Set(copies.flatMap(({ deleted = [], topics }) => [...deleted, ...topics.flatMap(({ id }) => id ?? [])]));
+}
+
+/** A log with records that is not taken over is a loss, unless the metadata shows that Kafka had discarded it. */
+function checkLeftovers(
+  topics: readonly FoundTopic[],
+  logs: readonly FoundLog[],
+  deleted: ReadonlySet<string>,
   findings: FindingsBuilder,
 ): void {
-  const known = new Set(cluster.topics.map(({ name }) => name));
-  const unknown = [...byTopic]
-    .filter(([name, logs]) => !known.has(name) && logs.some(hasRecords))
-    .map(([name]) => name);
-  const isSuspicious = unknown.length > known.size || unknown.some(isInternalTopic);
-  const source =
-    cluster.origin === "kraft" ? "metadata.log.dir" : "zookeeper.connect with its chroot, and ZooKeeper's own data";
-  for (const name of unknown.sort()) {
-    if (isSuspicious)
-      findings.refuseFor(
-        name,
-        "unknown-logs",
-        (names) =>
-          `the disks have records of topics that the metadata does not know, so it may be lost or not this cluster's: ${names}. Check ${source}; if these topics were deleted, move their folders out of log.dirs`,
-      );
-    else findings.noteFor(name, (names) => `not carried over: logs of topics that Kafka has deleted: ${names}`);
+  const byName = new Map(topics.map((topic) => [topic.name, topic]));
+  for (const log of logs.filter(hasRecords)) {
+    const topic = byName.get(log.topic);
+    if (topic?.logs.get(log.partition)?.includes(log) === true) continue;
+    const loss = lostRecords("unknown-logs", log, log.end - log.start);
+    const isCurrent = topic !== undefined && (log.topicId ?? topic.id) === topic.id;
+    const isExplained = isCurrent
+      ? log.lastEpoch <= (topic.partitions[log.partition]?.leaderEpoch ?? -Infinity)
+      : deleted.has(log.topic) || deleted.has(log.topicId ?? "");
+    if (!isExplained) {
+      findings.lose(loss);
+      continue;
+    }
+    findings.explained.push(loss);
+    const what = isCurrent ? "that are no replicas any more" : "of topics that Kafka has deleted";
+    findings.noteFor(isCurrent ? placeOf(log) : log.topic, (names) => `not carried over: logs ${what}: ${names}`);
   }
 }
 

@@ -43,9 +43,16 @@ export class PlannedSettings {
     return { value: on[side].value(topicSetting(name)?.synonyms[0]?.name ?? name), isOwn: false };
   }
 
-  policyOf(topic: string): TopicPolicy {
+  policyOf(topic: string, nowMs: number): TopicPolicy {
     const values = (name: string) => this.nodes.map((node) => this.ofTopic("node", node, topic, name).value);
+    const hasSizeLimit = values("retention.bytes").some((bytes) => Number(bytes) >= 0);
+    const retentionMs = Math.min(
+      ...values("retention.ms")
+        .map(Number)
+        .filter((ms) => ms >= 0),
+    );
     return {
+      keptSinceMs: hasSizeLimit ? Infinity : nowMs - retentionMs,
       isCompacted: values("cleanup.policy").some((policy) => listOf(policy).includes("compact")),
       minIsr: Number(values(MIN_ISR)[0]),
       electsUnclean: values(UNCLEAN)[0]?.toLowerCase() === "true",

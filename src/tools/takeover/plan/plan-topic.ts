@@ -3,13 +3,13 @@ import { REPLICAS_MAX } from "../../../controller/metadata/partition-columns.js"
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { named } from "../../../platform/format/lists.js";
 import type { PlannedPartition, PlannedTopic } from "../types.js";
+import { type Cleanup, completeReplicas } from "./complete-replicas.js";
 import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
 import type { FoundTopic } from "./found-logs.js";
 import { type Attendance, type Doubt, settlePartition } from "./settle-partition.js";
 
 /** Of the settings in force. */
-export interface TopicPolicy {
-  readonly isCompacted: boolean;
+export interface TopicPolicy extends Cleanup {
   readonly minIsr: number;
   readonly electsUnclean: boolean;
 }
@@ -45,7 +45,7 @@ export function planTopic(
       );
     const planned = {
       replicas,
-      isr: settled?.ok === true ? settled.isr : [],
+      ...completeReplicas({ partition, logs, isr: settled?.ok === true ? settled.isr : [] }, policy, findings),
       leaderEpoch: Math.max(leaderEpoch, ...logs.map(({ highestEpoch }) => highestEpoch)) + 1,
       partitionEpoch: Math.max(0, partitionEpoch + 1),
     };
@@ -98,6 +98,6 @@ function noteRisks(
     findings.noteFor(
       name,
       (names) =>
-        `with unclean.leader.election.enable=true, a replica that is behind leads if its broker starts first, as in Kafka. Start ${named("broker", isr)} first for ${names}`,
+        `despite unclean.leader.election.enable=true, only ${named("broker", isr)} can be the first leader of ${names}`,
     );
 }

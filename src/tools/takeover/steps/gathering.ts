@@ -102,7 +102,12 @@ export class Gathering {
     if (own === undefined) return;
     const seats = [...this.#seats.values()].sort((a, b) => a.survey.nodeId - b.survey.nodeId);
     const missing = this.#awaited();
-    if (missing.length > 0) return this.#waitFor(`waiting for the takeover on ${named("node", missing)}`);
+    if (missing.length > 0) {
+      // The addresses of brokers that are no voters are unknown, so they cannot be probed.
+      const hasVoter = this.node.setup.voters.some(({ id }) => missing.includes(id));
+      const hint = hasVoter ? this.lookout.occupiedText(missing) : ". If Kafka still runs there, stop it first";
+      return this.#waitFor(`waiting for the takeover on ${named("node", missing)}${hint}`);
+    }
     if (awaitsFirstBroker(seats.map(({ survey }) => survey)))
       return this.#waitFor("waiting for the takeover on a broker that has Kafka's files");
     if (this.#replaced.size > 0)
@@ -140,7 +145,8 @@ export class Gathering {
     if (surveys.every(({ cluster }) => cluster === null)) refuseIfAny([noData(setup)]);
     refuseIfAny(emptyBrokers(surveys));
     const nowMs = Math.floor(world.clock.wallMs());
-    const { plan, refusals } = decidePlan(surveys, { without: options.without, nowMs });
+    const acceptLoss = seats.flatMap((seat) => seat.acceptLoss ?? []);
+    const { plan, refusals } = decidePlan(surveys, { without: options.without, acceptLoss, nowMs });
     if (plan === null) throw new TakeoverRefused(refusals);
     this.#agreement = {
       id: world.random.uuid(),

@@ -43,7 +43,7 @@ export async function joinRunning(
     return "joined";
   }
   if ((image?.broker(setup.nodeId)?.directories.length ?? 0) > 0) {
-    const message = `cluster ${hello.clusterId} runs as Kontiki, and knows broker ${setup.nodeId} with other folders, so Kafka's files here are out of date. To go back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To go on with Kontiki, give this node an empty volume`;
+    const message = `cluster ${hello.clusterId} runs as Kontiki, and knows broker ${setup.nodeId} with other folders, so Kafka's files here are out of date. To go back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To go on with Kontiki, give this node an empty volume, and keep this one: it has the only copy of partitions without another in-sync replica`;
     refuse("already-running", message);
   }
   refuseIfAny([...source.refusals, ...(await stillRunning(world, setup)).refusals]);

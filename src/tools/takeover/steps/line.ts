@@ -39,6 +39,7 @@ export interface Surveyed {
   readonly survey: NodeSurvey;
   readonly digest: string;
   readonly attempt: number;
+  readonly acceptLoss?: readonly string[];
 }
 
 export type Message =

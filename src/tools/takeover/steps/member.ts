@@ -2,9 +2,11 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import { missingNodesText } from "../../../platform/world/missing-nodes.js";
 import { within } from "../../../platform/world/within.js";
-import { TakeoverRefused, type Refusal, type Voter } from "../types.js";
+import { lostStarts } from "../ending/log-starts.js";
+import { readEnds } from "../stored.js";
+import { TakeoverRefused, type NodeSurvey, type Refusal, type Voter } from "../types.js";
 import { Line, METHOD, TELL_MS, type Greeting, type Message } from "./line.js";
-import type { LocalNode } from "./local-node.js";
+import { homeOf, type LocalNode } from "./local-node.js";
 import { refusalsOf, refuse, refuseIfAny, refuseOtherCluster } from "./refusals.js";
 import type { Lookout } from "./running-cluster.js";
 
@@ -26,11 +28,12 @@ export async function followFounder(node: LocalNode, founder: Voter, lookout: Lo
     if (ending === "founded") return;
     node.world.own(lookout.look(), "looking for a running cluster");
     const absent = missingNodesText([{ id: founder.id, address: founder, end: line.end }]);
+    const hint = lookout.occupiedText([founder.id]);
     if (ending === "late")
       node.sayWaiting('the cluster is founded without this node: waiting until its voters run, by "kontiki node"');
     else if (node.builtBy !== null)
       node.sayWaiting(`waiting for ${absent}: run the takeover there, or start that node if it is done`);
-    else if (refusals.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}`);
+    else if (refusals.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}${hint}`);
     await clock.sleep(RETRY_MS);
   }
 }
@@ -80,7 +83,9 @@ async function converse(
   if (greeting.founded !== null) return greeting.founded === node.builtBy?.id ? "founded" : "late";
   if (greeting.without.includes(node.setup.nodeId)) return "late";
   const { survey, digest } = await node.survey();
-  line.send({ kind: "survey", survey, digest, attempt: node.stored?.agreement.attempt ?? 0 });
+  await checkLogStarts(node, survey);
+  const { acceptLoss = [] } = node.options;
+  line.send({ kind: "survey", survey, digest, acceptLoss, attempt: node.stored?.agreement.attempt ?? 0 });
 
   for (let message = await line.next(); message !== null; message = await line.next()) {
     switch (message.kind) {
@@ -110,6 +115,15 @@ async function converse(
     }
   }
   return "broken";
+}
+
+/** Kafka may have been restarted while the takeover was interrupted. */
+async function checkLogStarts({ world, setup }: LocalNode, { folders }: NodeSurvey): Promise<void> {
+  const ends = (await readEnds(world.disk, homeOf(setup))) ?? [];
+  if (folders.every((folder) => lostStarts(folder, ends).size === 0)) return;
+  const message =
+    'a failed start of Kafka has erased its log start offsets, so deleted records would return: run "kontiki takeover undo" on every node, which restores them, and begin again';
+  refuse("log-starts-lost", message);
 }
 
 function checkFounder({ setup, options, source }: LocalNode, greeting: Greeting, founder: NodeId): void {

@@ -2,6 +2,9 @@
 import type { ClusterImage } from "../../../controller/metadata/cluster-image.js";
 import { FeedClient } from "../../../controller/quorum/feed-client.js";
 import { decodeEnvelope, METHOD, WireError, type Hello } from "../../../controller/raft/wire.js";
+import type { NodeId } from "../../../platform/base/ids.js";
+import { named } from "../../../platform/format/lists.js";
+import { dialOnce } from "../../../platform/world/dial-once.js";
 import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import { within } from "../../../platform/world/within.js";
 import type { World } from "../../../platform/world/world.js";
@@ -12,6 +15,9 @@ const HELLO_MAX_MS = 5_000;
 export class Lookout {
   /** Of a voter that runs, and belongs to a cluster. */
   found: Hello | null = null;
+  /** Voters whose port accepts connections. */
+  readonly #occupied = new Set<NodeId>();
+  #probe: Promise<void> | null = null;
   #round: Promise<void> | null = null;
 
   /** @param voters without this node */
@@ -19,6 +25,25 @@ export class Lookout {
     readonly world: World,
     readonly voters: readonly Voter[],
   ) {}
+
+  /**
+   * Ends a sentence about awaited nodes. Their takeover does not answer, so another program has a port that is open.
+   * Each call starts a probe whose result a later call reports.
+   */
+  occupiedText(awaited: readonly NodeId[]): string {
+    const dial = async (voter: Voter) => {
+      if ((await dialOnce(this.world.network, voter, HELLO_MAX_MS)) === null) this.#occupied.add(voter.id);
+      else this.#occupied.delete(voter.id);
+    };
+    if (this.#probe === null) {
+      const dials = this.voters.filter(({ id }) => awaited.includes(id)).map(dial);
+      this.#probe = Promise.all(dials).then(() => void (this.#probe = null));
+      this.world.own(this.#probe, "probing the voters' ports");
+    }
+    const ids = awaited.filter((id) => this.#occupied.has(id));
+    if (ids.length === 0) return "";
+    return `. Kafka probably still runs on ${named("node", ids)}, whose controller port is open: stop it on every node`;
+  }
 
   /** Asks each voter once, unless that is under way. */
   look(): Promise<void> {

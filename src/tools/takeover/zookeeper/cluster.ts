@@ -66,6 +66,8 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
     voters: [],
     brokers: readBrokers(root, isKontiki ? paths.REGISTRATIONS : paths.BROKERS),
     topics,
+    deleted: deletes ? asked : [],
+    delegationTokens: childrenOf(root, TOKENS).length,
     kept,
     nextProducerId: readNextProducerId(root),
     refusals: [...(tree.isLive ? running(root, isKontiki) : []), ...migration(root), ...reassignment(root)],
@@ -110,7 +112,8 @@ function migration(root: Znode): Refusal[] {
   const node = find(root, paths.CONTROLLER);
   const controller = node === null ? null : JsonNode.of(paths.CONTROLLER, node);
   const isClaimed = controller?.has("kraftControllerEpoch") === true && controller.int("kraftControllerEpoch") >= 0;
-  if (!isClaimed && find(root, MIGRATION) === null) return [];
+  // Kafka's zookeeper-security-migration tool creates the node without data (KAFKA-19480).
+  if (!isClaimed && (find(root, MIGRATION)?.data.length ?? 0) === 0) return [];
   const message = `a migration to KRaft has begun, so ZooKeeper may not have the newest metadata. If it is finished, give the settings that Kafka runs with now, which have process.roles. If not, finish it with Kafka, or revert it, which includes deleting ${paths.CONTROLLER} and ${MIGRATION} in ZooKeeper`;
   return [{ code: "migration", message }];
 }

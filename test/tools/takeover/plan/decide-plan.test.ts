@@ -112,13 +112,15 @@ describe("topics", () => {
     expect(alone(partition([1, 1]))).toContain("malformed-topic");
   });
 
-  test("that only the disks know are refused where the metadata seems lost, and else named", () => {
+  test("that only the disks know are rejected unless the metadata records their deletion", () => {
     const beside = (...logs: LogSurvey[]) => [survey(1, cluster(), { logs: [log("orders"), ...logs] })];
     const empty = cluster({ origin: "zookeeper", topics: [] });
     expect(codesOf([survey(1, empty, { logs: [log("orders")] })])).toEqual(["unknown-logs"]);
     expect(codesOf(beside(log("__consumer_offsets")))).toEqual(["unknown-logs"]);
     expect(codesOf(beside(log("orders", { partition: 1 })))).toEqual(["unknown-logs"]);
-    expect(planOf(beside(log("gone"), log("idle", { end: 0 }))).notes).toEqual([
+    expect(codesOf(beside(log("gone")))).toEqual(["unknown-logs"]);
+    const logs = [log("orders"), log("gone"), log("idle", { end: 0 })];
+    expect(planOf([survey(1, cluster({ deleted: [idOf("gone")] }), { logs })]).notes).toEqual([
       "not carried over: logs of topics that Kafka has deleted: gone",
     ]);
     expect(codesOf(beside(log("orders")))).toEqual(["duplicate-log"]);

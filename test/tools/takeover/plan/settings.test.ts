@@ -155,8 +155,9 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
       expect(aged(30 * DAY_MS, {}, {}, [kept("topic", "orders", { "retention.ms": "-1" })])).toEqual([NOTHING]);
     });
 
-    test("is reported where the given settings delete what Kafka has long kept", () => {
+    test("is rejected where the given settings delete what Kafka has long kept", () => {
       expect(aged(30 * DAY_MS, { "log.retention.hours": "168" })).toEqual([
+        "retention",
         expect.stringMatching(/^retention deletes 2 KiB of orders .* other retention settings/),
       ]);
     });

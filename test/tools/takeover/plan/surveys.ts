@@ -68,6 +68,7 @@ export interface NodeOptions extends Partial<NodeSurvey> {
   /** By default one for each of its replicas. */
   readonly logs?: readonly LogSurvey[];
   readonly stoppedCleanly?: boolean;
+  readonly activeMs?: number;
   readonly kafka?: Values;
   /** By default Kafka's. */
   readonly node?: Values;
@@ -79,7 +80,7 @@ export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}):
       replicas.includes(nodeId(id)) ? [log(name, { partition: index, topicId })] : [],
     ),
   );
-  const { logs = own, stoppedCleanly = true, kafka = {}, node = kafka, ...more } = options;
+  const { logs = own, stoppedCleanly = true, activeMs = NOW_MS, kafka = {}, node = kafka, ...more } = options;
   const identity = { nodeId: nodeId(id), clusterId: CLUSTER_ID, refusals: [], notes: [] };
   return {
     ...identity,
@@ -89,7 +90,7 @@ export function survey(id: number, of: KafkaCluster, options: NodeOptions = {}):
     wasVoter: of.origin === "kraft",
     cluster: of,
     settings: surveySettings(kafka, node),
-    folders: [{ ...identity, path: "/data", stoppedCleanly, logs }],
+    folders: [{ ...identity, path: "/data", stoppedCleanly, activeMs, logs }],
     ...more,
   };
 }

@@ -1,9 +1,14 @@
 /** A sample. With KONTIKI_TAKEOVER_CRASHES=all: every call of every node, and many more seeds. */
-import { beforeAll, describe, test } from "vitest";
+import { join } from "node:path";
+import { beforeAll, describe, expect, test } from "vitest";
 import { initCodecs } from "../../../../src/protocol/records/codecs.js";
+import { finishTakeover } from "../../../../src/tools/takeover/ending/finish.js";
+import { undoTakeover } from "../../../../src/tools/takeover/ending/undo.js";
 import { drawsFrom } from "../../../draws.js";
+import { run } from "../ending-stage.js";
+import { readDisks } from "../released-disks.js";
 import { countCalls, survive, surviveEach, type Crash } from "./crashes.js";
-import { APART, ONE, THREE } from "./takeover-stage.js";
+import { APART, ONE, onStage, THREE } from "./takeover-stage.js";
 
 const IS_ALL = process.env["KONTIKI_TAKEOVER_CRASHES"] === "all";
 const some = (count: number) => (IS_ALL ? Infinity : count);
@@ -29,4 +34,37 @@ describe("after a crash the same command continues, and every record is served",
       }
     }
   });
+});
+
+describe("a takeover that f12a120e has begun", () => {
+  const all = readDisks(join(__dirname, "../../../fixtures/takeover/disks-f12a120e.json.br"));
+  const steps = [...all.entries()].reverse().filter((_, i) => IS_ALL || i % 3 === 0);
+
+  test.each(steps)("is completed and finished from step %i", (_, disks) =>
+    onStage(
+      THREE,
+      async (stage) => {
+        stage.load(disks);
+        const live = async (id: number) => {
+          expect(["taken-over", "already"]).toContain((await stage.takeOver([id]))[0]);
+          stage.machine(id).powerLoss();
+          stage.start(id);
+        };
+        await Promise.all(stage.ids.map(live));
+        await stage.expectServed();
+        for (const id of stage.ids)
+          expect((await run(stage, finishTakeover, { id })).result).toMatchObject({ changed: true, warnings: [] });
+      },
+      2,
+    ),
+  );
+
+  test.each(steps)("is undone from step %i", (_, disks) =>
+    onStage(THREE, async (stage) => {
+      stage.load(disks);
+      for (const id of stage.ids) expect((await run(stage, undoTakeover, { id })).result).toHaveProperty("changed");
+      expect(stage.ids.flatMap((id) => stage.ownPaths(id))).toEqual([]);
+      stage.expectKafkaUnchanged();
+    }),
+  );
 });

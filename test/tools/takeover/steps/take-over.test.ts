@@ -79,6 +79,29 @@ describe("a takeover", () => {
       expect([1, 4].flatMap((id) => stage.ownPaths(id))).toEqual([]);
     }));
 
+  test.each([
+    [1, 2],
+    [2, 1],
+  ])("on node %i says that Kafka still runs on node %i", (id, other) =>
+    onStage(THREE, async (stage) => {
+      await stage.sim
+        .world(`n${other}`)
+        .network.listen({ host: `n${other}`, port: 9093 }, (connection) => connection.destroy());
+      const run = stage.run(id);
+      await stage.sim.sleep(3_000);
+      expect(run.said).toContain(`Kafka probably still runs on node ${other},`);
+    }),
+  );
+
+  test("fetches a replica again that lacks a segment", () =>
+    onStage(THREE, async (stage) => {
+      await stage.removeKafkaFile(1, "orders-0/00000000000000000000.log");
+      await stage.takeOver();
+      expect(has(stage, 1, "kontiki/orders-0")).toBe(false);
+      stage.start(...stage.ids);
+      await stage.expectServed();
+    }));
+
   test("sends no survey to whatever else has the founder's address", () =>
     onStage(THREE, async (stage) => {
       const heard: string[] = [];

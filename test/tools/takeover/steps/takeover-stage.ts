@@ -3,6 +3,7 @@ import { expect } from "vitest";
 import { ClusterClient } from "../../../../src/client/cluster/cluster-client.js";
 import { KafkaClient } from "../../../../src/client/cluster/kafka-client.js";
 import { nodeId } from "../../../../src/platform/base/ids.js";
+import type { DiskImage } from "../../../../src/testing/sim-host/disk-image.js";
 import type { Machine } from "../../../../src/testing/sim-host/machine.js";
 import type { SimWorld } from "../../../../src/testing/sim-host/world.js";
 import { BROKER_PORT, CONTROLLER_PORT, DATA, SimNode } from "../../../../src/testing/simulator/cluster/node.js";
@@ -42,7 +43,7 @@ export interface Run {
   said: string;
 }
 
-export interface RunOptions extends Partial<Pick<TakeoverOptions, "build">> {
+export interface RunOptions extends Partial<Pick<TakeoverOptions, "build" | "acceptLoss">> {
   readonly without?: readonly number[];
   readonly machine?: string;
   readonly port?: null;
@@ -82,6 +83,22 @@ export class TakeoverStage extends LiveStage {
   runKafkaAgain(): void {
     this.#records++;
     for (const id of this.ids) this.writeKafka(id);
+  }
+
+  async removeKafkaFile(id: number, path: string): Promise<void> {
+    const { disk, halt } = this.sim.world(`n${id}`);
+    await disk.unlink(`${DATA}/kafka0/${path}`);
+    halt("removed");
+    this.machine(id).crash();
+    this.#files.set(id, this.#kafkaFiles(id));
+  }
+
+  /** @param disks in the order of `ids` */
+  load(disks: readonly DiskImage[]): void {
+    for (const [index, id] of this.ids.entries()) {
+      this.machine(id).disk.load(disks[index]!);
+      this.#files.set(id, this.#kafkaFiles(id));
+    }
   }
 
   wipe(id: number): void {
@@ -124,8 +141,8 @@ export class TakeoverStage extends LiveStage {
     };
   }
 
-  options(id: number, { without = [], build = "1.0.0" }: RunOptions = {}): TakeoverOptions {
-    return { without: without.map(nodeId), build, nodeSettings: this.#settings(id, "into") };
+  options(id: number, { without = [], build = "1.0.0", acceptLoss = [] }: RunOptions = {}): TakeoverOptions {
+    return { without: without.map(nodeId), build, acceptLoss, nodeSettings: this.#settings(id, "into") };
   }
 
   /** The process ends with the takeover, as the command does. */

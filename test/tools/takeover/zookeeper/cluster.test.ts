@@ -140,3 +140,7 @@ test("one kind of cluster is not read as the other, nor one of a newer build", a
   const newer = { ...KONTIKI, "/kontiki": { feature_level: FEATURE_LEVEL + 1 } };
   expect((await refusalOf(() => read(newer, { origin })))?.code).toBe("feature-level");
 });
+
+test("an empty /migration node, which Kafka's security tool leaves, is no migration", () => {
+  expect(read({ "/migration": null }).refusals).toEqual([]);
+});

@@ -1,0 +1,145 @@
+/**
+ * Finds the records of which Kafka's files may be the last copy. Each of Kafka's logs is matched by topic id:
+ *
+ *     the node has the replica          its offsets are compared; a later start and compacted gaps are ordinary
+ *     the partition is on other nodes   it was reassigned
+ *     the cluster lacks the topic id    it was deleted if it had been taken over, and is a loss otherwise
+ */
+import { decodePartitionMetadata, folderName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
+import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
+import type { MetadataImage } from "../../../controller/metadata/image.js";
+import { topicSetting, topicSettingValues } from "../../../controller/metadata/topic-settings.js";
+import { nodeId, type Uuid } from "../../../platform/base/ids.js";
+import type { World } from "../../../platform/world/world.js";
+import { readingOf, type Reading } from "../logs/read-batches.js";
+import { surveyFolder } from "../logs/survey-folder.js";
+import { verifyFolder } from "../logs/verify-folder.js";
+import { lostRecords } from "../losses.js";
+import { FindingsBuilder } from "../plan/findings.js";
+import { lastCheckMs, overdueEnd } from "../plan/first-retention.js";
+import { hasRecords } from "../plan/found-logs.js";
+import { derivedTopicId } from "../plan/topic-id.js";
+import { hasRunOn } from "../record.js";
+import { imageOf } from "../steps/running-cluster.js";
+import type { LogEnd } from "../stored.js";
+import type { LogSurvey } from "../types.js";
+import { compareLog, hasOtherBatch } from "./missing-offsets.js";
+import { ANSWER_MS, type EndingOptions, type TakenNode } from "./taken-node.js";
+
+export async function lastCopies(world: World, node: TakenNode, options: EndingOptions): Promise<FindingsBuilder> {
+  const check = new LogCheck(world, node, options);
+  for (const folder of new Map(node.record.folders.map((one) => [one.from, one])).values()) {
+    const { from } = folder;
+    const hasRun = await hasRunOn(world.disk, folder);
+    if (hasRun)
+      check.findings.note(`Kafka has run on ${from} since the takeover: all that it was sent since then is lost`);
+    for (const { topic, problems } of await verifyFolder(world, from, options.onProgress))
+      for (const detail of problems) check.findings.lose({ cause: "corrupt-log", subject: topic, detail });
+    const { survey } = await surveyFolder(world, from, options.onProgress, { depth: "quick" });
+    const stoppedMs = Math.min(node.record.atMs, survey.activeMs ?? Infinity);
+    for (const [done, log] of survey.logs.entries()) {
+      options.onProgress?.({ step: `comparing ${from}`, done, all: survey.logs.length });
+      if (hasRecords(log)) await check.run(log, { from, stoppedMs, hasRun });
+    }
+  }
+  return check.findings;
+}
+
+interface KafkaDirectory {
+  readonly from: string;
+  readonly stoppedMs: number;
+  /** Kafka has run there since the takeover. */
+  readonly hasRun: boolean;
+}
+
+class LogCheck {
+  readonly findings = new FindingsBuilder();
+  readonly #reading: Reading;
+  readonly #ends: ReadonlyMap<string, LogEnd>;
+  #fetched: Promise<MetadataImage | null> | null = null;
+
+  constructor(
+    private readonly world: World,
+    private readonly node: TakenNode,
+    private readonly options: EndingOptions,
+  ) {
+    this.#reading = readingOf(world.disk);
+    this.#ends = new Map(node.ends.map((end) => [folderName(end.topic, end.partition), end]));
+  }
+
+  async run(log: LogSurvey, { from, stoppedMs, hasRun }: KafkaDirectory): Promise<void> {
+    const { record } = this.node;
+    const name = folderName(log.topic, log.partition);
+    const stored = this.#ends.get(name);
+    const id = log.topicId ?? stored?.topicId ?? derivedTopicId(record.clusterId, log.topic);
+    const taken = stored?.topicId === id ? stored : null;
+    const written = log.end - (taken?.end ?? (hasRun ? log.start : log.end));
+    if (written > 0) this.findings.lose(lostRecords("kafka-ran", log, written));
+
+    const folder = await this.#replica(name, id);
+    if (folder === null) return this.#explainAbsence(log, id, taken !== null);
+    // A replica that could not lead may have an uncommitted tail, which Kafka would have truncated too.
+    const committed = (taken?.isInSync ?? record.isAlone) === true ? log.end : (log.highWatermark ?? log.end);
+    const served = {
+      ...log,
+      start: Math.max(log.start, taken?.start ?? 0),
+      end: Math.min(committed, log.end - written),
+    };
+    const { start, missing } = await compareLog(this.#reading, served, folder);
+    if (missing > 0) this.findings.lose(lostRecords("records-missing", log, missing));
+    else if (taken === null && (await hasOtherBatch(this.#reading, `${from}/${name}`, folder, served.end - 1)))
+      this.findings.lose(lostRecords("records-missing", log, served.end - start));
+    if (start === served.start) return;
+    const early = Math.min(start, await this.#overdueEnd(served, stoppedMs)) - served.start;
+    if (early > 0) this.findings.lose(lostRecords("deleted-early", log, early));
+    else this.findings.noteFor(name, (names) => `retention or DeleteRecords has since removed records of ${names}`);
+  }
+
+  async #explainAbsence(log: LogSurvey, id: Uuid, wasTaken: boolean): Promise<void> {
+    const { findings } = this;
+    const offsets = log.end - log.start;
+    const image = await this.#image();
+    if (image === null) return findings.lose(lostRecords("not-verified", log, offsets));
+    const replicas = image.topicById(id)?.partition(log.partition)?.replicas;
+    if (replicas === undefined && !wasTaken) return findings.lose(lostRecords("not-taken-over", log, offsets));
+    if (replicas?.includes(nodeId(this.node.record.nodeId)) === true)
+      return findings.lose(lostRecords("records-missing", log, offsets));
+    const what = replicas === undefined ? "deleted since the takeover" : "assigned to other brokers";
+    findings.noteFor(folderName(log.topic, log.partition), (names) => `${what}: ${names}`);
+  }
+
+  /** A retention that is stored in the cluster is Kafka's own or a deliberate change, so only static ones are suspect. */
+  async #overdueEnd(log: LogSurvey, stoppedMs: number): Promise<number> {
+    const settings = this.options.config?.settings;
+    if (settings === undefined) return log.start;
+    const image = (await this.#image()) ?? ClusterImage.empty;
+    const given = (name: string) => (settings.has(name) ? settings.text(name) : null);
+    const defaults = { brokerId: nodeId(this.node.record.nodeId), given };
+    const inForce = (name: string) => {
+      const setting = topicSetting(name);
+      return setting === null ? undefined : topicSettingValues(image, log.topic, setting, defaults)[0];
+    };
+    if (inForce("cleanup.policy")?.value.includes("delete") !== true) return log.start;
+    const limit = (name: string) => {
+      const { source, value } = inForce(name) ?? {};
+      return (source === "static" || source === "default") && Number(value) >= 0 ? Number(value) : Infinity;
+    };
+    const rule = { ms: limit("retention.ms"), bytes: limit("retention.bytes") };
+    return overdueEnd(log, rule, lastCheckMs(stoppedMs, settings.number("log.retention.check.interval.ms")), false);
+  }
+
+  async #replica(name: string, id: Uuid): Promise<string | null> {
+    for (const folder of [...this.node.record.folders.map(({ into }) => into), ...this.node.added]) {
+      const bytes = await this.world.disk.readFile(`${folder}/${name}/${PARTITION_METADATA}`);
+      if (bytes !== null && decodePartitionMetadata(bytes) === id) return `${folder}/${name}`;
+    }
+    return null;
+  }
+
+  /** The controllers are asked once, and only if needed: `finish` also works with the cluster stopped. */
+  async #image(): Promise<MetadataImage | null> {
+    const voters = this.options.config?.voters ?? [];
+    const image = voters.length === 0 ? null : await (this.#fetched ??= imageOf(this.world, voters, ANSWER_MS));
+    return image?.clusterId === this.node.record.clusterId ? image : null;
+  }
+}

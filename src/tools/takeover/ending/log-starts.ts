@@ -1,0 +1,30 @@
+/**
+ * A Kafka 3.x that fails to start on our directory empties its log-start-offset-checkpoint while it shuts down. Records
+ * that DeleteRecords had removed would then be served again. The takeover has stored the offsets, so undo restores them.
+ */
+import { encodeCheckpoint, LOG_STARTS } from "../../../broker/log/directory/checkpoint-file.js";
+import { folderName } from "../../../broker/log/files/file-names.js";
+import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
+import type { Disk } from "../../../platform/world/disk.js";
+import { readKafkaCheckpoints } from "../logs/kafka-folder.js";
+import type { LogEnd } from "../stored.js";
+import type { FolderSurvey } from "../types.js";
+
+/** The log start offsets at the takeover, by partition, for the logs that start earlier now. */
+export function lostStarts({ logs }: FolderSurvey, ends: readonly LogEnd[]): ReadonlyMap<string, number> {
+  const found = new Map(logs.map((log) => [folderName(log.topic, log.partition), log]));
+  const lost = new Map<string, number>();
+  for (const { topic, topicId, partition, start } of ends) {
+    const log = found.get(folderName(topic, partition));
+    if (log !== undefined && (log.topicId ?? topicId) === topicId && log.start < start && start <= log.end)
+      lost.set(folderName(topic, partition), start);
+  }
+  return lost;
+}
+
+export async function restoreStarts(disk: Disk, survey: FolderSurvey, ends: readonly LogEnd[]): Promise<void> {
+  const lost = lostStarts(survey, ends);
+  if (lost.size === 0) return disk.syncDirectory(survey.path); // an undo that was killed may have just renamed the file
+  const { starts } = await readKafkaCheckpoints(disk, survey.path);
+  await writeFileAtomically(disk, `${survey.path}/${LOG_STARTS}`, encodeCheckpoint(new Map([...starts, ...lost])));
+}

@@ -1,0 +1,123 @@
+/**
+ * The invariant of a takeover: every record that Kafka would have served is served afterwards, unless the operator has
+ * accepted its loss by name. The plan and `finish` report each violation as a `Loss`, and only `decideLosses` lets one
+ * pass. A name is `kind:topic`. There is no wildcard, so an accepted name never covers another topic or cause.
+ */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { someNames } from "../../platform/format/lists.js";
+import type { Findings, Refusal } from "./types.js";
+
+const CAUSES = {
+  retention: {
+    kind: "retention",
+    what: "retention deletes records that Kafka has kept, so Kafka probably ran with other settings",
+    fix: "Set the log.retention and log.cleanup.policy values that were in effect in Kafka, and remove variables that it ignored",
+  },
+  "retention-not-given": {
+    kind: "retention",
+    what: "Kafka's settings name no retention, and the default of 7 days deletes older records",
+    fix: "Add the log.retention and log.cleanup.policy lines that Kafka ran with; log.retention.hours=-1 keeps all",
+  },
+  compaction: {
+    kind: "compaction",
+    what: "log.cleanup.policy compacts logs that Kafka has never compacted",
+    fix: "Set the log.cleanup.policy that was in effect in Kafka",
+  },
+  "unknown-logs": {
+    kind: "unknown",
+    what: "the disks have records that the metadata does not explain, so it may be an old copy",
+    fix: "Use the latest metadata: check --zookeeper-data, zookeeper.connect with its chroot, or metadata.log.dir",
+  },
+  "incomplete-leader": {
+    kind: "missing",
+    what: "the replicas that may lead lack committed records that another replica has",
+    fix: "Restore the missing segment files, from a backup or from that replica",
+  },
+  "delegation-tokens": {
+    kind: "credentials",
+    what: "Kontiki has no delegation tokens, so their clients cannot authenticate",
+    fix: "Give those clients a password or a certificate, and expire the tokens in Kafka",
+  },
+  "deleted-early": {
+    kind: "retention",
+    what: "the retention in this node's settings has deleted records that Kafka had kept for longer",
+    fix: 'To get them back, run "kontiki takeover undo" on all nodes, which discards later writes',
+  },
+  "not-taken-over": {
+    kind: "unknown",
+    what: "Kafka's files have records of topics or partitions that the cluster does not have",
+    fix: "To keep them, move their directories out of log.dirs",
+  },
+  "records-missing": {
+    kind: "missing",
+    what: "Kafka's files have committed records that this node's replicas lack",
+    fix: 'Wait until "kontiki status" shows all replicas in sync. If the error remains, move those directories of Kafka out of log.dirs to keep them',
+  },
+  "not-verified": {
+    kind: "unverified",
+    what: "partitions are not on this node, and no controller answers to confirm that they were deleted or reassigned",
+    fix: "Start the cluster, and run this command with all of the node's settings",
+  },
+  "kafka-ran": {
+    kind: "kafka-writes",
+    what: "Kafka has run since the takeover, and only its files have what it was sent",
+    fix: 'To keep those records instead of the ones that Kontiki was sent, run "kontiki takeover undo" on all nodes',
+  },
+  "corrupt-log": {
+    kind: "corrupt",
+    what: "Kafka's logs have faults, so Kontiki may not serve them as Kafka did",
+    fix: 'To rebuild a wrong index, create an empty file "suspect" in that partition directory of the node, restart the node, and then accept. To return to Kafka, run "kontiki takeover undo" on all nodes, which discards later writes',
+  },
+} as const;
+
+export interface Loss {
+  /** It is also the code of the error. */
+  readonly cause: keyof typeof CAUSES;
+  /** The second half of its name: a topic, or a type of credential. */
+  readonly subject: string;
+  /** Where, and how much. */
+  readonly detail: string;
+}
+
+export const ACCEPTED = "accepted loss";
+const DETAILS_SHOWN = 10;
+
+export const lossName = ({ cause, subject }: Loss): string => `${CAUSES[cause].kind}:${subject}`;
+
+export function isLossName(name: string): boolean {
+  return /^[a-z-]+:[\w.-]+$/.test(name) && Object.values(CAUSES).some(({ kind }) => name.startsWith(`${kind}:`));
+}
+
+/** @param offsets an upper bound of the records: transaction markers and compacted records have offsets too */
+export function lostRecords(
+  cause: Loss["cause"],
+  { topic, partition, nodeId }: { readonly topic: string; readonly partition: number; readonly nodeId?: number },
+  offsets: number,
+): Loss {
+  const broker = nodeId === undefined ? "" : ` on broker ${nodeId}`;
+  return { cause, subject: topic, detail: `${topic}-${partition}${broker} (up to ${counted(offsets, "record")})` };
+}
+
+/** Returns an error for each cause with losses that are not accepted, and a warning for those that are. */
+export function decideLosses(losses: readonly Loss[], names: readonly string[], step: "takeover" | "finish"): Findings {
+  const accepted = new Set(names);
+  const refusals: Refusal[] = [];
+  const notes: string[] = [];
+  for (const [cause, all] of groupBy(losses, (loss) => loss.cause)) {
+    const { what, fix } = CAUSES[cause];
+    const describe = (some: readonly Loss[]) =>
+      `${what}: ${someNames([...new Set(some.map(({ detail }) => detail))], DETAILS_SHOWN)}`;
+    const passed = all.filter((loss) => accepted.has(lossName(loss)));
+    const open = all.filter((loss) => !accepted.has(lossName(loss)));
+    if (passed.length > 0) notes.push(`${ACCEPTED}: ${describe(passed)}`);
+    if (open.length === 0) continue;
+    const option = `--accept-loss ${[...new Set(open.map(lossName))].sort().join(",")}`;
+    const elsewhere =
+      step === "finish"
+        ? ""
+        : " (as a setting: kontiki.takeover.accept.loss; in a container: KONTIKI_TAKEOVER_ACCEPT_LOSS; in the chart: takeover.acceptLoss)";
+    refusals.push({ code: cause, message: `${describe(open)}. ${fix}. To accept the loss, add ${option}${elsewhere}` });
+  }
+  return { refusals, notes };
+}
