@@ -11,6 +11,7 @@ export const REGISTRY_CODES = {
   noLevel: 40408,
   noMode: 40409,
   invalidSchema: 42201,
+  notPermitted: 42205,
   referenced: 42206,
 } as const;
 

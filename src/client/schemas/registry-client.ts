@@ -7,7 +7,7 @@
 import type { RegistryResponse } from "../../protocol/schemas/call.js";
 import { SCHEMA_LIMITS, type SchemaImport, type SchemaSource } from "../../protocol/schemas/format.js";
 import { UserError } from "../cluster/errors.js";
-import { NoRegistry, RegistryRefusal, unlessMissing } from "./errors.js";
+import { isRefusal, NoRegistry, REGISTRY_CODES, RegistryRefusal, unlessMissing } from "./errors.js";
 import * as shapes from "./responses.js";
 import type { Level } from "../../protocol/schemas/levels.js";
 import type { Compatibility, RegisteredSchema, Schema, Shape, SubjectVersion } from "./responses.js";
@@ -46,6 +46,16 @@ export class RegistryClient {
 
   version(subject: string, version: Version, { deleted }: Deleted = {}): Promise<RegisteredSchema> {
     return this.#get(`${pathOf(subject)}/versions/${version}${query({ deleted })}`, shapes.registeredSchema);
+  }
+
+  /** For listings: also returns a latest version that the registry withholds from producers. */
+  async newest(subject: string): Promise<RegisteredSchema> {
+    try {
+      return await this.version(subject, "latest");
+    } catch (error) {
+      if (!isRefusal(error, REGISTRY_CODES.notPermitted)) throw error;
+      return this.version(subject, (await this.versions(subject)).at(-1) ?? "latest");
+    }
   }
 
   /** @param subject lets a registry with contexts, in each of which ids begin at 1, find the right one */

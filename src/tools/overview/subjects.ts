@@ -20,7 +20,7 @@ export async function subjectsView(client: KafkaClient, query: ListQuery<"name">
     let bytes = 0;
     for (const name of page.rows) {
       const isSpent = bytes > ROWS_BUDGET.bytes || clock.nowMs() > untilMs;
-      const latest = isSpent ? null : await unlessMissing(registry.version(name, "latest"));
+      const latest = isSpent ? null : await unlessMissing(registry.newest(name));
       bytes += latest?.text.length ?? 0;
       rows.push({ name, latest: latest && { version: latest.version, id: latest.id, type: latest.type } });
     }

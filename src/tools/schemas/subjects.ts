@@ -19,7 +19,7 @@ const CALLS_AT_ONCE = 8;
 export async function latestSchemas(registry: RegistryClient) {
   const calls = new Semaphore(CALLS_AT_ONCE);
   const describe = async (subject: string) => {
-    const latest = await unlessMissing(registry.version(subject, "latest"));
+    const latest = await unlessMissing(registry.newest(subject));
     return latest === null ? [] : [{ ...latest, level: await registry.levelOf(subject) }];
   };
   const subjects = (await registry.subjects()).toSorted();

@@ -234,3 +234,12 @@ describe("schemas in a cluster's file", () => {
     expect(problems.map((problem) => problem.message)).toEqual([expect.stringContaining(message)]);
   });
 });
+
+test("a subject that is withheld from producers is still listed", async () => {
+  const { registry, stage } = memoryRegistry();
+  await registry.register("cards-value", avro('"string"'));
+  const overrideRuleSet = { encodingRules: [{ name: "hide", type: "ENCRYPT_PAYLOAD" }] };
+  stage.append({ keytype: "CONFIG", subject: null, magic: 0 }, { overrideRuleSet });
+  await expect(registry.version("cards-value", "latest")).rejects.toThrow("lacks its encryption rule");
+  expect((await listSubjects(registry)).text).toContain("cards-value");
+});
