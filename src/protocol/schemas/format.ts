@@ -58,7 +58,7 @@ export interface DecodeOptions {
   readonly warn?: (text: string) => void;
   /** Called if the JSON lacks data of the record, so that encoding it again would lose that data. */
   readonly onIncomplete?: (reason: string) => void;
-  /** Called with the full name of the Protobuf message, unless it is the schema's first. */
+  /** Called with the full name of the Protobuf message, if the schema has several. */
   readonly onMessage?: (name: string) => void;
 }
 
@@ -74,8 +74,8 @@ export interface RecordCodec {
   decode(payload: Uint8Array, options?: DecodeOptions): string;
   /** Takes all that `decode` returns without a warning. @throws SchemaError */
   encode(json: string, options?: EncodeOptions): Uint8Array;
-  /** The full name of the Protobuf message that `encode` writes. */
-  readonly message?: string;
+  /** The full names of the Protobuf message that `encode` writes, and of all that the schema declares. */
+  readonly messages?: { readonly written: string; readonly all: ReadonlySet<string> };
 }
 
 export interface SchemaFormat<Schema = unknown> {
@@ -89,6 +89,8 @@ export interface SchemaFormat<Schema = unknown> {
   inlineReferences?(schema: Schema): Schema;
   /** Parsing the result and printing it again gives the same text. */
   print(schema: Schema, form: SchemaForm): string;
+  /** Prints the stored form with every Protobuf map as `map<>`. Undefined if that is the stored form anyway. */
+  printFolded?(schema: Schema): string | undefined;
   /** Empty if `reader` can read all that `writer` can write. */
   incompatibilities(reader: Schema, writer: Schema): readonly Incompatibility[];
   /** @param message the Protobuf message that `encode` writes; the first if it is left out. @throws SchemaError */

@@ -12,6 +12,12 @@ type Shown = ReturnType<typeof textOrBase64>;
 /** Avro's unions may nest a record's JSON deeper than the record. */
 const LIST_DEPTH = 4 * SCHEMA_LIMITS.depth;
 
+interface ShownLetter {
+  readonly key: Shown;
+  readonly value: Shown;
+  readonly source?: { readonly topic: string };
+}
+
 export interface DecodedLetters {
   /** Of each letter: its value as JSON, or why that cannot be read. */
   readonly values: readonly (string | null)[];
@@ -23,9 +29,14 @@ export interface DecodedLetters {
 export async function decodeLetters(
   registry: RegistryClient,
   clock: Pick<Clock, "nowMs">,
-  { letters, ...rest }: { readonly letters: readonly { readonly key: Shown; readonly value: Shown }[] },
+  { letters, ...rest }: { readonly letters: readonly ShownLetter[] },
 ): Promise<DecodedLetters | null> {
-  const records = letters.map(({ key, value }) => ({ key: bytesOf(key), value: bytesOf(value), headers: [] }));
+  const records = letters.map(({ source, key, value }) => ({
+    topic: source?.topic,
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: [],
+  }));
   const all = await new RecordDecoder(registry, clock).decodeAll(records);
   if (all.every((read) => schemasOf(read) === null)) return null;
   const texts = all.map((read, i) => {
@@ -43,5 +54,6 @@ function bytesOf(shown: Shown): Uint8Array | null {
 }
 
 function valueText(read: Decoded): string | null {
-  return read.kind === "plain" ? null : read.kind === "decoded" ? read.json : `not decoded: ${read.reason}`;
+  if (read.kind !== "decoded") return read.kind === "plain" ? null : `not decoded: ${read.reason}`;
+  return (read.incomplete ?? read.warnings) === undefined ? read.json : `(--json has a warning) ${read.json}`;
 }

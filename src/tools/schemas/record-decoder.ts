@@ -26,7 +26,7 @@ export const UNKNOWN_IDS_MAX = 100;
 const WARNINGS_MAX = 3;
 
 interface Findings {
-  /** The full name of the Protobuf message, unless it is the schema's first. */
+  /** The full name of the Protobuf message, if the schema has several. */
   message?: string;
   /** Why the JSON lacks data of the record. */
   incomplete?: string;

@@ -82,8 +82,12 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
       const [incomplete, savedMessage] = [saved.get("incomplete"), saved.get("message")];
       if (typeof incomplete === "string" && !choice.allowIncomplete)
         return `was not decoded completely (${incomplete}): leave out the schema to write its bytes, or accept the loss with --allow-incomplete`;
-      if (typeof savedMessage === "string" && savedMessage !== (codec.message ?? savedMessage))
-        return `is a ${savedMessage}, but would be written as a ${codec.message}: name its message with --message or --key-message, or remove "schemas" from the line to convert it`;
+      if (
+        typeof savedMessage === "string" &&
+        codec.messages?.all.has(savedMessage) &&
+        savedMessage !== codec.messages.written
+      )
+        return `is a ${savedMessage}, but would be written as a ${codec.messages.written}: name its message with --message or --key-message, or remove "schemas" from the line to convert it`;
       return undefined;
     };
     return { name, encode, objectionTo };

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { decodedParts, type LineOptions, linesFor } from "../../../src/cli/runs/consume.js";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
+import { PROTOBUF } from "../../../src/protocol/schemas/protobuf/protobuf.js";
 import { writeFramed } from "../../../src/protocol/schemas/framing.js";
 import { decodeLetters } from "../../../src/tools/dead-letters/decoded.js";
 import { textOrBase64 } from "../../../src/tools/records/consume.js";
@@ -230,4 +231,43 @@ test("a float that loses digits is written with one warning", async () => {
   const encoder = await partEncoder(registryWith({ schema: '"float"' }), choice);
   for (const json of ["0.1", "3.141592653589793", "-2.718281828459045"]) encoder.encode(json);
   expect(warnings).toEqual([expect.stringContaining("a float cannot hold 3.141592653589793")]);
+});
+
+const protobuf = (text: string) => ({ type: "PROTOBUF", text, references: [] }) as const;
+
+test("a registration keeps the message indexes of its text, and a lookup finds either form of a map", async () => {
+  const { registry, stage } = memoryRegistry();
+  const event = (map: string) =>
+    protobuf(`syntax = "proto3"; message E { ${map} message Paid { bool p = 1; } message Refunded { bool r = 1; } }`);
+  const folded = event("map<bool, bool> t = 1;");
+  const declared = event(
+    "repeated TEntry t = 1; message TEntry { option map_entry = true; bool key = 1; bool value = 2; }",
+  );
+  expect(await registry.register("s", folded)).toBe(1);
+  expect(await registry.lookUp("s", declared)).toMatchObject({ id: 1 });
+  await stage.ask("PUT /mode/s", { mode: "READONLY" });
+  expect(await registry.register("s", declared)).toBe(1);
+  await stage.ask("DELETE /mode/s");
+  for (const [id, schema] of [
+    [2, declared],
+    [1, folded],
+    [2, declared],
+  ] as const) {
+    expect(await registry.register("s", schema)).toBe(id);
+    expect(await registry.lookUp("s", schema)).toMatchObject({ id });
+  }
+  expect((await registry.schemaById(2)).text.match(/(?<=message )\w+/g)).toEqual(["E", "TEntry", "Paid", "Refunded"]);
+  const read = await new RecordDecoder(registry, STILL).decode("value", framed(2, 4, 0, 2, 8, 1), []);
+  expect(read).toMatchObject({ json: '{"p":true}', message: "E.Paid" });
+
+  const descriptor = protobuf(PROTOBUF.print(PROTOBUF.parse({ ...folded, imports: [] }, "strict"), "serialized"));
+  expect([await registry.register("r", declared), await registry.register("r", descriptor)]).toEqual([2, 2]);
+});
+
+test("a schema that was stored with a list of messages in an option keeps its id", async () => {
+  const { registry, stage } = memoryRegistry();
+  const text = (option: string) => `import "confluent/meta.proto"; option (confluent.file_meta)${option};`;
+  const [key, schema] = [{ subject: "s", version: 1 }, text(' = { rules: [{ name: "a" }] }')];
+  stage.append({ keytype: "SCHEMA", magic: 1, ...key }, { ...key, id: 7, schemaType: "PROTOBUF", schema });
+  expect(await registry.register("s", protobuf(text('.rules = { name: "a" }')))).toBe(7);
 });

@@ -151,11 +151,23 @@ export async function findText(
   const same =
     alike.find(({ content }) => content.text === text) ??
     (await search(alike, (own, old) => own[posted.form] === old[posted.form]));
-  if (same !== undefined || type === "PROTOBUF") return same;
+  if (same !== undefined) return same;
+  if (type === "PROTOBUF") return search(alike, (own, old) => own.folded === old.folded);
   // Karapace stores a JSON Schema with its keys sorted.
   if (type === "JSON") return search(alike, (own, old) => own.normalized === old.stored);
   // Avro's equality ignores the order of properties, and generated classes inline their references.
   return search(wanted === "" ? ofType : alike, (own, old) => own.resolved !== null && own.resolved === old.resolved);
+}
+
+/**
+ * Whether a version that was found numbers its nested messages differently from the posted text. Java's serializer
+ * counts the messages in the text that it posts, and its deserializer those in the text that is served.
+ */
+export async function movesMessageIndexes(request: ApiRequest, posted: Posted, found: Version): Promise<boolean> {
+  const { type, text } = posted.content;
+  if (type !== "PROTOBUF" || posted.form !== "stored" || text === found.content.text || isDescriptor(posted))
+    return false;
+  return (await posted.fingerprints()).stored !== (await request.parser.fingerprintsOf(request, found.content))?.stored;
 }
 
 /** Version -1 becomes the number of the latest. */

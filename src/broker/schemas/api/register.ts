@@ -8,7 +8,16 @@ import { checkWritable, modeInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 import { withVersionProperty } from "../state/version-property.js";
 import { incompatibilities } from "./compatibility.js";
-import { checkSchemaSize, checkValid, findPosted, isDescriptor, lacksText, type Posted, readPosted } from "./posted.js";
+import {
+  checkSchemaSize,
+  checkValid,
+  findPosted,
+  isDescriptor,
+  lacksText,
+  movesMessageIndexes,
+  type Posted,
+  readPosted,
+} from "./posted.js";
 import { schemaFields, versionResponse } from "./reads.js";
 import {
   type ApiRequest,
@@ -70,11 +79,14 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
   });
 }
 
-function findKnown(request: ApiRequest, posted: Posted): Promise<Version | undefined> {
+async function findKnown(request: ApiRequest, posted: Posted): Promise<Version | undefined> {
   const versions = request.state
     .liveVersions(posted.subject)
     .filter(({ id, version }) => id === (posted.id ?? id) && version === (posted.version ?? version));
-  return findPosted(request, posted, versions);
+  const found = await findPosted(request, posted, versions);
+  if (found === undefined || posted.id !== null || posted.version !== null) return found;
+  const mayAdd = modeInForce(request.state, posted.subject) === "READWRITE";
+  return mayAdd && (await movesMessageIndexes(request, posted, found)) ? undefined : found;
 }
 
 function checkMode(state: RegistryState, { subject, id }: Posted): void {

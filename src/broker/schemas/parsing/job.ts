@@ -19,6 +19,8 @@ export interface Fingerprints {
   readonly normalized: string;
   /** Covers the normalized form with its references inlined. Null if the schema has no such form. */
   readonly resolved: string | null;
+  /** Equals `stored`, unless the text declares Protobuf map entries on which message indexes depend. */
+  readonly folded: string;
 }
 
 export interface Printed {
@@ -87,11 +89,13 @@ function print(format: SchemaFormat, { source, form, how, earlier }: PrintQuesti
   const inlined = format.inlineReferences?.(schema);
   const [stored, normalized] = [sha256(forms.stored), sha256(forms.normalized)];
   const resolved = inlined === schema ? normalized : resolvedFingerprint(format, inlined);
+  const foldedText = format.printFolded?.(schema);
+  const folded = foldedText === undefined ? stored : sha256(foldedText);
   const textIn = (wanted: SchemaForm | "resolved") => {
     if (wanted === "resolved") return format.print(inlined ?? schema, "stored");
     return wanted === "serialized" ? format.print(schema, wanted) : forms[wanted];
   };
-  return { fingerprints: { stored, normalized, resolved }, text: form === null ? "" : textIn(form), flaw };
+  return { fingerprints: { stored, normalized, resolved, folded }, text: form === null ? "" : textIn(form), flaw };
 }
 
 /** A valid schema can be nested too deeply once its references are inlined. */

@@ -4,7 +4,7 @@ import { SCHEMA_LIMITS, SchemaError, type DecodeOptions, type RecordCodec } from
 import { parseJson, printJson } from "../json-text.js";
 import { fromJson } from "./from-json.js";
 import type { ProtobufSchema } from "./load.js";
-import { indexedEntries, messageAt, pathTo, readPath, writePath } from "./message-index.js";
+import { fileOfRecords, hasIndexedEntries, messageAt, pathTo, readPath, writePath } from "./message-index.js";
 import { allMessages, type Message, type ProtoFile } from "./model.js";
 import { toJson } from "./to-json.js";
 import { readMessage, writeMessage } from "./values.js";
@@ -14,14 +14,18 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
   const { symbols } = schema;
   const file = fileOfRecords(schema);
   const [first] = file.messages;
-  if (first === undefined) throw new SchemaError("The schema declares no message");
+  if (first === undefined) {
+    const more = schema.publicImports.length > 1 ? ", and a record cannot say which of its public imports it uses" : "";
+    throw new SchemaError(`The schema declares no message${more}`);
+  }
   const written = name === undefined ? first : messageNamed(file, name);
   const writtenPath = pathTo(written, file);
   const prefix = writePath(writtenPath);
   const isPortable = messageAt(writtenPath, file, "skipped") === written;
-  const declaresEntries = allMessages(file).some((message) => indexedEntries(message).length > 0);
+  const names = new Set(allMessages(file).flatMap(({ isMapEntry, fullName }) => (isMapEntry ? [] : fullName)));
+  const declaresEntries = hasIndexedEntries(file);
   return {
-    message: written.fullName,
+    messages: { written: written.fullName, all: names },
     decode(payload, options = {}) {
       const reader = new WireReader(payload);
       const path = readPath(reader);
@@ -37,7 +41,7 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
       const body = reader.rest();
       const isClear = skipped === undefined || skipped === named || named === written;
       const type = isClear ? named : choose(named, skipped, body, options);
-      if (type !== first) options.onMessage?.(type.fullName);
+      if (names.size > 1) options.onMessage?.(type.fullName);
       return show(type, body, options);
     },
     encode(text, options = {}) {
@@ -79,15 +83,6 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
       throw error;
     }
   }
-}
-
-/** A schema without messages stands for the file that it imports publicly, and index paths refer to that file. */
-function fileOfRecords(schema: ProtobufSchema): ProtoFile {
-  const { file, publicImports } = schema;
-  const [only, second] = publicImports;
-  if (file.messages.length > 0 || only === undefined) return file;
-  if (second === undefined) return fileOfRecords(only);
-  throw new SchemaError("The schema declares no message, and a record cannot say which of its public imports it uses");
 }
 
 /** @param name with or without the package */

@@ -8,7 +8,8 @@
  */
 
 import { type MapEntries, SCHEMA_LIMITS, SchemaError } from "../format.js";
-import type { Container, Message } from "./model.js";
+import type { ProtobufSchema } from "./load.js";
+import { allMessages, type Container, type Message, type ProtoFile } from "./model.js";
 import { unzigzag, type WireReader, WireWriter, zigzag } from "./wire.js";
 
 /** Counts map entries. Empty if the message is not in the container. */
@@ -57,4 +58,15 @@ export function readPath(reader: WireReader): number[] {
 export function indexedEntries({ messages }: Container): Message[] {
   const last = messages.findLastIndex(({ isMapEntry }) => !isMapEntry);
   return messages.filter(({ isDeclaredEntry }, index) => isDeclaredEntry === true && index < last);
+}
+
+export function hasIndexedEntries(file: ProtoFile): boolean {
+  return allMessages(file).some((message) => indexedEntries(message).length > 0);
+}
+
+/** A schema without messages stands for its only public import, and index paths refer to that file. */
+export function fileOfRecords({ file, publicImports: [only, second] }: ProtobufSchema): ProtoFile {
+  if (file.messages.length > 0 || only === undefined || second !== undefined) return file;
+  const imported = fileOfRecords(only);
+  return imported.messages.length > 0 ? imported : file;
 }

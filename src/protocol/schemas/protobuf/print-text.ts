@@ -3,6 +3,7 @@
 import { groupBy } from "../../../platform/base/group-by.js";
 import { SCHEMA_LIMITS, SchemaError } from "../format.js";
 import { printLiteral, printOption, quote } from "./literals.js";
+import { indexedEntries } from "./message-index.js";
 import {
   defaultJsonName,
   isEdition,
@@ -26,8 +27,13 @@ import {
 } from "./model.js";
 import { isIdentifier } from "./tokens.js";
 
-/** @param order "sorted" sorts all whose order has no meaning. Messages stay, since records name them by index. */
-export function printText(file: ProtoFile, order: "declared" | "sorted"): string {
+/**
+ * "declared" keeps the declared map entries that message indexes depend on, and "folded" prints every map as `map<>`.
+ * "sorted" folds too, and sorts all whose order has no meaning. Messages stay, since records name them by index.
+ */
+type Order = "declared" | "folded" | "sorted";
+
+export function printText(file: ProtoFile, order: Order): string {
   return new TextPrinter(order).file(file);
 }
 
@@ -35,14 +41,14 @@ export function printText(file: ProtoFile, order: "declared" | "sorted"): string
 type Run = readonly Field[];
 
 class TextPrinter {
-  readonly #order: "declared" | "sorted";
+  readonly #order: Order;
   readonly #lines: string[] = [];
   #bytes = 0;
   #margin = "";
   #wantsGap = false;
   #isEdition = false;
 
-  constructor(order: "declared" | "sorted") {
+  constructor(order: Order) {
     this.#order = order;
   }
 
@@ -71,9 +77,15 @@ class TextPrinter {
       ({ extendee }) => extendee,
     );
     const siblings = new Set(container.messages);
+    const kept = new Set(this.#order === "declared" ? indexedEntries(container) : []);
     const inlined = new Map<Field, Message>();
     for (const field of [...fields, ...extensions])
-      if (field.message !== null && declaresItsType(field) && siblings.delete(field.message))
+      if (
+        field.message !== null &&
+        declaresItsType(field) &&
+        !kept.has(field.message) &&
+        siblings.delete(field.message)
+      )
         inlined.set(field, field.message);
 
     let next = 0;
@@ -187,7 +199,7 @@ class TextPrinter {
   }
 
   #sorted<T>(items: readonly T[], keyOf: (item: T) => string | number): readonly T[] {
-    if (this.#order === "declared") return items;
+    if (this.#order !== "sorted") return items;
     return items.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : keyOf(a) > keyOf(b) ? 1 : 0));
   }
 }

@@ -11,6 +11,7 @@ import type { SchemaFormat } from "../format.js";
 import { protobufCodec } from "./codec.js";
 import { incompatibilities } from "./compatibility.js";
 import { loadSchema, type ProtobufSchema } from "./load.js";
+import { fileOfRecords, hasIndexedEntries } from "./message-index.js";
 import { printText } from "./print-text.js";
 import { writeDescriptor } from "./write-descriptor.js";
 
@@ -20,6 +21,11 @@ export const PROTOBUF: SchemaFormat<ProtobufSchema> = {
     if (form === "serialized") return writeDescriptor(file, knownImports).toString("base64");
     return printText(file, form === "normalized" ? "sorted" : "declared");
   },
-  incompatibilities: (reader, writer) => incompatibilities(reader.file, writer.file),
+  printFolded: ({ file }) => (hasIndexedEntries(file) ? printText(file, "folded") : undefined),
+  incompatibilities: (reader, writer) => {
+    const read = fileOfRecords(reader);
+    // A file that only re-exports another may gain messages or more imports of its own.
+    return incompatibilities(read, read === reader.file ? writer.file : fileOfRecords(writer));
+  },
   codec: protobufCodec,
 };

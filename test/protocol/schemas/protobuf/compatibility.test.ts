@@ -120,3 +120,9 @@ test.each([
   const writer = parse(`syntax = "${syntax}"; message M { ${written} }`);
   expect(PROTOBUF.incompatibilities(reader, writer).map(({ kind }) => kind)).toEqual(kinds);
 });
+
+test("schemas that only have a public import are compared by its messages", () => {
+  const wrapper = (type: string) => parse('import public "a";', { a: `message M { ${type} a = 1; }` });
+  expect(PROTOBUF.incompatibilities(wrapper("int64"), wrapper("int32"))).toEqual([]);
+  expect(PROTOBUF.incompatibilities(wrapper("string"), wrapper("int32"))).toHaveLength(1);
+});
