@@ -1,10 +1,10 @@
 /** `kontiki consume`. */
 import { UsageError } from "../../client/cluster/errors.js";
-import { commaList } from "../../platform/format/lists.js";
-import { oneOf } from "../../tools/common/input-values.js";
+import { commaList, numberRanges } from "../../platform/format/lists.js";
+import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
 import { lineFormat, TOKENS } from "../../tools/records/line-format.js";
 import type { From } from "../../tools/records/read-topics.js";
-import { type Command, integerBetween, numberFromZero, offering, Option, parsed } from "../command-line.js";
+import { type Command, integerBetween, offering, Option, parsed } from "../command-line.js";
 import { place, separator } from "../options.js";
 import { registryOptions } from "./registry-options.js";
 import type { Given } from "../runs/consume.js";
@@ -19,6 +19,21 @@ function from(given: string): From {
   const fromEnd = -Number(text);
   if (fromEnd > LAST_MOST) throw new UsageError(`counts back at most ${LAST_MOST} records; name an offset or a time`);
   return fromEnd === 0 ? "latest" : { fromEnd };
+}
+
+/** @throws UsageError */
+function until(text: string): Given["until"] {
+  const end = place(text.trim().replace(/^e@/, "@"));
+  if (typeof end === "string")
+    throw new UsageError("must be an offset or a time; --no-follow stops at the current end");
+  return end;
+}
+
+/** @throws UsageError */
+function partitions(text: string): readonly number[] {
+  const numbers = /\d\s*[,-]/.test(text) ? numberRanges(text) : [wholeNumber(text, [0, INT32_MOST])];
+  if (numbers === null) throw new UsageError("must be numbers of partitions, such as 0 or 0,3-5");
+  return numbers;
 }
 
 function groupName(text: string): string {
@@ -52,7 +67,21 @@ export function consumeCommand(program: Command): void {
         .argParser(parsed(groupName))
         .conflicts(["partition", "last"]),
     )
-    .option("--partition <number>", "Read only this partition", numberFromZero)
+    .addOption(
+      new Option(
+        "--until <where>",
+        "Stop in each partition before this offset, or before the first record from this time on. It implies --no-follow",
+      )
+        .argParser(parsed(until))
+        .conflicts("last"),
+    )
+    .option("--partition <numbers>", "Read only these partitions, such as 0,3-5", parsed(partitions))
+    .addOption(
+      new Option("--key <text>", "Print only records with this key; for a key with a schema, its JSON").conflicts(
+        "group",
+      ),
+    )
+    .option("--skip-missing", "With --no-follow or --until: continue where records are deleted before they are read")
     .option("--max-messages, --max <count>", "Stop after this many records", integerBetween(1, Number.MAX_SAFE_INTEGER))
     .option("--no-follow", "Stop at the current end of the topic")
     .option(
@@ -84,6 +113,11 @@ export function consumeCommand(program: Command): void {
         "Print records as JSON, with topic, partition, offset, timestamp, key, value and headers; those with a schema also with schemas and decoded",
       ).conflicts("nullMarker"),
     )
+    .option(
+      "--map-entries <how>",
+      "counted or skipped: how the Protobuf producer treated map entries in the index of a nested message",
+      parsed(oneOf("counted", "skipped")),
+    )
     .option("--no-decode", "Do not read records through their schemas")
     .addOption(new Option("--from-beginning", "As kafka-console-consumer.sh has it").conflicts("from").hideHelp())
     .overrides("--json", "--key-separator") // JSON has the key in a field of its own
@@ -91,6 +125,7 @@ export function consumeCommand(program: Command): void {
       "kontiki consume orders --from -1h --no-follow",
       "kontiki consume orders --last 10 --no-follow --json",
       "kontiki consume orders payments --group audit --format '%t %p %o %k %s\\n'",
+      "kontiki consume orders --from -2h --until -1h --key paris",
       "kontiki consume pictures --max 1 --raw > logo.png",
       "kontiki consume orders --registry http://localhost:8081",
     );
@@ -102,8 +137,9 @@ export function consumeCommand(program: Command): void {
         if (topics.length === 0) throw new UsageError("the name of the topic is empty");
         const committed = options.isolationLevel === "read_committed";
         const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
+        const isLevelNamed = command.getOptionValueSource("isolationLevel") === "cli";
         const { runConsume } = await import("../runs/consume.js");
-        await runConsume(topics, { ...options, committed, isStartNamed });
+        await runConsume(topics, { ...options, committed, isStartNamed, isLevelNamed });
       },
     );
 }

@@ -19,6 +19,7 @@ export function produceCommand(program: Command): void {
       "Text between key and value, '\\t' for a tab; a line without it has no key",
       parsed(separator),
     )
+    .option("--require-key", "Stop at a line without the key separator")
     .addOption(new Option("-k, --key <text>", "Key of every record").conflicts("keySeparator"))
     .option("-Z, --null-values", "An empty value is null, which deletes its key from a compacted topic")
     .option("--null-marker <text>", "A key or a value that is this text is null")
@@ -29,9 +30,19 @@ export function produceCommand(program: Command): void {
     )
     .option(
       "--input-format <format>",
-      'lines (default), or json: records as "kontiki consume --json" writes them',
+      'lines (default), or json: records as "kontiki consume --json" or "kcat -J" write them, also indented or in an array',
       parsed(oneOf("lines", "json")),
     )
+    .option(
+      "--uncommitted <action>",
+      "skip or write saved records of aborted and pending transactions (default: stop)",
+      parsed(oneOf("skip", "write")),
+    )
+    .option("--only-topic <name>", "Load only the records that were saved from this topic")
+    .addOption(
+      new Option("--merge-topics", "Accept records that were saved from several topics").conflicts("onlyTopic"),
+    )
+    .option("--keep-bytes", 'Do not compare keys and values with the schema registry, or with their "decoded" form')
     .option(
       "-H, --header <name=value>",
       "Header of every record; a name alone has the value null; repeatable",
@@ -39,13 +50,13 @@ export function produceCommand(program: Command): void {
     )
     .option(
       "-p, --partition <number>",
-      "Partition of every record, or auto: by the key, whatever a line of JSON says",
+      "Partition of every record; auto: by the key, whatever a line of JSON says; keep: as saved, even if that splits keys",
       parsed(partition),
     )
     .option(
       "--timestamp <time>",
-      "Timestamp of every record: 2026-12-22T10:00Z, -2h, milliseconds since 1970, or now",
-      parsed((text) => (text.trim().toLowerCase() === "now" ? "now" : moment(text))),
+      "Timestamp of every record: 2026-12-22T10:00Z, -2h, milliseconds since 1970, or now; keep: as saved, even if retention deletes the record",
+      parsed((text) => ["now", "keep"].find((word) => word === text.trim().toLowerCase()) ?? moment(text)),
     )
     .option(
       "-z, --compression <codec>",
@@ -60,6 +71,12 @@ export function produceCommand(program: Command): void {
     .option("--key-schema [subject]", "The same for keys (default: TOPIC-key)", parsed(subjectAndVersion))
     .option("--message <name>", "Protobuf message of the values (default: the first)")
     .option("--key-message <name>", "The same for keys")
+    .option(
+      "--raw-values",
+      "Take values of logical and well-known types as their underlying type, as in Avro's JSON encoding",
+    )
+    .option("--skip-rule <name>", "Write without executing this rule of the schema; repeatable", repeatable)
+    .option("--allow-incomplete", 'Encode "decoded" even if it lacks data of the saved record')
     .examples(
       "kontiki produce orders < orders.txt",
       "echo hello | kontiki produce greetings --create",
@@ -71,8 +88,23 @@ export function produceCommand(program: Command): void {
       `echo '{"id": 7, "item": "book"}' | kontiki produce orders --schema`,
     );
   registryOptions(produce).preparedOnCluster("leaders", (topic: string, words: ProduceWords, command: Command) => {
+    const isJson = words.inputFormat === "json";
+    const keeps = words.partition === "keep" || words.timestamp === "keep";
+    if (!isJson && (keeps || (words.uncommitted ?? words.onlyTopic ?? words.mergeTopics) !== undefined))
+      throw new UsageError("--uncommitted, --only-topic, --merge-topics and the value keep need --input-format json");
+    if (words.requireKey === true && words.keySeparator === undefined)
+      throw new UsageError("--require-key needs --key-separator");
+    if (
+      (words.rawValues ?? words.skipRule ?? words.allowIncomplete) !== undefined &&
+      (words.schema ?? words.keySchema) === undefined
+    )
+      throw new UsageError("--raw-values, --skip-rule and --allow-incomplete need --schema or --key-schema");
     // Without this the lines would be stored as text, which no consumer with that registry expects.
-    if (command.getOptionValueSource("registry") === "cli" && (words.schema ?? words.keySchema) === undefined)
+    if (
+      !isJson &&
+      command.getOptionValueSource("registry") === "cli" &&
+      (words.schema ?? words.keySchema) === undefined
+    )
       throw new UsageError("--registry needs --schema or --key-schema");
     return async (client) => (await import("../runs/produce.js")).produceFromInput(client, topic, words);
   });
@@ -88,5 +120,8 @@ function header(text: string): { readonly key: string; readonly value: Uint8Arra
 }
 
 /** kcat says -1 for `auto`. @throws UsageError */
-const partition = (text: string) =>
-  ["auto", "-1"].includes(text.trim().toLowerCase()) ? "auto" : wholeNumber(text, [0, INT32_MOST]);
+function partition(text: string): number | "auto" | "keep" {
+  const word = text.trim().toLowerCase();
+  if (word === "auto" || word === "keep") return word;
+  return word === "-1" ? "auto" : wholeNumber(text, [0, INT32_MOST]);
+}

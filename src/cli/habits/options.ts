@@ -85,9 +85,9 @@ const ACL: Rules = {
 };
 
 /** kcat's `-o`. */
-function startOf(where: string): readonly string[] | Instead {
+function startOf(where: string): readonly string[] {
   if (where === "stored") return [];
-  if (where.startsWith("e@")) return instead("there is no end by time; --no-follow or --max COUNT end the output");
+  if (where.startsWith("e@")) return ["--until", where.slice(1)];
   return ["--from", where === "end" ? "latest" : where.replace(/^s@/, "@")];
 }
 

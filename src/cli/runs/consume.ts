@@ -2,9 +2,14 @@
 import { visible, visibleBytes } from "../../platform/base/terminal-text.js";
 import { exit, isReaderGone, onStopSignal, printFully, terminalColumns } from "../../platform/host/process/process.js";
 import { errorMessage } from "../../platform/base/realm.js";
+import type { MapEntries } from "../../protocol/schemas/format.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { consume, type ConsumeOptions, jsonOf, textOf } from "../../tools/records/consume.js";
 import { decodedIn, formatLine, jsonOrBytes, type LineFormat, type Printed } from "../../tools/records/line-format.js";
+import { idleTimeout } from "../../tools/records/idle-timeout.js";
+import { OutputNotes } from "../../tools/records/output-notes.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import type { RegistryOptions } from "../commands/registry-options.js";
 import { withRegistryIfAny } from "../connect/registry.js";
 import { note, printLine } from "../output/note.js";
@@ -19,21 +24,48 @@ export interface LineOptions {
   readonly decode?: boolean;
 }
 
-export type Given = ClusterOptions & ConsumeOptions & LineOptions & RegistryOptions;
+export type Given = ClusterOptions &
+  ConsumeOptions &
+  LineOptions &
+  RegistryOptions & {
+    readonly key?: string;
+    readonly mapEntries?: MapEntries;
+    readonly isLevelNamed?: boolean;
+    /** Ends the command once no record has arrived for this long. */
+    readonly idleMs?: number;
+  };
+
+/** The exit code of a shell after Ctrl-C. */
+const STOPPED = 130;
 
 /** The reader of our output has ended, such as `head`. */
 class OutputClosed extends Error {}
 
 export async function runConsume(topics: readonly string[], options: Given): Promise<void> {
   const lineOf = linesFor(options, terminalColumns() !== null);
-  const show = (records: readonly Printed[]) =>
-    printFully(Buffer.concat(records.map(lineOf))).catch((error: unknown) => {
+  const parts = decodedParts(options);
+  const isPlain = !options.json && !options.raw && options.format === undefined && terminalColumns() === null;
+  const decoded = (["key", "value"] as const).filter((part) => parts[part]);
+  const notes = new OutputNotes(
+    { isLevelNamed: options.isLevelNamed ?? false, decoded, lines: isPlain ? options : null },
+    note,
+  );
+  let printed = 0;
+  const show = (records: readonly Printed[]) => {
+    for (const record of records) notes.add(record);
+    printed += records.length;
+    return printFully(Buffer.concat(records.map(lineOf))).catch((error: unknown) => {
       throw isReaderGone(error)
         ? new OutputClosed()
         : new UserError(`cannot write the records: ${errorMessage(error)}`);
     });
+  };
   // A member of a group commits and leaves first. A second signal does not wait for that.
-  let onSignal: () => void = () => exit(0);
+  let onSignal: () => void = () => {
+    const isBounded = !options.follow || options.until !== undefined;
+    if (isBounded) printLine("stopped before the end: the output is incomplete");
+    exit(isBounded ? STOPPED : 0);
+  };
   onStopSignal(() => onSignal());
   const untilSignal = () =>
     new Promise<void>((resolve) => {
@@ -47,15 +79,28 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
       options,
       "leaders",
       (client) => {
-        const stop = options.group === undefined ? undefined : untilSignal();
-        const read = (shown: typeof show) =>
-          consume(client, topics, { ...options, stop }, { show: shown, note: printLine });
-        const parts = decodedParts(options);
-        if (!parts.key && !parts.value) return read(show);
+        const idle = options.idleMs === undefined ? null : idleTimeout(client.reach.clock, options.idleMs);
+        const stop = Promise.race([
+          ...(idle ? [idle.expired] : []),
+          ...(options.group === undefined ? [] : [untilSignal()]),
+        ]);
+        const read = async (shown: typeof show, registry: RegistryClient | null = null) => {
+          const select =
+            options.key === undefined ? undefined : await selectKey(client, registry, options.key, options);
+          await consume(
+            client,
+            topics,
+            { ...options, stop, select },
+            { show: idle?.watch(shown) ?? shown, note: printLine },
+          );
+          if (select !== undefined && printed === 0)
+            note(`found no record with the key ${JSON.stringify(options.key)}`);
+        };
+        if (decoded.length === 0 && (options.key === undefined || options.decode === false)) return read(show);
         return withRegistryIfAny(client, options, async (registry) => {
           if (registry === null) return read(show);
           const { decoding } = await import("../../tools/schemas/decoding-output.js");
-          return read(decoding(registry, client.reach.clock, parts, { show, note }));
+          return read(decoding(registry, client.reach.clock, parts, { show, note }, options), registry);
         });
       },
       inWorld,
@@ -64,6 +109,12 @@ export async function runConsume(topics: readonly string[], options: Given): Pro
     if (!(error instanceof OutputClosed)) throw error;
   }
   exit(0);
+}
+
+async function selectKey(client: KafkaClient, registry: RegistryClient | null, key: string, { mapEntries }: Given) {
+  const { keyFilter } = await import("../../tools/records/key-filter.js");
+  const { RecordDecoder } = await import("../../tools/schemas/record-decoder.js");
+  return keyFilter(key, registry && new RecordDecoder(registry, client.reach.clock), note, mapEntries);
 }
 
 /** What a script may rely on byte for byte is not decoded: --raw, and all tokens of --format but two. */

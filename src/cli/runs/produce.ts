@@ -1,5 +1,8 @@
 /** `kontiki produce` on a terminal: reads standard input or files, and shows progress. */
 import { exit, onStopSignal, printError } from "../../platform/host/process/process.js";
+import { rereadableInput } from "../../platform/host/terminal/standard-input.js";
+import { hasRegistry } from "../../client/schemas/cluster-transport.js";
+import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { thousands } from "../../platform/base/counted.js";
 import type { Moment } from "../../platform/format/times.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -19,7 +22,9 @@ const STOPPED = 130; // as a shell has it after Ctrl-C
 /** More than any broker takes in one request, unless its socket.request.max.bytes is above the default of 100 MiB. */
 const FILE_MAX_BYTES = 256 * 1024 * 1024;
 
-export interface ProduceWords extends RegistryOptions {
+export interface ProduceWords
+  extends RegistryOptions, Pick<ProduceOptions, "uncommitted" | "onlyTopic" | "mergeTopics" | "requireKey"> {
+  readonly keepBytes?: boolean;
   readonly create?: boolean;
   readonly keySeparator?: string;
   readonly key?: string;
@@ -30,13 +35,16 @@ export interface ProduceWords extends RegistryOptions {
   readonly inputFormat?: ProduceOptions["format"];
   readonly header?: ProduceOptions["headers"];
   readonly partition?: ProduceOptions["partition"];
-  readonly timestamp?: Moment | "now";
+  readonly timestamp?: Moment | "now" | "keep";
   readonly compression?: ProduceOptions["codec"];
   /** True: the topic's own subject. */
   readonly schema?: SchemaChoice | true;
   readonly keySchema?: SchemaChoice | true;
   readonly message?: string;
   readonly keyMessage?: string;
+  readonly rawValues?: boolean;
+  readonly skipRule?: readonly string[];
+  readonly allowIncomplete?: boolean;
 }
 
 export async function produceFromInput(
@@ -56,12 +64,12 @@ export async function produceFromInput(
   // Node has replaced such bytes before the program sees its arguments.
   const texts = [key, ...(words.header ?? []).map(({ value }) => value && Buffer.from(value).toString())];
   if (texts.some((text) => text?.includes("\ufffd")))
-    note(
-      'bytes in --key and --header that are not UTF-8 are stored as U+FFFD: --input-format json takes {"base64": "…"}',
+    throw new UsageError(
+      'bytes in --key and --header that are not UTF-8 would be stored as U+FFFD: --input-format json takes {"base64": "…"}',
     );
   const encoder = await encoderOf(client, topic, words);
   const input = files === undefined ? openInput() : null;
-  if (words.create === true) await createIfMissing(client, topic);
+  if (words.create === true) await createIfMissing(client, topic, words.inputFormat === "json");
   const typed = input?.kind === "typed";
   if (typed) printError("Type one record per line; Ctrl-D ends the input\n");
   const stop = new Promise<void>((resolve) => {
@@ -72,29 +80,52 @@ export async function produceFromInput(
       resolve();
     });
   });
+  const file = words.inputFormat === "json" ? rereadableInput() : null;
+  const { uncommitted, onlyTopic, mergeTopics, requireKey } = words;
   return withProgress((line) =>
-    produce(client, topic, input?.bytes ?? wholeFiles(files ?? []), {
-      keySeparator,
-      key: key === undefined ? undefined : Buffer.from(key),
-      nulls: emptyValue || marker !== null ? { emptyValue, marker } : undefined,
-      whole: files !== undefined,
-      format: words.inputFormat,
-      headers: words.header,
-      partition: words.partition,
-      timestamp,
-      codec: words.compression,
-      encoder,
-      note: line.warn,
-      stop,
-      onProgress(lines, size) {
-        if (!typed) line.show(() => `${thousands(lines)} records acknowledged, ${(size / 1e6).toFixed(1)} MB`);
-      },
-    }),
+    withSchemaCheck(client, topic, words, line.warn, (schemas) =>
+      produce(client, topic, (file ?? input)?.bytes ?? wholeFiles(files ?? []), {
+        ...{ uncommitted, onlyTopic, mergeTopics, requireKey, schemas, reread: file?.reread },
+        keySeparator,
+        key: key === undefined ? undefined : Buffer.from(key),
+        nulls: emptyValue || marker !== null ? { emptyValue, marker } : undefined,
+        whole: files !== undefined,
+        format: words.inputFormat,
+        headers: words.header,
+        partition: words.partition,
+        timestamp,
+        codec: words.compression,
+        encoder,
+        note: line.warn,
+        stop,
+        onProgress(lines, size) {
+          if (!typed) line.show(() => `${thousands(lines)} records acknowledged, ${(size / 1e6).toFixed(1)} MB`);
+        },
+      }),
+    ),
   );
 }
 
+async function withSchemaCheck<T>(
+  client: KafkaClient,
+  topic: string,
+  words: ProduceWords,
+  warn: (text: string) => void,
+  run: (check: ProduceOptions["schemas"]) => Promise<T>,
+): Promise<T> {
+  const isRegistryKnown = hasRegistry(client) || (words.registry ?? "") !== "";
+  if (words.keepBytes === true || (!isRegistryKnown && words.inputFormat !== "json")) return run(undefined);
+  const { schemaCheck } = await import("../../tools/records/schema-check.js");
+  const encoded = { key: words.keySchema, value: words.schema };
+  const parts = (["key", "value"] as const).filter((part) => encoded[part] === undefined);
+  const runWith = (registry: RegistryClient | null) =>
+    run(schemaCheck(registry, client.reach.clock, { topic, parts, note: warn }));
+  if (!isRegistryKnown) return runWith(null);
+  return (await import("../connect/registry.js")).withRegistryOf(client, words, runWith);
+}
+
 async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords): Promise<ProduceOptions["encoder"]> {
-  const { schema, keySchema, message, keyMessage } = words;
+  const { schema, keySchema, message, keyMessage, rawValues, skipRule: skipRules, allowIncomplete } = words;
   if (message !== undefined && schema === undefined) throw new UsageError("--message needs --schema");
   if (keyMessage !== undefined && keySchema === undefined) throw new UsageError("--key-message needs --key-schema");
   if (keySchema !== undefined && (words.key ?? words.keySeparator) === undefined && words.inputFormat !== "json")
@@ -106,7 +137,9 @@ async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords
     const encoderFor = (part: string, given: SchemaChoice | true | undefined, name: string | undefined) => {
       const usual = `${topic}-${part}`;
       const choice = given === true ? { subject: usual, version: null } : given;
-      return choice === undefined ? null : partEncoder(registry, { ...choice, message: name, usual });
+      return choice === undefined
+        ? null
+        : partEncoder(registry, { ...choice, message: name, usual, rawValues, skipRules, allowIncomplete, warn: note });
     };
     return recordEncoder({
       key: await encoderFor("key", keySchema, keyMessage),
@@ -123,12 +156,13 @@ function timestampOf(given: ProduceWords["timestamp"], nowMs: number): ProduceOp
   return timestamp;
 }
 
-async function createIfMissing(client: KafkaClient, topic: string): Promise<void> {
+async function createIfMissing(client: KafkaClient, topic: string, isLoad: boolean): Promise<void> {
   const [known] = (await client.metadata([topic])).topics;
   if (errorName(known?.errorCode ?? 0) !== "UNKNOWN_TOPIC_OR_PARTITION") return;
   const { createTopic, TopicExists } = await import("../../tools/cluster/topics.js");
   try {
     note((await createTopic(client, topic, { partitions: -1, replicas: -1, configs: [] })).text);
+    if (isLoad) note(`${topic} has the cluster's default retention and cleanup policy, not those of the saved topic`);
   } catch (error) {
     if (!(error instanceof TopicExists)) throw error; // another client may be faster
   }

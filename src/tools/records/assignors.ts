@@ -1,15 +1,18 @@
 /** How the leader of a classic group divides partitions among its members, as Kafka's clients do. Pure. */
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
+import { assignSticky } from "./sticky-assignor.js";
 
 export interface Subscriber {
   readonly memberId: string;
   /** Static members come first, in the order of these names, so that a restart moves no partition. */
   readonly instanceId: string | null;
   readonly topics: readonly string[];
+  /** The partitions that a cooperative member keeps reading during the rebalance. */
+  readonly owned?: readonly TopicPartition[];
 }
 
-/** In order of preference. The last is kafkajs's name for the second. */
-export const STRATEGIES = ["range", "roundrobin", "RoundRobinAssigner"] as const;
+/** In order of preference. The third is kafkajs's name for the second. */
+export const STRATEGIES = ["range", "roundrobin", "RoundRobinAssigner", "cooperative-sticky"] as const;
 
 /**
  * @param strategy one of STRATEGIES
@@ -23,6 +26,7 @@ export function assign(
 ): ReadonlyMap<string, readonly TopicPartition[]> {
   const orderOf = ({ instanceId, memberId }: Subscriber) => (instanceId === null ? `1${memberId}` : `0${instanceId}`);
   const members = subscribers.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : 1));
+  if (strategy === "cooperative-sticky") return assignSticky(members, counts);
   const shares = new Map<string, TopicPartition[]>(members.map(({ memberId }) => [memberId, []]));
   let previous = -1;
   for (const topic of [...counts.keys()].sort()) {

@@ -4,21 +4,23 @@
  *   ReadTopics ─▶ Reader ─▶ Printer ─▶ Output       with a group, a GroupConsumer makes a Reader for each assignment
  */
 import { listTopicOffsets } from "../../client/admin/offsets.js";
-import { Retriable, UserError } from "../../client/cluster/errors.js";
+import { Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
+import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { sizeText } from "../../platform/format/sizes.js";
+import type { Moment } from "../../platform/format/times.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import { decodedJson, schemasOf, withField } from "../schemas/decoded-text.js";
 import { GroupConsumer } from "./consume-group.js";
-import { bytesOf, type Consumed } from "./fetch-records.js";
+import { bytesOf, type Consumed, type Select } from "./fetch-records.js";
 import { inTimeOrder, lastOfPartition } from "./last-records.js";
 import type { Printed } from "./line-format.js";
 import { type Output, Printer } from "./printer.js";
-import { type From, ReadTopics } from "./read-topics.js";
+import { type From, ReadTopics, type Start } from "./read-topics.js";
 import { GIVE_UP_MS, Reader, type ReadPlan } from "./reader.js";
 
 export type { Consumed, Output };
@@ -33,7 +35,12 @@ export interface ConsumeOptions {
   /** Reads as a member of this group. `from` applies to partitions without a committed offset. Not with `partition`. */
   readonly group?: string;
   /** Left out: all. */
-  readonly partition?: number;
+  readonly partition?: number | readonly number[];
+  /** Ends each partition before this offset, or before its first record from this time on. It overrides `follow`. */
+  readonly until?: number | Moment;
+  /** `max` and `last` count the selected records. Not with `group`, which would commit the others. */
+  readonly select?: Select | undefined;
+  readonly skipMissing?: boolean;
   readonly max?: number;
   /** False: stops at the offsets where the partitions ended at the start. */
   readonly follow: boolean;
@@ -45,6 +52,7 @@ export interface ConsumeOptions {
 
 /** The records of `last` are held in memory, to be put in order. */
 const LAST_MAX_BYTES = 512 << 20;
+const SUGGESTED_MAX = 20;
 
 export async function consume(
   client: KafkaClient,
@@ -52,15 +60,17 @@ export async function consume(
   options: ConsumeOptions,
   output: Output,
 ): Promise<void> {
-  const { group, last, follow, committed = false, isStartNamed = false } = options;
+  const { group, last, select, skipMissing, committed = false, isStartNamed = false } = options;
   const { stop = new Promise<void>(() => undefined) } = options;
+  for (const name of [names].flat()) if (/[*?+|^$[(\\]/.test(name)) throw await patternError(client, name);
   await initCodecs();
   const topics = new ReadTopics(client, [...new Set([names].flat())], options.partition);
   const printer = new Printer(output, options.max);
   try {
     await topics.refresh();
     const start = await topics.startOf(options.from, (text) => output.note(text));
-    const plan = { start, follow, committed };
+    const until = await endOf(topics, start, options.until, output);
+    const plan = { start, until, follow: options.follow && until === undefined, committed, select, skipMissing };
     if (group !== undefined)
       return await new GroupConsumer(topics, { ...plan, group, isStartNamed }, printer).run(stop);
     const reading =
@@ -72,6 +82,29 @@ export async function consume(
   }
 }
 
+/** The suggested topics contain the pattern's first word, which suits both regular expressions and shell patterns. */
+async function patternError(client: KafkaClient, pattern: string): Promise<UserError> {
+  const word = /[\w-]+/.exec(pattern)?.[0] ?? "";
+  const similar = (await visibleTopics(client)).filter((name) => name.includes(word) && !name.startsWith("_")).sort();
+  const example =
+    similar.length > 0 && similar.length <= SUGGESTED_MAX ? `, as in "kontiki consume ${similar.join(" ")}"` : "";
+  return new UserError(`${pattern} is a pattern, but topics must be named${example}; "kontiki topics list" lists them`);
+}
+
+async function endOf(topics: ReadTopics, start: Start, given: ConsumeOptions["until"], output: Output) {
+  if (given === undefined) return undefined;
+  const end = await topics.startOf(given, (text) => output.note(text), "ending");
+  const msOf = (place: Start) => (typeof place === "object" && "sinceMs" in place ? place.sinceMs : NaN);
+  if (
+    start === "latest" ||
+    msOf(end) < msOf(start) ||
+    (typeof start === "number" && typeof end === "number" && end < start)
+  )
+    throw new UsageError("--from lies after --until, which does not wait for new records");
+  if (msOf(end) > topics.cluster.clock.wallMs()) output.note("--until lies in the future: not waiting for new records");
+  return end;
+}
+
 async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, printer: Printer): Promise<void> {
   const resume = new Map<string, number>();
   let all: readonly Consumed[] = [];
@@ -79,11 +112,12 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
     let newest: readonly Consumed[] = [];
     for (const partition of partitions) {
       const roomBytes = [...all, ...newest].reduce((room, record) => room - bytesOf(record), LAST_MAX_BYTES);
-      const { records, end } = await tailOf(topics, partition, { count, committed: plan.committed, roomBytes });
+      const { records, end } = await tailOf(topics, partition, { ...plan, count, roomBytes });
       newest = inTimeOrder([...newest, ...records]).slice(-count);
       resume.set(partitionKey(partition), end);
     }
-    if (newest.length === 0) printer.output.note(`${partitions[0]?.topic ?? ""} has no records`);
+    if (newest.length === 0 && plan.select === undefined)
+      printer.output.note(`${partitions[0]?.topic ?? ""} has no records`);
     all = [...all, ...newest];
   }
   await printer.print(inTimeOrder(all));
@@ -94,7 +128,7 @@ async function readLast(topics: ReadTopics, count: number, plan: ReadPlan, print
 function tailOf(
   topics: ReadTopics,
   { topic, partition }: TopicPartition,
-  wanted: { readonly count: number; readonly committed: boolean; readonly roomBytes: number },
+  wanted: Pick<ReadPlan, "committed" | "select"> & { readonly count: number; readonly roomBytes: number },
 ): Promise<{ readonly records: readonly Consumed[]; readonly end: number }> {
   const { cluster } = topics;
   const read = async (leader: KafkaClient) => {
@@ -144,7 +178,7 @@ export function textOf(
 /** All fields of a record, on one line. Bytes that are not UTF-8 become `{ "base64": … }`; what a schema makes of them comes in further fields. */
 export function jsonOf(
   topic: string,
-  { partition, offset, timestamp, key, value, headers, decoded }: Omit<Printed, "topic">,
+  { partition, offset, timestamp, key, value, headers, transaction, decoded }: Omit<Printed, "topic">,
 ): Uint8Array {
   const shown = {
     topic,
@@ -154,6 +188,7 @@ export function jsonOf(
     key: textOrBase64(key),
     value: textOrBase64(value),
     headers: headers.map((one) => ({ key: one.key, value: textOrBase64(one.value) })),
+    transaction,
   };
   const schemas = decoded && schemasOf(decoded);
   if (!schemas) return Buffer.from(`${JSON.stringify(shown)}\n`);

@@ -15,12 +15,22 @@ const WAIT_MS = 500;
 const RESPONSE_MAX_BYTES = 4 << 20;
 const PARTITION_MAX_BYTES = 1 << 20;
 
-export interface Consumed extends RecordView, TopicPartition {}
+export interface Consumed extends RecordView, TopicPartition {
+  /** Set where read_committed hides a transaction's record. A pending one lies beyond the last stable offset. */
+  readonly transaction?: "aborted" | "pending";
+  /** Set where the broker has chosen the timestamp. */
+  readonly isLogAppendTime?: true;
+}
+
+/** Chooses the records to print. */
+export type Select = (records: readonly Consumed[]) => Promise<readonly Consumed[]>;
 
 export interface FetchRange extends TopicPartition {
   readonly topicId: Uuid;
   readonly from: number;
   readonly end: number;
+  /** The last stable offset of the previous response, which saves a request. */
+  readonly stable?: number;
 }
 
 export interface Fetched {
@@ -29,12 +39,13 @@ export interface Fetched {
   readonly error: UserError | "out-of-range" | null;
   /** Where the log ends for this reader. */
   readonly logEnd: number;
+  readonly stable: number;
   /** They are decoded as they are asked for. */
   readonly batches: Iterable<FetchedBatch>;
 }
 
 export interface FetchedBatch {
-  /** Those within the range; none of a marker or of an aborted transaction. */
+  /** Those within the range; none of a marker, nor with read_committed of an aborted transaction. */
   readonly records: readonly Consumed[];
   /** The offset at which to go on, at most the end of the range. */
   readonly next: number;
@@ -48,6 +59,32 @@ export async function fetchRecords(
   ranges: readonly FetchRange[],
   committed: boolean,
 ): Promise<readonly Fetched[]> {
+  // Only a read_committed response lists the aborted transactions. It contains their records too, so it serves both
+  // isolation levels below the last stable offset.
+  const isStable = committed || ranges.some(({ from, stable = -1 }) => from < stable);
+  let responses = await request(leader, ranges, isStable);
+  if (!isStable && responses.some(([, one]) => hasEndedTransaction(one)))
+    responses = await request(leader, ranges, true);
+  return responses.map(([range, one]) => {
+    const [error, stable] = [errorIn(leader, range, one), Number(one.lastStableOffset)];
+    const logEnd = committed ? stable : Number(one.highWatermark);
+    return { range, error, logEnd, stable, batches: error === null ? batchesIn(range, one, committed) : [] };
+  });
+}
+
+function hasEndedTransaction({ records, lastStableOffset }: Response): boolean {
+  if (records === null) return false;
+  return splitBatches(records).spans.some(({ position }) => {
+    const { transactional, control, baseOffset } = readBatchHeader(records.subarray(position));
+    return transactional && !control && baseOffset < lastStableOffset;
+  });
+}
+
+async function request(
+  leader: KafkaClient,
+  ranges: readonly FetchRange[],
+  committed: boolean,
+): Promise<readonly (readonly [FetchRange, Response])[]> {
   const byTopic = groupBy(ranges, ({ topic }) => topic);
   const topics = Array.from(byTopic, ([topic, ofTopic]) => ({
     topic,
@@ -71,12 +108,9 @@ export async function fetchRecords(
   return response.responses.flatMap(({ topic: name, topicId, partitions }) => {
     const topic = name || (topics.find((asked) => asked.topicId === topicId)?.topic ?? ""); // by version, one is sent
     const asked = new Map(byTopic.get(topic)?.map((range) => [range.partition, range]));
-    return partitions.flatMap((one): Fetched[] => {
+    return partitions.flatMap((one) => {
       const range = asked.get(one.partitionIndex);
-      if (range === undefined) return [];
-      const error = errorIn(leader, range, one);
-      const logEnd = Number(committed ? one.lastStableOffset : one.highWatermark);
-      return [{ range, error, logEnd, batches: error === null ? batchesIn(range, one) : [] }];
+      return range === undefined ? [] : [[range, one] as const];
     });
   });
 }
@@ -88,9 +122,14 @@ function errorIn(leader: KafkaClient, { topic, partition }: TopicPartition, resp
 }
 
 /** The first batch may begin before the range, and the last may be truncated. */
-function* batchesIn({ topic, partition, from, end }: FetchRange, response: Response): Generator<FetchedBatch> {
+function* batchesIn(
+  { topic, partition, from, end }: FetchRange,
+  response: Response,
+  committed: boolean,
+): Generator<FetchedBatch> {
   const bytes = response.records ?? new Uint8Array(0);
   const { spans, end: last } = splitBatches(bytes);
+  const stable = Number(response.lastStableOffset);
   const aborted = new AbortedRecords(response.abortedTransactions ?? []);
   if (last.reason === "bad-magic" || last.reason === "bad-length")
     throw new UserError(`partition ${partition} of ${topic} has a batch of an unknown format after offset ${from}`);
@@ -101,9 +140,16 @@ function* batchesIn({ topic, partition, from, end }: FetchRange, response: Respo
       throw new UserError(`${topic}, partition ${partition}: the batch at offset ${header.baseOffset} is corrupt`);
     const records: Consumed[] = [];
     if (header.control) for (const marker of eachRecord(batch)) aborted.onMarker(header, marker);
-    else if (!aborted.hides(header))
-      for (const record of eachRecord(batch))
-        if (record.offset >= from && record.offset < end) records.push({ topic, partition, ...record });
+    else {
+      const isPending = header.transactional && stable >= 0 && header.baseOffset >= stable;
+      const transaction = aborted.hides(header) ? "aborted" : isPending && !committed ? "pending" : null;
+      const marks: Partial<Consumed> = {
+        ...(transaction && { transaction }),
+        ...(header.logAppendTime && { isLogAppendTime: true }),
+      };
+      for (const record of committed && transaction !== null ? [] : eachRecord(batch))
+        if (record.offset >= from && record.offset < end) records.push({ topic, partition, ...record, ...marks });
+    }
     yield { records, next: Math.min(Math.max(header.lastOffset + 1, from), end) };
     if (header.lastOffset + 1 >= end) return;
   }

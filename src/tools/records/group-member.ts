@@ -18,7 +18,7 @@ import { JoinGroupRequest, JoinGroupResponse } from "../../protocol/wire/message
 import { HeartbeatRequest, HeartbeatResponse } from "../../protocol/wire/messages/12-heartbeat.js";
 import { LeaveGroupRequest, LeaveGroupResponse } from "../../protocol/wire/messages/13-leave-group.js";
 import { SyncGroupRequest, SyncGroupResponse } from "../../protocol/wire/messages/14-sync-group.js";
-import { ProtocolError } from "../../protocol/wire/schema.js";
+import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
 import { assign, STRATEGIES } from "./assignors.js";
 
 /** After a `kill -9`, the group waits so long for the member. */
@@ -98,7 +98,6 @@ export class GroupMember {
   }
 
   async #joinAt(coordinator: KafkaClient): Promise<readonly TopicPartition[]> {
-    const metadata = encodeVersioned(ConsumerProtocolSubscription, 0, { topics: this.topics });
     const ask = () => {
       if (this.#hasLeft) throw new UserError("the command has ended");
       return coordinator.ask(JoinGroupRequest, JoinGroupResponse, {
@@ -107,7 +106,7 @@ export class GroupMember {
         rebalanceTimeoutMs: REBALANCE_MS,
         memberId: this.#memberId,
         protocolType: "consumer",
-        protocols: STRATEGIES.map((name) => ({ name, metadata })),
+        protocols: STRATEGIES.map((name) => ({ name, metadata: subscriptionOf(name, this.topics) })),
       });
     };
     let joined = await ask();
@@ -131,7 +130,8 @@ export class GroupMember {
   /** Only the leader is told the members. */
   async #assign({ members, protocolName }: JoinGroupResponse) {
     const subscribers = members.map(({ memberId, groupInstanceId, metadata }) => {
-      return { memberId, instanceId: groupInstanceId, topics: topicsIn(metadata) };
+      const owned = protocolName === "cooperative-sticky" ? ownedIn(metadata) : [];
+      return { memberId, instanceId: groupInstanceId, topics: topicsIn(metadata), owned };
     });
     this.#assignedCounts = await this.#countPartitions([...new Set(subscribers.flatMap(({ topics }) => topics))]);
     return Array.from(assign(protocolName ?? "", subscribers, this.#assignedCounts), ([memberId, share]) => {
@@ -158,7 +158,7 @@ export class GroupMember {
     if (name !== "INCONSISTENT_GROUP_PROTOCOL") throw error;
     const command = this.cluster.aim(`kontiki groups describe ${quoted(this.group)}`);
     throw error.append(
-      `: it is no group of consumers, or its members assign partitions neither by range nor round robin. "${command}" shows them; choose another group, or stop them first`,
+      `: it is no group of consumers, or its members use an assignor other than range, round robin and cooperative-sticky. "${command}" shows them; choose another group, or stop them first`,
     );
   }
 
@@ -185,10 +185,34 @@ export class GroupMember {
   }
 }
 
+/**
+ * The command releases its partitions before it joins, so it owns none. A cooperative subscription must still contain
+ * the empty list, which version 0 lacks: librdkafka 2.0 crashes without it when it leads the group.
+ */
+export function subscriptionOf(strategy: string, topics: readonly string[]): Uint8Array {
+  return encodeVersioned(ConsumerProtocolSubscription, strategy === "cooperative-sticky" ? 1 : 0, {
+    topics,
+    ownedPartitions: [],
+  });
+}
+
 /** Each version begins as the first does, and some clients write a later number without its fields. */
 function topicsIn(subscription: Uint8Array): readonly string[] {
   try {
     return decodeKey(ConsumerProtocolSubscription, subscription).topics;
+  } catch (error) {
+    if (error instanceof ProtocolError) return [];
+    throw error;
+  }
+}
+
+/** Version 1 adds the owned partitions, and later versions begin as it does. */
+function ownedIn(subscription: Uint8Array): readonly TopicPartition[] {
+  try {
+    const reader = new Reader(subscription);
+    if (reader.int16() < 1) return [];
+    const { ownedPartitions } = ConsumerProtocolSubscription.read(reader, 1);
+    return ownedPartitions.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
   } catch (error) {
     if (error instanceof ProtocolError) return [];
     throw error;

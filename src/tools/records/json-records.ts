@@ -3,28 +3,43 @@ import { asBuffer } from "../../protocol/records/batch.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { RecordToWrite } from "../../client/producer/write-record.js";
 
-/** `topic` and `offset` say where the record came from, and are not used. */
+/** `topic` and `offset` say where the record came from. */
 const FIELDS: readonly string[] = ["topic", "partition", "offset", "timestamp", "key", "value", "headers"];
-/** What `consume --json` adds to the bytes of a record with a schema. */
-const SCHEMA_FIELDS: readonly string[] = ["schemas", "decoded"];
+/** What `consume --json` adds to a record with a schema, and to an uncommitted one. */
+const ADDED_FIELDS: readonly string[] = ["schemas", "decoded", "transaction"];
 const EXAMPLE = 'such as {"key": "paris", "value": "3 books"}';
 const SHOWN_CHARACTERS = 40;
 
-type Fields = { readonly [name: string]: unknown };
+export type Fields = { readonly [name: string]: unknown };
 
 /** Its message follows "line 7 ". */
 export class BadLine extends UserError {}
 
 /** @returns null for a blank line. @throws BadLine */
 export function recordOfJson(line: Uint8Array): RecordToWrite | null {
+  const fields = fieldsOf(line);
+  return fields && recordOf(fields);
+}
+
+/** @returns null for a blank line. @throws BadLine */
+export function fieldsOf(line: Uint8Array): Fields | null {
   const text = asBuffer(line).toString();
   if (!Buffer.from(text).equals(line)) throw new BadLine("is not valid UTF-8: save the input as UTF-8");
   if (text.trim() === "") return null;
   const fields = objectOf(text);
   if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
-  if ("tstype" in fields && "payload" in fields)
-    throw new BadLine('is from kcat -J, whose fields differ: save the records with "kontiki consume --json"');
-  const other = Object.keys(fields).find((name) => !FIELDS.includes(name) && !SCHEMA_FIELDS.includes(name));
+  return fields;
+}
+
+/** @throws BadLine */
+export function transactionOf({ transaction }: Fields): "aborted" | "pending" | undefined {
+  if (transaction == null || transaction === "aborted" || transaction === "pending") return transaction ?? undefined;
+  throw new BadLine('has a "transaction" that is neither "aborted" nor "pending"');
+}
+
+/** @throws BadLine */
+export function recordOf(fields: Fields): RecordToWrite {
+  const other = Object.keys(fields).find((name) => !FIELDS.includes(name) && !ADDED_FIELDS.includes(name));
   if (other !== undefined || fields["value"] === undefined)
     throw new BadLine(
       `${other === undefined ? 'has no "value"' : `has the unknown field ${JSON.stringify(other.slice(0, SHOWN_CHARACTERS))}`}: a record has "value", and may have "key", "headers", "partition" and "timestamp"; to store each line as a value, leave out --input-format`,
@@ -44,7 +59,7 @@ export function isJsonRecord(line: Uint8Array): boolean {
   return fields !== null && FIELDS.every((name) => name in fields);
 }
 
-function objectOf(text: string): Fields | null {
+export function objectOf(text: string): Fields | null {
   try {
     const parsed: unknown = JSON.parse(text);
     return isObject(parsed) ? parsed : null;
@@ -53,8 +68,14 @@ function objectOf(text: string): Fields | null {
   }
 }
 
-const isObject = (given: unknown): given is Fields =>
+export const isObject = (given: unknown): given is Fields =>
   typeof given === "object" && given !== null && !Array.isArray(given);
+
+/** The bytes of a saved key or value; null also if the field has another form. */
+export function savedBytes(given: unknown): Uint8Array | null {
+  if (typeof given === "string") return Buffer.from(given);
+  return isObject(given) && typeof given["base64"] === "string" ? Buffer.from(given["base64"], "base64") : null;
+}
 
 function bytesOf(what: string, given: unknown): Uint8Array | null {
   if (given === null || given === undefined) return null;

@@ -3,7 +3,7 @@ import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { byPartition, partitionKey } from "../../client/cluster/topic-partition.js";
 import { groupBy } from "../../platform/base/group-by.js";
-import { type Consumed, type FetchRange, fetchRecords } from "./fetch-records.js";
+import { type Consumed, type FetchRange, fetchRecords, type Select } from "./fetch-records.js";
 
 /**
  * Reads backwards, in windows that double, until it has enough.
@@ -15,7 +15,11 @@ import { type Consumed, type FetchRange, fetchRecords } from "./fetch-records.js
 export async function lastOfPartition<T>(
   leader: KafkaClient,
   range: FetchRange,
-  { count, committed }: { readonly count: number; readonly committed: boolean },
+  {
+    count,
+    committed,
+    select,
+  }: { readonly count: number; readonly committed: boolean; readonly select?: Select | undefined },
   keep: (record: Consumed) => T,
 ): Promise<readonly T[]> {
   let found: T[] = [];
@@ -23,7 +27,7 @@ export async function lastOfPartition<T>(
     const [from, missing] = [Math.max(range.from, end - size), count - found.length];
     let window: T[] = [];
     for await (const records of readRange(leader, { ...range, from, end }, committed)) {
-      for (const record of records) window.push(keep(record));
+      for (const record of select ? await select(records) : records) window.push(keep(record));
       if (window.length > 2 * missing) window = window.slice(-missing);
     }
     found = [...window.slice(-missing), ...found];

@@ -4,7 +4,17 @@ import type { CodecName } from "../../protocol/records/batch.js";
 import type { NewRecord } from "../../protocol/records/builder.js";
 import { type TopicLimits, violationOf } from "../../client/producer/limits.js";
 import type { RecordToWrite } from "../../client/producer/write-record.js";
-import { BadLine, isJsonRecord, recordOfJson } from "./json-records.js";
+import {
+  BadLine,
+  fieldsOf,
+  isJsonRecord,
+  isObject,
+  recordOf,
+  recordOfJson,
+  savedBytes,
+  transactionOf,
+} from "./json-records.js";
+import { fromKcat } from "./kcat-json.js";
 import type { Line } from "./produce-rounds.js";
 import { isLegacyEncoding } from "./record-input.js";
 
@@ -22,10 +32,17 @@ export interface RecordOptions {
   readonly format?: "lines" | "json" | undefined;
   /** They follow the headers of a line. */
   readonly headers?: NewRecord["headers"] | undefined;
-  /** `auto`: by the key. */
-  readonly partition?: number | "auto" | undefined;
-  /** Milliseconds since 1970; `now`: when the line is read. */
-  readonly timestamp?: number | "now" | undefined;
+  /** `auto`: by the key. `keep`: as saved, even if that splits keys. */
+  readonly partition?: number | "auto" | "keep" | undefined;
+  /** Milliseconds since 1970; `now`: when the line is read; `keep`: as saved, even if retention deletes the record. */
+  readonly timestamp?: number | "now" | "keep" | undefined;
+  /** What to do with saved records of aborted and pending transactions. Left out: they are an error. */
+  readonly uncommitted?: "skip" | "write" | undefined;
+  /** Skips the records that were saved from other topics. */
+  readonly onlyTopic?: string | undefined;
+  readonly mergeTopics?: boolean | undefined;
+  /** True: a line without the key separator is an error. */
+  readonly requireKey?: boolean | undefined;
   readonly codec?: CodecName | undefined;
   /** Left out: keys and values are written as they are. */
   readonly encoder?: RecordEncoder | undefined;
@@ -48,11 +65,14 @@ export interface NullText {
 }
 
 const SPACE = 0x20;
+const PARTS = ["key", "value"] as const;
 
 type Subject = "encoding" | "partition" | "timestamp";
 
 export class LineRecords {
   readonly #noted = new Set<Subject>();
+  /** Lines that the options have skipped, and lines without the key separator. */
+  readonly counts = { uncommitted: 0, otherTopics: 0, unseparated: 0 };
 
   constructor(
     private readonly options: RecordOptions,
@@ -62,11 +82,14 @@ export class LineRecords {
 
   /** @throws BadLine for a line that cannot be read, or that the topic would refuse */
   read(bytes: Uint8Array, number: number, nowMs: number): Line {
+    if (this.options.format === "json") return this.#json(fromKcat(bytes), number, nowMs);
+    const read = this.#plain(bytes, number);
+    return read === null ? { number, record: null } : this.#lineOf(this.#encoded(read), number, nowMs);
+  }
+
+  #lineOf(given: RecordToWrite, number: number, nowMs: number): Line {
     const { options } = this;
-    const read = options.format === "json" ? this.#json(bytes) : this.#plain(bytes, number);
-    if (read === null) return { number, record: null };
-    const given = this.#encoded(read);
-    const timestamp = options.timestamp === "now" ? undefined : (options.timestamp ?? given.timestamp);
+    const timestamp = options.timestamp === "now" ? undefined : (unlessKeep(options.timestamp) ?? given.timestamp);
     const record = {
       key: given.key,
       value: given.value,
@@ -76,7 +99,7 @@ export class LineRecords {
     const violation = violationOf(record, this.target, options.codec);
     if (violation !== null) throw new BadLine(violation + this.#keyAdvice(record));
     if (timestamp !== undefined) this.#checkTimestamp(timestamp, nowMs);
-    return { number, record, partition: this.#partitionOf(record, options.partition ?? given.partition) };
+    return { number, record, partition: this.#partitionOf(record, unlessKeep(options.partition) ?? given.partition) };
   }
 
   #encoded(record: RecordToWrite): RecordToWrite {
@@ -92,9 +115,26 @@ export class LineRecords {
     }
   }
 
-  #json(line: Uint8Array): RecordToWrite | null {
-    const given = recordOfJson(this.options.encoder?.withJsonTexts(line) ?? line);
-    return given && { ...given, key: this.options.key ?? given.key };
+  #json(line: Uint8Array, number: number, nowMs: number): Line {
+    const { encoder, key, onlyTopic, uncommitted } = this.options;
+    const fields = fieldsOf(line);
+    if (fields === null) return { number, record: null };
+    const [topic, transaction] = [
+      typeof fields["topic"] === "string" ? fields["topic"] : undefined,
+      transactionOf(fields),
+    ];
+    const isOfOtherTopic = onlyTopic !== undefined && topic !== onlyTopic;
+    if (isOfOtherTopic || (transaction !== undefined && uncommitted === "skip")) {
+      this.counts[isOfOtherTopic ? "otherTopics" : "uncommitted"]++;
+      return { number, record: null };
+    }
+    const given = (encoder && recordOfJson(encoder.withJsonTexts(line))) ?? recordOf(fields);
+    const { decoded } = fields;
+    const decodedParts = isObject(decoded) ? PARTS.filter((part) => part in decoded) : [];
+    const encoded = this.#encoded({ ...given, key: key ?? given.key });
+    const isKeyChanged = encoded.key !== given.key && !isSame(encoded.key, savedBytes(fields["key"]));
+    const saved = { line, topic, partition: given.partition, transaction, decodedParts, isKeyChanged };
+    return { ...this.#lineOf(encoded, number, nowMs), saved };
   }
 
   #plain(line: Uint8Array, number: number): RecordToWrite | null {
@@ -108,6 +148,10 @@ export class LineRecords {
     if (whole !== true && !isJson && !this.#noted.has("encoding") && isLegacyEncoding(line))
       this.#noteOnce("encoding", `line ${number} is not valid UTF-8: such lines are sent unchanged`);
     const pair = key === undefined ? keyAndValue(line, keySeparator) : { key, value: line };
+    if (keySeparator !== null && pair.key === null) {
+      if (this.options.requireKey === true) throw new BadLine(`has no key separator ${JSON.stringify(keySeparator)}`);
+      this.counts.unseparated++;
+    }
     return nulls === undefined ? pair : withNulls(pair, nulls);
   }
 
@@ -125,7 +169,7 @@ export class LineRecords {
     if (wanted < partitionCount) return wanted;
     this.#noteOnce(
       "partition",
-      `${topic} has only ${counted(partitionCount, "partition")}: records of the others are placed by their keys, or without a key by their partition modulo ${partitionCount}; --partition auto places all records by their keys`,
+      `${topic} has only ${counted(partitionCount, "partition")}: records of the others are placed by their keys, or without a key by their partition modulo ${partitionCount}; the rest keep their partitions, even if producers put their keys elsewhere; --partition auto places all records by their keys`,
     );
     return key === null ? wanted % partitionCount : undefined;
   }
@@ -137,7 +181,7 @@ export class LineRecords {
         "timestamp",
         `${topic} replaces timestamps with the broker's time (message.timestamp.type=LogAppendTime)`,
       );
-    else if (timestamp >= 0 && nowMs - timestamp > retentionMs)
+    else if (typeof this.options.timestamp === "number" && nowMs - timestamp > retentionMs)
       this.#noteOnce(
         "timestamp",
         `timestamps are older than the retention.ms of ${topic}, so these records may be deleted within minutes: raise that setting, or write them with --timestamp now`,
@@ -149,6 +193,10 @@ export class LineRecords {
     this.#noted.add(subject);
   }
 }
+
+const unlessKeep = <T>(option: T | "keep"): T | undefined => (option === "keep" ? undefined : option);
+
+const isSame = (a: Uint8Array | null, b: Uint8Array | null) => (a && b ? Buffer.compare(a, b) === 0 : a === b);
 
 /** Whether it ends as the first line of indented JSON does. */
 function isContinued(value: Uint8Array | null): boolean {

@@ -21,6 +21,20 @@ export interface Line {
   readonly record: NewRecord | null;
   /** Left out: by the key. */
   readonly partition?: number | undefined;
+  /** Set for a record from JSON input. */
+  readonly saved?: Saved;
+}
+
+/** What a line of JSON says about the origin of its record. */
+export interface Saved {
+  readonly line: Uint8Array;
+  readonly topic: string | undefined;
+  readonly partition: number | undefined;
+  readonly transaction: "aborted" | "pending" | undefined;
+  /** The parts that the line also has in `decoded`. */
+  readonly decodedParts: readonly ("key" | "value")[];
+  /** Whether an option or a schema has replaced the key's bytes, and so its hash. */
+  readonly isKeyChanged: boolean;
 }
 
 interface Context {

@@ -9,8 +9,8 @@ export class Tally {
   readonly acknowledged = new Set<number>();
   readonly unknown = new Set<number>();
 
-  /** @param noun of what becomes a record: a line, or a file */
-  constructor(readonly noun: "line" | "file" = "line") {}
+  /** @param noun of what becomes a record: a line, a file, or an object in a JSON document */
+  constructor(public noun: "line" | "file" | "object" = "line") {}
 
   /** All lines of a round are acknowledged. */
   passed(lines: number): void {

@@ -7,8 +7,10 @@ import { TopicLeaders } from "../../client/cluster/topic-leaders.js";
 import { missingPartition, topicLimits } from "../../client/producer/limits.js";
 import { newProducerId } from "../../client/producer/producer.js";
 import type { CommandResult } from "../common/result.js";
+import { asJsonLines } from "./json-documents.js";
 import { BadLine } from "./json-records.js";
 import { LineRecords, type RecordOptions } from "./line-records.js";
+import { LoadCheck, type SchemaCheck } from "./load-check.js";
 import { type Line, Rounds } from "./produce-rounds.js";
 import { Tally } from "./produce-tally.js";
 import { readAhead, Stopping } from "./read-ahead.js";
@@ -20,6 +22,9 @@ export { keyAndValue, type NullText } from "./line-records.js";
 const LINE_MAX_BYTES = 256 * 1024 * 1024;
 
 export interface ProduceOptions extends RecordOptions {
+  readonly schemas?: SchemaCheck | undefined;
+  /** Reads the input a second time. With it, all JSON input is checked before any is written; without it, each round is. */
+  readonly reread?: (() => AsyncIterable<Uint8Array>) | undefined;
   /** A note for the user. */
   readonly note?: (text: string) => void;
   /** Called after each round with the acknowledged records and the bytes of input so far. */
@@ -51,16 +56,36 @@ export async function produce(
     const reader = new LineRecords(options, target, note);
     const isVerbatim = codec === "none" && options.format !== "json" && options.encoder === undefined;
     const lineMaxBytes = isVerbatim ? target.maxBytes + Buffer.byteLength(keySeparator ?? "") : LINE_MAX_BYTES;
-    const chunks = options.whole
-      ? eachAlone(untilStopped(input, stopping))
-      : linesOf(asUtf8Lines(untilStopped(readAhead(input), stopping), note), lineMaxBytes);
-    let [records, bytes, isKeyed] = [0, 0, keySeparator === null];
+    const chunksOf = (source: AsyncIterable<Uint8Array>, onNote: typeof note) => {
+      if (options.whole) return eachAlone(untilStopped(source, stopping));
+      const text = asUtf8Lines(untilStopped(readAhead(source), stopping), onNote);
+      return linesOf(options.format === "json" ? asJsonLines(text, () => (tally.noun = "object")) : text, lineMaxBytes);
+    };
+    const { clock } = client.reach;
+    const check = new LoadCheck(options, target);
+    const reread = options.format === "json" ? options.reread : undefined;
+    let [records, bytes, linesRead] = [0, 0, 0];
+    const read = async (by: LineRecords, chunk: readonly Uint8Array[], isChecked: boolean) => {
+      const { lines, fault } = readUntilFault(by, chunk, linesRead + 1, clock.wallMs());
+      linesRead += lines.length;
+      if (!isChecked) await stopping.during(() => check.add(lines, clock.wallMs()));
+      return { lines, fault: fault?.prepend(`${tally.noun} ${linesRead + 1} `) ?? null };
+    };
     try {
-      for await (const chunk of chunks) {
-        const { lines, fault } = readUntilFault(reader, chunk, tally.through + 1, client.reach.clock.wallMs());
+      if (reread !== undefined) {
+        const silent = new LineRecords(options, target, () => undefined);
+        for await (const chunk of chunksOf(input, () => undefined)) {
+          const { fault } = await read(silent, chunk, false);
+          if (fault !== null) throw fault;
+        }
+        check.verify(tally.noun);
+        linesRead = 0;
+      }
+      for await (const chunk of chunksOf(reread?.() ?? input, note)) {
+        const { lines, fault } = await read(reader, chunk, reread !== undefined);
+        check.verify(tally.noun);
         await rounds.send(lines);
-        if (fault !== null) throw fault.prepend(`${tally.noun} ${tally.through + 1} `);
-        isKeyed ||= lines.some(({ record }) => record?.key != null);
+        if (fault !== null) throw fault;
         records += lines.filter(({ record }) => record !== null).length;
         bytes += chunk.reduce((sum, line) => sum + line.length, 0);
         options.onProgress?.(records, bytes);
@@ -70,15 +95,28 @@ export async function produce(
       const limit = isVerbatim
         ? `${topic} accepts at most ${target.maxBytes} bytes (max.message.bytes, segment.bytes)`
         : "a line may have at most 256 MiB";
-      const text = error instanceof LineTooLong ? `line ${tally.through + 1} is too large: ${limit}` : error.message;
+      const text =
+        error instanceof LineTooLong ? `${tally.noun} ${linesRead + 1} is too large: ${limit}` : error.message;
       throw new UserError(`${text}\n  ${tally.text()}`, error.fault);
     }
-    if (!isKeyed && records > 0)
-      note(`no line contains the key separator ${JSON.stringify(keySeparator)}: the records have no keys`);
+    if (records === 0 && reader.counts.otherTopics > 0 && reader.counts.uncommitted === 0)
+      throw new UserError(`--only-topic: no record of the input was saved from ${options.onlyTopic ?? ""}`);
+    for (const text of [...check.warnings(), ...countNotes(reader.counts, records, keySeparator)]) note(text);
     return { text: `${counted(records, "record")} acknowledged`, data: { topic, records } };
   } finally {
     leaders.close();
   }
+}
+
+function* countNotes(counts: LineRecords["counts"], records: number, keySeparator: string | null): Generator<string> {
+  const { uncommitted, otherTopics, unseparated } = counts;
+  if (uncommitted > 0) yield `skipped ${counted(uncommitted, "record")} of aborted or pending transactions`;
+  if (otherTopics > 0) yield `skipped ${counted(otherTopics, "record")} of other topics`;
+  if (unseparated === 0) return;
+  const separator = `the key separator ${JSON.stringify(keySeparator)}`;
+  yield unseparated === records
+    ? `no line contains ${separator}: the records have no keys`
+    : `wrote ${counted(unseparated, "line")} without ${separator} with no key: --require-key rejects such lines`;
 }
 
 /** @param first the number of the chunk's first line */

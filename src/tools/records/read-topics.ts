@@ -17,18 +17,20 @@ export type Start = "beginning" | "latest" | number | { readonly sinceMs: number
 
 export class ReadTopics {
   readonly cluster: ClusterClient;
+  readonly #only: ReadonlySet<number> | null;
   readonly #topics: readonly TopicLeaders[];
   /** By name, the newest last. A broker that is behind may report an earlier one again. */
   readonly #ids = new Map<string, Uuid[]>();
   /** How many partitions each topic had at the start. */
   readonly #firstCounts = new Map<string, number>();
 
-  /** @param only the one partition to read of each topic */
+  /** @param only the partitions to read of each topic */
   constructor(
     client: KafkaClient,
     readonly names: readonly string[],
-    private readonly only?: number,
+    only?: number | readonly number[],
   ) {
+    this.#only = only === undefined ? null : new Set([only].flat());
     this.cluster = TopicLeaders.clusterOf(client);
     this.#topics = names.map((name) => new TopicLeaders(client, name, "Fetch", this.cluster));
   }
@@ -37,7 +39,7 @@ export class ReadTopics {
   get partitions(): readonly LedPartition[] {
     return this.#topics.flatMap(({ topic, partitions }) =>
       partitions
-        .filter(({ index }) => this.only === undefined || index === this.only)
+        .filter(({ index }) => this.#only?.has(index) ?? true)
         .map(({ index, id }) => ({ topic, partition: index, leader: id })),
     );
   }
@@ -50,8 +52,9 @@ export class ReadTopics {
       const ids = this.#ids.get(leaders.topic) ?? [];
       if (ids.length === 0) this.#firstCounts.set(leaders.topic, length);
       if (!ids.includes(leaders.topicId)) this.#ids.set(leaders.topic, [...ids, leaders.topicId]);
-      if ((this.only ?? 0) >= length)
-        throw new UserError(`${leaders.topic} has no partition ${this.only ?? 0}: it has ${length}, numbered from 0`);
+      const missing = [...(this.#only ?? [0])].find((index) => index >= length);
+      if (missing !== undefined)
+        throw new UserError(`${leaders.topic} has no partition ${missing}: it has ${length}, numbered from 0`);
     }
   }
 
@@ -77,11 +80,11 @@ export class ReadTopics {
   }
 
   /** A number that is no offset of any partition, but may be a time, is read as a time. */
-  async startOf(from: From, note: (text: string) => void): Promise<Start> {
+  async startOf(from: From, note: (text: string) => void, verb = "starting"): Promise<Start> {
     if (typeof from === "string") return from;
     if (typeof from === "object") {
       if ("agoMs" in from) return { sinceMs: this.cluster.clock.wallMs() - from.agoMs };
-      if ("isLocal" in from && from.isLocal) note(`starting at ${timeText(from.sinceMs)}`);
+      if ("isLocal" in from && from.isLocal) note(`${verb} at ${timeText(from.sinceMs)}`);
       return from;
     }
     const sinceMs = timeOf(from);
@@ -93,7 +96,7 @@ export class ReadTopics {
         if ([...ends.values()].some((end) => end >= from)) return from;
       }
     }
-    note(`no partition has offset ${from}, so it is read as a time: starting at ${timeText(sinceMs)}`);
+    note(`no partition has offset ${from}, so it is read as a time: ${verb} at ${timeText(sinceMs)}`);
     return { sinceMs };
   }
 }

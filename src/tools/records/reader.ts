@@ -5,10 +5,11 @@ import { Retriable, UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { PAUSE_MS } from "../../client/cluster/topic-leaders.js";
 import { partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { timeText } from "../../platform/format/times.js";
-import { type Consumed, type Fetched, fetchRecords } from "./fetch-records.js";
+import { type Consumed, type Fetched, fetchRecords, type Select } from "./fetch-records.js";
 import { lastOfPartition } from "./last-records.js";
 import type { Printer } from "./printer.js";
 import type { ReadTopics, Start } from "./read-topics.js";
@@ -30,6 +31,11 @@ export interface ReadPlan {
   readonly assigned?: ReadonlySet<string>;
   /** True: the offsets of `resume` are also where it ends. */
   readonly isAtEnd?: boolean;
+  /** The exclusive end in each partition. It applies without `follow`. */
+  readonly until?: Start | undefined;
+  readonly select?: Select | undefined;
+  /** Without `follow`: continues where records are deleted before they are read. */
+  readonly skipMissing?: boolean | undefined;
   readonly follow: boolean;
   readonly committed: boolean;
 }
@@ -44,6 +50,8 @@ export class Reader {
   readonly #positions = new Map<string, Position>();
   /** Offsets mean other records in a new topic of the same name. */
   readonly #topicIds = new Map<string, Uuid>();
+  /** Last stable offsets from the previous response, by `partitionKey`. */
+  readonly #stable = new Map<string, number>();
   readonly #resume: Map<string, number>;
   #wanted: readonly LedPartition[] = [];
   #isStopped = false;
@@ -159,12 +167,14 @@ export class Reader {
 
   /** Finds the first offset, or the next one where the log no longer has the last position. */
   async #locate(client: KafkaClient, topic: string, partitions: readonly number[]): Promise<void> {
-    const { start: from, follow, committed, isAtEnd = false } = this.plan;
+    const { start: from, follow, committed, select, isAtEnd = false } = this.plan;
     const list = (spec: OffsetSpec, options = {}) => listTopicOffsets(client, topic, partitions, spec, options);
     const starts = await list("earliest");
     const ends = await list("latest", { committed });
     const watermarks = committed ? await list("latest") : ends;
     const since = typeof from === "object" && "sinceMs" in from ? await list(from.sinceMs) : null;
+    const { until: bound } = this.plan;
+    const bounds = typeof bound === "object" && "sinceMs" in bound ? await list(bound.sinceMs) : null;
     for (const partition of partitions) {
       const [key, name] = [partitionKey({ topic, partition }), this.topics.named([{ topic, partition }])];
       const [start = 0, end = 0, watermark = 0] = [starts, ends, watermarks].map((all) => all.get(partition));
@@ -175,7 +185,8 @@ export class Reader {
         if (typeof from !== "object") return from === "beginning" ? start : from === "latest" ? end : from;
         const range = { topic, topicId: this.topics.cluster.topicId(topic), partition, from: start, end };
         return (
-          (await lastOfPartition(client, range, { count: from.fromEnd, committed }, (one) => one.offset))[0] ?? end
+          (await lastOfPartition(client, range, { count: from.fromEnd, committed, select }, (one) => one.offset))[0] ??
+          end
         );
       };
       const before = this.#positions.get(key);
@@ -183,14 +194,29 @@ export class Reader {
       // A commit beyond the end is from an earlier life of the log: going to the end would skip records unseen.
       const isUsable = known !== undefined && (before !== undefined || known <= watermark);
       const offset = isUsable ? clamp(known, start, watermark) : clamp(await first(), start, end);
-      if (known !== undefined && offset !== known)
-        this.#note(`${name} no longer has offset ${known}: continuing at ${offset}`);
-      const until = before?.end ?? (follow ? Infinity : isAtEnd ? offset : end);
+      if (known !== undefined && offset !== known) this.#onMissing(name, known, offset, before);
+      else if (known === undefined && typeof from === "number" && from > 0 && from < start)
+        this.#onMissing(name, from, offset);
+      const limit = typeof bound === "number" ? bound : (bounds?.get(partition) ?? -1);
+      const wanted = before?.end ?? (isAtEnd ? offset : limit < 0 ? end : Math.min(limit, end));
+      const isTruncated = before !== undefined && offset < before.offset;
+      const until = follow ? Infinity : isTruncated ? offset : wanted;
       this.#positions.set(key, { topic, partition, offset, end: until });
-      if (end < watermark && !this.#checked.has(key)) this.#noteOpenTransaction(name, end);
+      if (end < watermark && (limit < 0 || limit > end) && !this.#checked.has(key))
+        this.#noteOpenTransaction(name, end);
       this.#checked.add(key);
       if (known === undefined && offset >= end && ++this.#emptyCount === this.#wanted.length) this.#noteNoRecords(end);
     }
+  }
+
+  /** @param reading the position, if reading had begun. @throws UserError if a bounded read would be incomplete */
+  #onMissing(name: string, wanted: number, next: number, reading?: Position): void {
+    const count = Math.min(next, reading?.end ?? next) - wanted;
+    const cause = count > 0 ? `${counted(count, "offset")} deleted` : "the log is shorter";
+    const text = `${name} no longer has offset ${wanted} (${cause})`;
+    if (reading !== undefined && !this.plan.follow && this.plan.skipMissing !== true)
+      throw new UserError(`could not read everything: ${text}; --skip-missing continues without those records`);
+    this.#note(`${text}: continuing at ${next}`);
   }
 
   /** No committed records behind it are shown, and a transaction may hang. */
@@ -215,8 +241,14 @@ export class Reader {
   }
 
   async #fetch(client: KafkaClient, open: readonly Position[]): Promise<void> {
-    const ranges = open.map((one) => ({ ...one, topicId: this.topics.idOf(one.topic), from: one.offset }));
+    const ranges = open.map((one) => ({
+      ...one,
+      topicId: this.topics.idOf(one.topic),
+      from: one.offset,
+      stable: this.#stable.get(partitionKey(one)) ?? -1,
+    }));
     const fetched = await fetchRecords(client, ranges, this.plan.committed);
+    for (const { range, stable } of fetched) this.#stable.set(partitionKey(range), stable);
     for (const one of fetched) await this.#print(one);
     for (const { range, error } of this.#isOver ? [] : fetched) {
       if (error === "out-of-range") await this.#locate(client, range.topic, [range.partition]);
@@ -230,7 +262,8 @@ export class Reader {
     const onPrinted = (slice: readonly Consumed[]) => void (position.offset = (slice.at(-1)?.offset ?? -1) + 1);
     let [pending, end]: [Consumed[], number] = [[], range.from];
     const flush = async () => {
-      const isPrinted = await this.printer.print(pending, onPrinted, () => this.#isStopped);
+      const selected = this.plan.select ? await this.plan.select(pending) : pending;
+      const isPrinted = await this.printer.print(selected, onPrinted, () => this.#isStopped);
       if (isPrinted) position.offset = end; // beyond markers and gaps
       pending = [];
       return isPrinted;

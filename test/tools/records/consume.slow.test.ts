@@ -5,6 +5,9 @@ import { describeGroup } from "../../../src/client/admin/groups.js";
 import { createPartitions, deleteTopics } from "../../../src/client/admin/topics.js";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import { consume, type Consumed, type ConsumeOptions } from "../../../src/tools/records/consume.js";
+import { idleTimeout } from "../../../src/tools/records/idle-timeout.js";
+import { keyFilter } from "../../../src/tools/records/key-filter.js";
+import { emptyAfterAsking } from "../../../src/tools/cluster/empty.js";
 import { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
 import { drawsFrom } from "../../draws.js";
 import { merged, placeOf, RecordsStage } from "../overview/records-stage.js";
@@ -214,6 +217,69 @@ test("a member that is stopped while it joins leaves at once", async () => {
   expect(await membersOf("hasty")).toHaveLength(1);
   await run.stop();
   expect(await membersOf("hasty")).toEqual([]);
+});
+
+test("records that read_committed would hide are marked as aborted or pending", async () => {
+  await stage.create("marks", 1);
+  const begin = (value: string) => stage.begin("marks", 0, [stage.record(null, value.padEnd(600_000))]);
+  for (const commits of [false, true, false, true]) await (await begin(String(commits)))(commits);
+  const end = await begin("open");
+  await put("marks", 0, ["plain"]);
+  await stage.settle();
+  const marks = async (options = {}) => (await read("marks", options)).map((one) => one.transaction ?? "-").join(" ");
+  expect(await marks()).toBe("aborted - aborted - pending -");
+  expect(await marks({ last: 4 })).toBe("aborted - pending -");
+  expect(await marks({ committed: true })).toBe("- -");
+  await end(true);
+  await stage.settle();
+  expect(await marks()).toBe("aborted - aborted - - -");
+});
+
+test("a read is limited by an end, by partitions and by a key, and a pattern gets advice", async () => {
+  await stage.create("bounded", 3);
+  const firstMs = cluster.wallMs - 100;
+  for (const p of [0, 1, 2])
+    await stage.append(
+      "bounded",
+      p,
+      numbered(`${p}-`, 4).map((value, i) => stage.record(`k${i % 2}`, value, { timestamp: firstMs + i })),
+    );
+  const values = async (options: Partial<ConsumeOptions>) =>
+    valuesOf(await read("bounded", options))
+      .sort()
+      .join(" ");
+  expect(await values({ from: 1, until: 3, partition: [0, 2], follow: true })).toBe("0-1 0-2 2-1 2-2");
+  expect(await values({ until: 0 })).toBe("");
+  for (const until of [4, 5, { sinceMs: firstMs + 4, isLocal: false }])
+    expect(await values({ until })).toBe(await values({}));
+  expect(await values({ until: { sinceMs: firstMs + 1, isLocal: false }, group: "bounded" })).toBe("0-0 1-0 2-0");
+  expect(await committed("bounded")).toEqual(["0:1", "1:1", "2:1"]);
+  const byKey = { partition: 1, select: keyFilter("k0", null, expect.fail) };
+  expect(await values({ ...byKey, max: 2 })).toBe("1-0 1-2");
+  expect(await values({ ...byKey, last: 1 })).toBe("1-2");
+  await expect(values({ partition: [0, 3] })).rejects.toThrow("has no partition 3");
+  await expect(values({ from: 3, until: 2 })).rejects.toThrow("--from lies after --until");
+  await expect(read("boun.*")).rejects.toThrow('"kontiki consume bounded"');
+});
+
+test.each([false, true])("records that are deleted during a bounded read need consent: %s", async (skipMissing) => {
+  const topic = `shrinking-${skipMissing}`;
+  await stage.create(topic, 1);
+  for (const value of numbered("", 4)) await put(topic, 0, [value], 600_000);
+  const caution = { dryRun: false, ask: () => Promise.resolve(true) };
+  const run = start(topic, { follow: false, skipMissing }, async () => {
+    await emptyAfterAsking(stage.client, topic, { partitions: null, before: 3 }, caution);
+  });
+  if (!skipMissing) return expect(run.end).rejects.toThrow("(2 offsets deleted); --skip-missing");
+  await run.end;
+  expect([valuesOf(run.records), run.notes]).toEqual([["0", "3"], [expect.stringContaining("2 offsets deleted")]]);
+});
+
+test("the idle timeout does not count the time of a slow output", async () => {
+  const { clock } = cluster.world;
+  const [idle, startMs] = [idleTimeout(clock, 100), clock.nowMs()];
+  const [endMs] = await Promise.all([idle.expired.then(() => clock.nowMs()), idle.watch(() => clock.sleep(500))([])]);
+  expect(Math.round(endMs - startMs)).toBeGreaterThanOrEqual(600);
 });
 
 test("a member outlasts its coordinator, and commits at the next one", async () => {

@@ -1,4 +1,5 @@
 /** `kontiki produce` reads back what `kontiki consume --json` wrote. */
+import { Readable } from "node:stream";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeRecord } from "../../../src/client/producer/write-record.js";
 import { TopicLeaders } from "../../../src/client/cluster/topic-leaders.js";
@@ -140,10 +141,12 @@ test("without the option such lines are values, and a note names it", async () =
   expect((await read(topic)).map(({ value }) => `${text(value)}\n`)).toEqual([own, saved.toString()]);
 });
 
-test("timestamps that the topic would soon delete, or replace, get a note", async () => {
+test("timestamps that the topic would soon delete need consent, and those that it replaces get a note", async () => {
   const old = lines({ value: "", timestamp: cluster.wallMs - 7_200_000 });
   const short = await newTopic(1, "retention.ms=3600000");
-  expect(await send(short, old + old)).toEqual([expect.stringContaining("--timestamp now")]);
+  await expect(send(short, old + old)).rejects.toThrow(/^2 records .*--timestamp now.*\n {2}no line was written$/);
+  expect(await send(short, old, { timestamp: "keep" })).toEqual([]);
+  expect(await send(short, old, { timestamp: 1 })).toEqual([expect.stringContaining("--timestamp now")]);
   expect(await send(short, old, { timestamp: "now" })).toEqual([]);
   const own = await newTopic(1, "message.timestamp.type=LogAppendTime");
   expect(await send(own, old)).toEqual([expect.stringContaining("LogAppendTime")]);
@@ -154,7 +157,7 @@ test("a wrong line ends the input after the lines before it", async () => {
   const wrong = {
     '{"value": "a"': "is not a JSON object",
     '{"to": "ada"}': 'has the unknown field "to"',
-    '{"tstype": "create", "payload": "a"}': "is from kcat -J",
+    '{"tstype": "create", "payload": null, "payload_error": "x"}': "is from kcat -J",
     '{"key": "a"}': 'has no "value"',
     '{"value": {"a": 1}}': "has a value that is not a string",
     '{"value": {"base64": "a!b"}}': "has a value that is not valid base64",
@@ -189,4 +192,77 @@ test("writeRecord says where its record is, or why it is not", async () => {
   expect((await read(topic))[1]).toMatchObject(written);
   await expect(write(null, 1)).rejects.toThrow(`the record has no key, but ${topic} is compacted`);
   await expect(write(Buffer.from("a"), 2)).rejects.toThrow("has no partition 2");
+});
+
+const values = async (topic: string) => (await read(topic)).map(({ value }) => text(value));
+
+test("a file with uncommitted records is counted to its end, and nothing is written without consent", async () => {
+  const topic = await newTopic(1);
+  const aborted = { value: "b", transaction: "aborted" };
+  const input = `${lines({ value: "a" })}${" ".repeat(3 << 20)}\n${lines(aborted, aborted, { value: "c", transaction: "pending" })}`;
+  const reread = () => Readable.from([Buffer.from(input)]) as AsyncIterable<Uint8Array>;
+  await expect(send(topic, input, { reread })).rejects.toThrow(
+    /^2 records \(first: line 3\).*aborted.*\n {2}1 record \(line 5\).*pending.*\n {2}no line was written$/,
+  );
+  expect(await send(topic, input, { reread, uncommitted: "skip" })).toEqual([expect.stringContaining("skipped 3")]);
+  await send(topic, input, { uncommitted: "write" });
+  expect(await values(topic)).toEqual(["a", "a", "b", "b", "c"]);
+});
+
+test.each([2, 6])("keys from 3 partitions are split in %i compacted ones only with consent", async (count) => {
+  const keys = Array.from({ length: 50 }, (_, i) => `key${i}`);
+  const input = lines(
+    ...keys.map((key) => ({ topic: "s", key, value: "", partition: partitionOfKey(Buffer.from(key), 3) })),
+  );
+  const topic = await newTopic(count, "cleanup.policy=compact");
+  await expect(send(topic, input)).rejects.toThrow(/--partition auto.*\n {2}no line was written$/);
+  for (const partition of ["auto", "keep"] as const) await send(topic, input, { partition });
+  expect(await read(topic)).toHaveLength(100);
+  expect(await send(await newTopic(count), input)).toEqual([expect.stringContaining("--partition auto")]);
+  const same = await newTopic(3, "cleanup.policy=compact");
+  expect(await send(same, input)).toEqual([]);
+  await expect(send(same, input, { key: Buffer.from("new") })).rejects.toThrow("--partition auto");
+});
+
+test("several topics are merged into a compacted one only with consent", async () => {
+  const input = lines(...["a", "b"].map((topic) => ({ topic, key: "k", value: topic })));
+  const topic = await newTopic(1, "cleanup.policy=compact");
+  await expect(send(topic, input)).rejects.toThrow("--merge-topics");
+  await expect(send(topic, input, { onlyTopic: "c" })).rejects.toThrow("no record of the input was saved from c");
+  await send(topic, input, { onlyTopic: "b" });
+  expect(await send(topic, input, { mergeTopics: true })).toEqual([]);
+  expect(await values(topic)).toEqual(["b", "a", "b"]);
+  expect(await send(await newTopic(1), input)).toEqual([expect.stringContaining("several topics")]);
+});
+
+test.each([1, 1_000])("arrays and indented JSON are read in chunks of %i bytes, unless truncated", async (step) => {
+  const topic = await newTopic(1);
+  const wanted = ['}]"\\', "é\n{"];
+  const records = wanted.map((value) => ({ value, headers: [{ key: "h", value }] }));
+  const indented = (one: object) => JSON.stringify(one, null, 2);
+  const inputs = [
+    JSON.stringify(records),
+    `\n${indented(records)}`.replaceAll("\n", "\r\n"),
+    records.map(indented).join("\n"),
+  ];
+  for (const input of [...inputs, "[]"]) await send(topic, input, {}, step);
+  expect(await values(topic)).toEqual(inputs.flatMap(() => wanted));
+  await expect(send(topic, '[{"value":"a"},', {}, step)).rejects.toThrow(/truncated.*\n {2}object 1 was written/);
+  await expect(send(topic, '[\n"a"]', {}, step)).rejects.toThrow("line 2 has an unexpected");
+  await expect(send(topic, '[{"value":"a\nb"}]', {}, step)).rejects.toThrow("line 1 has an unexpected");
+});
+
+test("the output of kcat -J keeps binary data, nulls and repeated headers", async () => {
+  const topic = await newTopic(1, "retention.ms=-1");
+  const line = '{"tstype":"create","ts":7,"broker":1,"headers":["h","1","h",null],"key":"\\u0000\xff","payload":null}';
+  await send(topic, Buffer.from(line, "latin1"));
+  expect(JSON.stringify((await read(topic)).flatMap(plain))).toBe('[[0,7,"00ff",null],[["h","31"],["h",null]]]');
+});
+
+test("a line without the key separator among others is counted, or rejected on request", async () => {
+  const [topic, options] = [await newTopic(1), { format: "lines", keySeparator: ":" } as const];
+  expect(await send(topic, "a:1\nb\n", options)).toEqual([expect.stringContaining("1 line without")]);
+  await expect(send(topic, "a:1\nb\n", { ...options, requireKey: true })).rejects.toThrow(
+    "line 2 has no key separator",
+  );
 });

@@ -1,0 +1,91 @@
+/** Finds records that `kontiki produce` would lose or give another meaning, before they are sent. */
+import { UserError } from "../../client/cluster/errors.js";
+import type { TopicLimits } from "../../client/producer/limits.js";
+import { counted } from "../../platform/base/counted.js";
+import type { NewRecord } from "../../protocol/records/builder.js";
+import { KeyPlacement } from "./key-placement.js";
+import type { RecordOptions } from "./line-records.js";
+import type { Line, Saved } from "./produce-rounds.js";
+
+/** Compares lines with the schema registry, and reports each problem as text that follows "3 records: ". */
+export type SchemaCheck = (lines: readonly Line[], reject: (line: number, problem: string) => void) => Promise<void>;
+
+const TOPICS_MAX = 5;
+const UNCOMMITTED =
+  "transaction, but would be loaded as committed. Save with --isolation-level read_committed, or give --uncommitted skip or --uncommitted write";
+
+export class LoadCheck {
+  /** Keyed by the problem's text, of which there is a fixed number. */
+  readonly #problems = new Map<string, { count: number; readonly first: number }>();
+  readonly #placement: KeyPlacement;
+  readonly #topics = new Set<string>();
+
+  constructor(
+    private readonly options: RecordOptions & { readonly schemas?: SchemaCheck | undefined },
+    private readonly target: TopicLimits & { readonly partitionCount: number },
+  ) {
+    this.#placement = new KeyPlacement(target.partitionCount);
+  }
+
+  async add(lines: readonly Line[], nowMs: number): Promise<void> {
+    for (const { number, record, saved } of lines) if (record && saved) this.#addSaved(number, record, saved, nowMs);
+    await this.options.schemas?.(lines, (line, problem) => this.#reject(line, problem));
+  }
+
+  /** @param noun what the input's numbers count. @throws UserError with all problems of the lines so far */
+  verify(noun: string): void {
+    const problems = Array.from(
+      this.#problems,
+      ([text, { count, first }]) =>
+        `${counted(count, "record")} (${count > 1 ? "first: " : ""}${noun} ${first}): ${text}`,
+    );
+    // Lines that name no source topic were not saved by a consumer, so their author has chosen the partitions.
+    if (this.target.needsKeys && this.#topics.size > 0) problems.push(...this.#splitKeys(), ...this.#mergedTopics());
+    if (problems.length > 0) throw new UserError(problems.join("\n  "));
+  }
+
+  /** Without compaction, other partitions and merged topics lose nothing, and are usual for an archive. */
+  warnings(): readonly string[] {
+    // LineRecords has already warned about a smaller target.
+    return [...(this.#placement.exceedsTarget ? [] : this.#splitKeys()), ...this.#mergedTopics()];
+  }
+
+  #addSaved(line: number, { key, timestamp }: NewRecord, saved: Saved, nowMs: number): void {
+    const { options, target } = this;
+    if (saved.topic !== undefined && this.#topics.size <= TOPICS_MAX) this.#topics.add(saved.topic);
+    if (saved.partition !== undefined && options.partition === undefined)
+      this.#placement.add(key, saved.partition, saved.isKeyChanged);
+    if (saved.transaction !== undefined && options.uncommitted === undefined)
+      this.#reject(line, `saved from ${saved.transaction === "aborted" ? "an aborted" : "a pending"} ${UNCOMMITTED}`);
+    const isExpired = !target.isLogAppendTime && timestamp >= 0 && nowMs - timestamp > target.retentionMs;
+    if (isExpired && options.timestamp === undefined)
+      this.#reject(
+        line,
+        `older than the retention.ms of ${target.topic}, and may be deleted within minutes. Run "kontiki topics alter ${target.topic} --config retention.ms=-1" first, or give --timestamp now; --timestamp keep accepts the deletion`,
+      );
+  }
+
+  #splitKeys(): readonly string[] {
+    const [{ misplaced }, { topic, partitionCount, needsKeys }] = [this.#placement, this.target];
+    if (misplaced === 0) return [];
+    const effect = needsKeys ? "compaction never replaces the loaded values" : "consumers may read a key out of order";
+    return [
+      `at least ${counted(misplaced, "record")}: the saved partition is not where producers put that key among the ${partitionCount} partitions of ${topic}, so ${effect}. --partition auto places records by key, as the Java client does; --partition keep accepts the saved partitions`,
+    ];
+  }
+
+  #mergedTopics(): readonly string[] {
+    if (this.#topics.size < 2 || this.options.mergeTopics === true) return [];
+    const names = Array.from(this.#topics, (name, i) => (i < TOPICS_MAX ? JSON.stringify(name) : "…")).join(", ");
+    const effect = this.target.needsKeys ? ", where equal keys replace each other" : "";
+    return [
+      `records of several topics (${names}) all go to ${this.target.topic}${effect}. --only-topic NAME loads one of them; --merge-topics accepts all`,
+    ];
+  }
+
+  #reject(line: number, text: string): void {
+    const problem = this.#problems.get(text) ?? { count: 0, first: line };
+    problem.count++;
+    this.#problems.set(text, problem);
+  }
+}
