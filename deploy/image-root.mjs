@@ -25,9 +25,8 @@ export const APPLETS =
 /** Kafka's tools. src/cli/image/main.ts does what start scripts and health checks ask of them, and names the command to use for the rest. */
 export const TOOLS =
   `kafka-acls kafka-broker-api-versions kafka-cluster kafka-configs kafka-console-consumer kafka-console-producer
-  kafka-consumer-groups kafka-metadata-quorum kafka-server-start kafka-storage kafka-topics zookeeper-server-start`.split(
-    /\s+/,
-  );
+  kafka-consumer-groups kafka-get-offsets kafka-leader-election kafka-metadata-quorum kafka-server-start kafka-storage
+  kafka-topics zookeeper-server-start`.split(/\s+/);
 
 /** A named volume gets the owner of the folder that it is mounted on. */
 const WRITABLE =

@@ -1,15 +1,20 @@
-/** Stand-ins for Kafka's tools, as far as health checks and containers that create topics use them. Exit codes are Kafka's; of the output only lists of topics are. */
-import { environment } from "../../platform/host/process/process.js";
+/** Stand-ins for Kafka's client tools. Lists, offsets and records are printed as by Kafka; other output is Kontiki's. */
+import { environment, homePath, readTextFile } from "../../platform/host/process/process.js";
+import { commaList } from "../../platform/format/lists.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
 import { addressText } from "../../platform/world/address.js";
-import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import * as topics from "../../tools/cluster/topics.js";
-import { Command, configureHelp } from "../command-line.js";
-import { type ClusterOptions, runUnconnected } from "../run-command.js";
-import { INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
+import { type ClusterOptions, reachOf, runUnconnected, inWorld } from "../run-command.js";
+import { addresses, INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
+import { confirmationOnTerminal } from "../output/confirm.js";
+import { containerBroker } from "../connect/container-broker.js";
 import { note } from "../output/note.js";
+import { CONSOLE_CONSUMER, consumerOptions } from "./console-consumer.js";
+import { GET_OFFSETS, getOffsets } from "./get-offsets.js";
+import { ACLS, CONFIGS, CONSOLE_PRODUCER, CONSUMER_GROUPS, LEADER_ELECTION, type Script } from "./script-words.js";
 import { insteadOfZooKeeper, type Syntax, ToolArguments } from "./tool-arguments.js";
 
 /** As Kafka's tools: scripts rely on it to wait for a broker. */
@@ -20,12 +25,12 @@ const SERVERS: readonly string[] = ["bootstrap-server", "broker-list", "b"];
 const FILES: readonly string[] = ["command-config", "producer.config", "consumer.config", "c"];
 
 const read = (given: readonly string[], syntax: Syntax) =>
-  new ToolArguments(given, { ...syntax, valued: [...syntax.valued, ...SERVERS, ...FILES, "zookeeper"] });
+  new ToolArguments(given, { ...syntax, common: [...SERVERS, ...FILES, "zookeeper"] });
 
 function clusterOf(line: ToolArguments): ClusterOptions {
   const zookeeper = line.one("zookeeper");
   if (zookeeper !== undefined) note(insteadOfZooKeeper(zookeeper, line.one(...SERVERS), environment()));
-  const [servers = "localhost:9092", file] = [line.one(...SERVERS), line.one(...FILES)];
+  const [servers = containerBroker() ?? "localhost:9092", file] = [line.one(...SERVERS), line.one(...FILES)];
   const bootstrap = servers.replace(/\w+:\/\//g, "").replace(/(^|,):/g, "$1localhost:");
   return { bootstrap, ...(file === undefined ? {} : { commandConfig: file }) };
 }
@@ -45,12 +50,14 @@ const positive = (text: string | undefined) => (text === undefined ? -1 : wholeN
 export function kafkaTopics(given: readonly string[]): Promise<void> {
   const line = read(given, {
     valued: ["topic", "partitions", "replication-factor", "config"],
-    flags: ["list", "create", "describe", "delete", "if-not-exists", "if-exists", "exclude-internal"],
+    flags: ["list", "create", "describe", "delete", "alter", "if-not-exists", "if-exists", "exclude-internal"],
     instead: "kontiki topics",
   });
-  const action = ["list", "create", "describe", "delete"].find((one) => line.has(one));
-  if (action === undefined) throw line.unsupported();
-  const name = action === "create" || action === "delete" ? line.required("topic") : line.one("topic");
+  const action = line.action("list", "create", "describe", "delete", "alter");
+  if (action === "alter") line.allowOnly(action, "topic", "partitions", "if-exists");
+  if (action === "alter") line.required("partitions");
+  if (action !== "list" && action !== "describe") line.required("topic");
+  const name = line.topicName();
   const size = { partitions: positive(line.one("partitions")), replicas: positive(line.one("replication-factor")) };
   return onBroker(line, async (client) => {
     const names = (await client.metadata(null)).topics
@@ -65,6 +72,17 @@ export function kafkaTopics(given: readonly string[]): Promise<void> {
       return `Created topic ${name}.`;
     }
     if (name !== undefined && names.length === 0) throw new UserError(`topic ${name} does not exist`);
+    if (name !== undefined && action === "alter") {
+      const { alterAfterAsking } = await import("../../tools/apply/one-topic.js");
+      return (
+        await alterAfterAsking(
+          client,
+          name,
+          { partitions: size.partitions },
+          { dryRun: false, ask: confirmationOnTerminal(true) },
+        )
+      ).text;
+    }
     const each = action === "delete" ? topics.deleteTopic : topics.describeTopic;
     return (await Promise.all(names.map((one) => each(client, one)))).map(({ text }) => text).join("\n");
   });
@@ -93,12 +111,11 @@ async function describeBrokers(client: KafkaClient, least: number): Promise<stri
   return [`Cluster ID: ${clusterId}`, ...lines].join("\n");
 }
 
-/** Only passwords of users. */
 export async function kafkaConfigs(given: readonly string[]): Promise<void> {
-  const instead = "kontiki topics alter, kontiki users or kontiki quotas";
-  const line = read(given, { valued: ["entity-type", "entity-name", "add-config"], flags: ["alter"], instead });
+  const line = read(given, CONFIGS.syntax);
   const added = line.one("add-config") ?? "";
-  if (line.one("entity-type") !== "users" || !added.startsWith("SCRAM")) throw line.unsupported();
+  if (line.one("entity-type") !== "users" || !added.startsWith("SCRAM")) return runScript(CONFIGS, given);
+  line.allowOnly("alter", "entity-type", "entity-name", "add-config");
   const [{ readScram }, users] = await Promise.all([
     import("./start-scripts.js"),
     import("../../tools/access/users.js"),
@@ -114,27 +131,65 @@ export async function kafkaConfigs(given: readonly string[]): Promise<void> {
   });
 }
 
-export async function consoleProducer(given: readonly string[]): Promise<void> {
-  const line = read(given, { valued: ["topic"], instead: "kontiki produce" });
-  await runCommand((await import("../commands/produce.js")).produceCommand, line, ["produce"]);
+export const consoleProducer = (given: readonly string[]): Promise<void> => runScript(CONSOLE_PRODUCER, given);
+export const leaderElection = (given: readonly string[]): Promise<void> => runScript(LEADER_ELECTION, given);
+export const kafkaAcls = (given: readonly string[]): Promise<void> => runScript(ACLS, given);
+
+export function kafkaGetOffsets(given: readonly string[]): Promise<void> {
+  const line = read(given, GET_OFFSETS);
+  return onBroker(line, getOffsets(line));
+}
+
+export async function consumerGroups(given: readonly string[]): Promise<void> {
+  const line = read(given, CONSUMER_GROUPS.syntax);
+  const words = CONSUMER_GROUPS.words(line);
+  if (words.includes("--dry-run") && !line.has("dry-run")) note("this is a dry run: --execute changes the offsets");
+  if (!line.has("list") || line.has("state")) return runCommand(line, words);
+  const { allGroups } = await import("../../tools/groups/show.js");
+  return onBroker(line, async (client) => {
+    const { groups, silence } = await allGroups(client);
+    if (silence !== null) throw new Retriable(silence);
+    return groups.flatMap(({ group, type }) => (type === "classic" || type === "consumer" ? group : [])).join("\n");
+  });
 }
 
 export async function consoleConsumer(given: readonly string[]): Promise<void> {
-  const line = read(given, {
-    valued: ["topic", "max-messages"],
-    flags: ["from-beginning"],
-    instead: "kontiki consume",
-  });
-  // The script that this stands for prints bytes.
-  const words = ["consume", "--no-decode", "--from", line.has("from-beginning") ? "beginning" : "latest"];
-  const most = line.all("max-messages").flatMap((count) => ["--max", count]);
-  await runCommand((await import("../commands/consume.js")).consumeCommand, line, [...words, ...most]);
+  const line = read(given, CONSOLE_CONSUMER);
+  const [{ readProperties }, { runConsume }] = await Promise.all([
+    import("../../node/properties.js"),
+    import("../runs/consume.js"),
+  ]);
+  const file = line.one(...FILES);
+  const options = consumerOptions(line, readProperties((file && readTextFile(homePath(file))) ?? "").values);
+  await runConsume(commaList(line.required("topic")), { ...options, ...(await reachableCluster(line)) });
 }
 
-async function runCommand(add: (program: Command) => void, line: ToolArguments, words: readonly string[]) {
-  const program = configureHelp(new Command("kontiki"));
-  add(program);
-  const { bootstrap, commandConfig } = clusterOf(line);
+function runScript(script: Script, given: readonly string[]): Promise<void> {
+  const line = read(given, script.syntax);
+  return runCommand(line, script.words(line));
+}
+
+async function runCommand(line: ToolArguments, words: readonly string[]): Promise<void> {
+  const [{ makeProgram }, { inOurWords }] = await Promise.all([
+    import("../program.js"),
+    import("../habits/translate.js"),
+  ]);
+  const program = makeProgram();
+  const ours = inOurWords(program, words);
+  const { bootstrap, commandConfig } = await reachableCluster(line);
   const login = commandConfig === undefined ? [] : ["--command-config", commandConfig];
-  await program.parseAsync([...words, line.required("topic"), "--bootstrap", bootstrap, ...login], { from: "user" });
+  const end = ours.includes("--") ? ours.lastIndexOf("--") : ours.length;
+  await program.parseAsync(ours.toSpliced(end, 0, "--bootstrap", bootstrap, ...login), { from: "user" });
+}
+
+/** Waits for a broker, as Kafka's tools do. */
+async function reachableCluster(line: ToolArguments): Promise<ClusterOptions> {
+  const commandConfig = environment()["KONTIKI_COMMAND_CONFIG"];
+  const cluster = { ...(commandConfig !== undefined && { commandConfig }), ...clusterOf(line) };
+  await inWorld(async (world) => {
+    const reach = reachOf(world, cluster);
+    const connect = () => KafkaClient.connect(reach, addresses(cluster.bootstrap), WAIT_MS);
+    (await retryFor(world.clock, { forMs: WAIT_MS, everyMs: RETRY_MS }, connect)).close();
+  });
+  return cluster;
 }

@@ -4,8 +4,6 @@ import { commandLine } from "../../platform/host/process/process.js";
 import { fail } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
-const INSTEAD: { readonly [tool: string]: string } = { "kafka-acls": "acls", "kafka-consumer-groups": "groups" };
-
 async function run([tool = "", ...given]: readonly string[]): Promise<void> {
   const scripts = () => import("./start-scripts.js");
   const tools = () => import("./client-tools.js");
@@ -31,8 +29,16 @@ async function run([tool = "", ...given]: readonly string[]): Promise<void> {
       return (await tools()).consoleProducer(given);
     case "kafka-console-consumer":
       return (await tools()).consoleConsumer(given);
+    case "kafka-consumer-groups":
+      return (await tools()).consumerGroups(given);
+    case "kafka-get-offsets":
+      return (await tools()).kafkaGetOffsets(given);
+    case "kafka-leader-election":
+      return (await tools()).leaderElection(given);
+    case "kafka-acls":
+      return (await tools()).kafkaAcls(given);
     default:
-      throw new UsageError(`${tool} is not in this image: use "kontiki ${INSTEAD[tool] ?? "--help"}"`);
+      throw new UsageError(`${tool} is not in this image: use "kontiki --help"`);
   }
 }
 

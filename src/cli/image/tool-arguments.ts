@@ -3,6 +3,8 @@ import type { Environment } from "../../node/image/defaults.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
 export interface Syntax {
+  /** Options with a value that every action takes. */
+  readonly common?: readonly string[];
   /** Options with a value. */
   readonly valued: readonly string[];
   readonly flags?: readonly string[];
@@ -23,8 +25,12 @@ export class ToolArguments {
     for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
       const [, name, attached] = /^--?([a-z][\w.-]*)(?:=([^]*))?$/.exec(word) ?? [];
       if (name === undefined) this.words.push(word);
-      else if (syntax.flags?.includes(name) === true) this.#values.set(name, [""]);
-      else if (!syntax.valued.includes(name)) throw this.unsupported(word.split("=")[0]);
+      else if (syntax.flags?.includes(name) === true) {
+        // Otherwise --execute=false would execute.
+        if (attached !== undefined && attached !== "true") throw this.unsupported(word);
+        this.#values.set(name, [""]);
+      } else if (!syntax.valued.includes(name) && syntax.common?.includes(name) !== true)
+        throw this.unsupported(word.split("=")[0]);
       else {
         const value = attached ?? rest.shift();
         if (value === undefined) throw new UsageError(`${word} needs a value`);
@@ -58,6 +64,44 @@ export class ToolArguments {
       if (cut < 1) throw new UsageError(`--${names[0]} ${text}: must be name=value`);
       return [text.slice(0, cut), text.slice(cut + 1)];
     });
+  }
+
+  /** @throws UsageError for a property that is not known */
+  properties(options: readonly string[], known: readonly string[]): ReadonlyMap<string, string> {
+    const properties = new Map(this.pairs(...options));
+    for (const name of properties.keys()) if (!known.includes(name)) throw this.unsupported(`the property ${name}`);
+    return properties;
+  }
+
+  /** @throws UsageError unless exactly one of these options is given */
+  action(...names: readonly string[]): string {
+    const [name, other] = names.filter((one) => this.has(one));
+    if (name !== undefined && other === undefined) return name;
+    throw new UsageError(
+      `give ${names.length > 1 ? "exactly one of " : ""}${names.map((one) => `--${one}`).join(", ")}`,
+    );
+  }
+
+  /** @throws UsageError for any other option or word, which the action would ignore */
+  allowOnly(action: string, ...names: readonly string[]): void {
+    const allowed = [action, ...names, ...(this.syntax.common ?? [])];
+    const others = [...this.#values.keys()].filter((name) => !allowed.includes(name));
+    const [other] = [...others.map((name) => `--${name}`), ...this.words];
+    if (other !== undefined) throw this.unsupported(`${other} with --${action}`);
+  }
+
+  /** These options as words for another command. */
+  copy(...names: readonly string[]): readonly string[] {
+    return names.flatMap((name) =>
+      this.all(name).map((value) => (this.syntax.valued.includes(name) ? `--${name}=${value}` : `--${name}`)),
+    );
+  }
+
+  /** @throws UsageError for a regular expression, which would silently match no topic */
+  topicName(): string | undefined {
+    const name = this.one("topic");
+    if (/[*?+|^$[(\\,]/.test(name ?? "")) throw this.unsupported("a pattern in --topic");
+    return name;
   }
 
   unsupported(what = "this"): UsageError {

@@ -1,0 +1,89 @@
+/** The options of kafka-console-consumer.sh, and the lines of its default formatter. Pure. */
+import { UsageError } from "../../client/cluster/errors.js";
+import { INT32_MOST, oneOf, wholeNumber } from "../../tools/common/input-values.js";
+import type { LineFormat, Printed } from "../../tools/records/line-format.js";
+import type { Given } from "../runs/consume.js";
+import { isTrue } from "./script-words.js";
+import type { Syntax, ToolArguments } from "./tool-arguments.js";
+
+const FORMATTER_OPTIONS: readonly string[] = ["property", "formatter-property"];
+const CLIENT_OPTIONS: readonly string[] = ["consumer-property", "command-property"];
+const FORMATTER_PROPERTIES: readonly string[] = [
+  ...["print.timestamp", "print.partition", "print.offset", "print.headers", "print.key", "print.value"],
+  ...["key.separator", "line.separator", "headers.separator", "null.literal"],
+];
+
+export const CONSOLE_CONSUMER: Syntax = {
+  valued: [
+    ...["topic", "max-messages", "group", "partition", "offset", "timeout-ms", "isolation-level"],
+    ...FORMATTER_OPTIONS,
+    ...CLIENT_OPTIONS,
+  ],
+  flags: ["from-beginning"],
+  instead: "kontiki consume",
+};
+
+/** @param file the settings in --consumer.config. @throws UsageError */
+export function consumerOptions(line: ToolArguments, file: ReadonlyMap<string, string>): Omit<Given, "bootstrap"> {
+  const typed = line.properties(CLIENT_OPTIONS, ["group.id", "auto.offset.reset", "isolation.level"]);
+  const setting = (name: string) => (typed.get(name) ?? file.get(name))?.trim();
+  const groups = [line.one("group"), setting("group.id"), file.get("group.id")?.trim()];
+  const [group, other] = new Set(groups.filter((one) => one !== undefined));
+  if (other !== undefined || group === "") throw new UsageError("--group and group.id must name one group");
+  if (group !== undefined && line.has("partition")) throw new UsageError("--partition cannot be used with a group");
+  if (group !== undefined && !isTrue(file, "enable.auto.commit", true))
+    throw line.unsupported("a group with enable.auto.commit=false");
+  if (line.has("offset") && (!line.has("partition") || line.has("from-beginning")))
+    throw new UsageError("--offset needs --partition, and cannot be used with --from-beginning");
+  const start = (
+    line.one("offset") ?? (line.has("from-beginning") ? "earliest" : (setting("auto.offset.reset") ?? "latest"))
+  ).toLowerCase();
+  if (start !== "earliest" && start !== "latest" && !line.has("offset"))
+    throw line.unsupported(`auto.offset.reset=${start}`);
+  const level = line.one("isolation-level") ?? setting("isolation.level");
+  const number = (name: string, least: number, most = Number.MAX_SAFE_INTEGER) =>
+    named(name, () => wholeNumber(line.required(name), [least, most]));
+  const formatter = line.properties(FORMATTER_OPTIONS, FORMATTER_PROPERTIES);
+  return {
+    from: start === "earliest" ? "beginning" : start === "latest" ? start : number("offset", 0),
+    follow: true,
+    decode: false,
+    committed:
+      level !== undefined &&
+      named("isolation-level", () => oneOf("read_uncommitted", "read_committed")(level)) === "read_committed",
+    isLevelNamed: level !== undefined,
+    format: formatOf(formatter),
+    ...(group !== undefined && { group }),
+    ...(line.has("partition") && { partition: number("partition", 0, INT32_MOST) }),
+    ...(line.has("max-messages") && { max: number("max-messages", 1) }),
+    ...(line.has("timeout-ms") && { idleMs: number("timeout-ms", 0, INT32_MOST) }),
+  };
+}
+
+function named<T>(option: string, read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    throw error instanceof UsageError ? error.prepend(`--${option}: `) : error;
+  }
+}
+
+function formatOf(properties: ReadonlyMap<string, string>): LineFormat {
+  const absent = properties.get("null.literal") ?? "null";
+  const comma = properties.get("headers.separator") ?? ",";
+  const columns: Record<string, (record: Printed) => readonly (string | Uint8Array)[]> = {
+    timestamp: ({ timestamp, isLogAppendTime }) => [`${isLogAppendTime ? "LogAppendTime" : "CreateTime"}:${timestamp}`],
+    partition: ({ partition }) => [`Partition:${partition}`],
+    offset: ({ offset }) => [`Offset:${offset}`],
+    headers: ({ headers }) =>
+      headers.length === 0
+        ? ["NO_HEADERS"]
+        : headers.flatMap(({ key, value }, i) => [i > 0 ? comma : "", Buffer.from(key), ":", value ?? absent]),
+    key: ({ key }) => [key ?? absent],
+    value: ({ value }) => [value ?? absent],
+  };
+  const [between, end] = [properties.get("key.separator") ?? "\t", properties.get("line.separator") ?? "\n"];
+  return Object.entries(columns)
+    .filter(([name]) => isTrue(properties, `print.${name}`, name === "value"))
+    .flatMap(([, column], i, all) => [column, Buffer.from(i < all.length - 1 ? between : end)]);
+}
