@@ -1,0 +1,25 @@
+/** Yarn's Plug'n'Play has its own file handles. Only the full run of test/runners installs the real Yarn. */
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { PrivateFolder } from "../../../src/platform/host/disk/private-folder.js";
+import { hostMaking } from "./making.js";
+
+test("directories and backup files are synced even if file handles lack sync()", async () => {
+  const handle = await fs.promises.open(__filename);
+  await handle.close();
+  const methods = Object.getPrototypeOf(handle) as typeof handle;
+  vi.spyOn(methods, "sync").mockRejectedValue(new Error("Method not implemented."));
+
+  const making = await hostMaking();
+  onTestFinished(() => making.end());
+  await expect((await making.world()).disk.syncDirectory(".")).resolves.toBeUndefined();
+
+  const root = fs.mkdtempSync(join(tmpdir(), "kontiki-"));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  const file = await new PrivateFolder(root).create("backup/manifest");
+  await file.append(Buffer.from("complete"));
+  await file.commit();
+  expect(fs.readFileSync(join(root, "backup/manifest"), "utf8")).toBe("complete");
+});
