@@ -6,7 +6,7 @@
  * It needs room for twice the data, and `fincore`, which tells how much of the logs is in the page cache.
  */
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import kafkajs from "kafkajs";
@@ -15,7 +15,7 @@ import { Nodes, until } from "../nodes.mjs";
 import { Site } from "./site.mjs";
 
 const [GB, SEGMENT_BYTES] = [Number(process.argv[2] ?? 10), process.argv[3] ?? 2 ** 30];
-const PARTITIONS = 1_000;
+const PARTITIONS = Math.ceil(100 * GB);
 const RECORD_BYTES = 1_000;
 const topic = "orders";
 
@@ -77,15 +77,32 @@ function cachedPercent() {
   return Math.round((100 * sum(0)) / sum(1));
 }
 
+/** What a process and its ended children have read: by system calls, including code and sockets, and from the device. */
+function bytesRead(pid) {
+  const text = readFileSync(`/proc/${pid}/io`, "utf8");
+  return [/^rchar: (\d+)/m, /^read_bytes: (\d+)/m].map((line) => Number(line.exec(text)[1]));
+}
+
+/** The only running child is the node. @returns the share of the records' size that system calls have read */
+function noteReads(name, before) {
+  const node = bytesRead(readFileSync(`/proc/self/task/${process.pid}/children`, "utf8").trim());
+  const shares = bytesRead("self").map((bytes, i) => (bytes - before[i] + node[i]) / (GB * 1e9));
+  const [calls, device] = shares.map((share) => (100 * share).toFixed(2));
+  console.log(`${name}: read ${calls} % by system calls, ${device} % from the device`);
+  return shares[0];
+}
+
 const start = (how) => seconds(() => (site[how](), acknowledges(1)));
 
 /** Kafka runs before and after, and its own restart on the same folders is measured too. */
 async function takeOver(name, signal, { isCold = false } = {}) {
   const had = await records();
+  console.log(/^estimated.*/m.exec((await site.kontiki("takeover", "--dry-run", "--config", site.config(1))).text)[0]);
   execFileSync("sync", ["-f", site.folder]); // A cluster that has run for a while has little that is not on its disk.
   const stop = await seconds(() => site.stopNodes(signal));
-  if (isCold) execFileSync("find", [site.folder, "-name", "*.log", "-exec", "dd", "if={}", "iflag=nocache", "count=0", "status=none", ";"]); // prettier-ignore
+  if (isCold) execFileSync("find", [site.folder, "-name", "0*", "-exec", "dd", "if={}", "iflag=nocache", "count=0", "status=none", ";"]); // prettier-ignore
   const cached = cachedPercent();
+  const before = bytesRead("self");
   const work = await seconds(() => kontiki("takeover", "--config", site.config(1)));
   note(
     `${name}, ${cached} % cached`,
@@ -94,6 +111,7 @@ async function takeOver(name, signal, { isCold = false } = {}) {
     await start("startKontiki"),
     await seconds(() => acknowledges(PARTITIONS)),
   );
+  if (noteReads(name, before) >= 0.02 && signal === "SIGTERM") throw new Error("the outage has read 2 % or more");
   if ((await records()) <= had + PARTITIONS) throw new Error("records are missing after the takeover");
   await site.stopNodes("SIGTERM");
   await kontiki("takeover", "undo", "--yes", "--config", site.config(1));
