@@ -12,7 +12,7 @@ export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   nothing: "these folders are Kontiki's already",
 };
 
-const WARNINGS = [
+const WARNINGS: readonly string[] = [
   ACCEPTED,
   "not carried over",
   "stop ZooKeeper",
