@@ -45,7 +45,9 @@ test("no command prints a client's names raw, and JSON, YAML and records keep th
   expect(json + yaml).not.toMatch(/[^\P{Cc}\n]/u);
   expect(JSON.stringify(JSON.parse(json))).toContain(JSON.stringify(GROUP));
   expect(Object.keys((parse(yaml) as { groups: object }).groups)).toEqual([GROUP]);
-  expect(await run("consume orders --from earliest --max 1 --raw")).toBe(hostile("value"));
+  expect(await run("consume orders --from earliest --max 1 --raw --isolation-level read_uncommitted")).toBe(
+    hostile("value"),
+  );
 }, 240_000);
 
 test("only the line breaks of names are escaped", () => {
