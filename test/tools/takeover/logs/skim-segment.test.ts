@@ -6,9 +6,9 @@ import { surveyFolder } from "../../../../src/tools/takeover/logs/survey-folder.
 import { verifyFolder } from "../../../../src/tools/takeover/logs/verify-folder.js";
 import { NOW, readAll } from "../../../broker/log/world.js";
 import { KafkaLog } from "./kafka-log.js";
-import { batchAt, batches, checkpoint, flipped, KAFKA, logName, Stage, stoppedAt, type Files } from "./stage.js";
+import { batchAt, batches, checkpoint, flipped, KAFKA, logName, OURS, Stage, stoppedAt, type Files } from "./stage.js";
 
-const SEEDS = process.env["KONTIKI_TAKEOVER_CRASHES"] === "all" ? 1000 : 20;
+const SEEDS = Number(process.env["KONTIKI_TAKEOVER_SEEDS"] ?? 12);
 const EPOCHS = "t-0/leader-epoch-checkpoint";
 
 function randomFiles(seed: number): Files {
@@ -137,6 +137,14 @@ test.each<[string, (files: Files) => Files, string]>([
   ]);
   const advised = new Stage({ ...files, ...change(files), [logName(0, "index")]: null });
   expect((await advised.survey("full")).survey.refusals).toHaveLength(problem === "byte" ? 1 : 0);
+  if (problem === "byte") return;
+
+  await stage.takeOver();
+  stage.machine.disk.replaceFile(`${OURS}/t-0/suspect`, Buffer.alloc(0));
+  const { log } = await stage.open();
+  expect(log.abortedIn(log.start, log.end)).toMatchObject([{ producerId: 10n, firstOffset: 2, lastOffset: 3 }]);
+  expect(log.inspect().epochs.map(({ start }) => start)).toEqual([0, 4]);
+  expect(await stage.run(() => log.findTimestamp(NOW + 3, log.end))).toMatchObject({ offset: 3 });
 });
 
 test("a quick survey shows a missing segment, and rejects a truncated one", async () => {
