@@ -1,6 +1,8 @@
 import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
+import { mayLink } from "../../../src/platform/host/disk/may-link.js";
 import { DiskTraffic } from "../../../src/platform/host/disk/traffic.js";
 import { Life } from "../../../src/platform/host/process/life.js";
 import { blockBytesByDf, blockBytesOf, space } from "../../../src/platform/host/disk/space.js";
@@ -37,3 +39,17 @@ test("a disk whose sync hangs stays silent, however often its room is measured",
   await traffic.run("space", ".", () => space(tmpdir()));
   expect(traffic.silence.ms).toBeGreaterThan(Math.max(before, 15));
 });
+
+test.runIf(process.platform === "linux")(
+  "a hard link is predicted only within one mount",
+  async ({ onTestFinished }) => {
+    const directory = mkdtempSync(`${tmpdir()}/kontiki-link-`);
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const other = mkdtempSync("/dev/shm/kontiki-link-");
+    onTestFinished(() => rmSync(other, { recursive: true }));
+    const file = `${directory}/segment`;
+    writeFileSync(file, "");
+    expect([await mayLink(file, directory), await mayLink(file, other)]).toEqual([true, false]);
+    expect([readdirSync(directory), readdirSync(other)]).toEqual([["segment"], []]);
+  },
+);

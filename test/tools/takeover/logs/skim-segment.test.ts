@@ -47,9 +47,10 @@ async function served(files: Files, depth: "quick" | "full") {
   const { log } = await stage.open();
   const times = [];
   for (let ms = 0; ms < 300; ms += 60) times.push(await stage.run(() => log.findTimestamp(NOW + ms, log.end)));
+  const planFrom = (from: number) => log.plan(offset(from), { maxBytes: 9000, upTo: log.end, wholeFirstBatch: true });
   const places = [0, 33, 77].map((skipped) => {
-    const plan = log.plan(offset(log.start + skipped), { maxBytes: 9000, upTo: log.end, wholeFirstBatch: true });
-    return [plan.begin, plan.next, plan.bytes];
+    const plan = planFrom(log.start + skipped);
+    return [plan.begin, plan.bytes, planFrom(plan.next).begin]; // `next` may be at either end of a gap
   });
   const retries = [...log.parts.state.producers.entries()].map(([, { batches }]) =>
     batches.filter(({ lastOffset }) => lastOffset >= log.end - 18),
@@ -96,7 +97,7 @@ function watchReads({ world: { disk } }: Stage, onOpen: (path: string) => void =
   return count;
 }
 
-test.each([1, 3])("takeover and start read under 2 %% of a follower's only segment, with appends of %d", async (n) => {
+test.each([1, 3])("takeover and start read under 2 percent of an active segment, with appends of %d", async (n) => {
   const kafka = new KafkaLog(n);
   for (let i = 0; i < 300; i++) kafka.send(1n, 16_000);
   const stage = new Stage({ ...kafka.stop(), "replication-offset-checkpoint": checkpoint(298) });
@@ -185,4 +186,16 @@ test("a recreated topic keeps its earlier records, at the leader epoch to which 
   expect(readAll(log)).toEqual(at(0, 1, 1, 2));
   expect(log.inspect().epochs.map(({ start }) => start)).toEqual([0, 2, 6]);
   expect(stage.checksums()).toEqual(before);
+});
+
+test("a transaction whose marker is not below the high watermark holds back readers from its first record", async () => {
+  const kafka = new KafkaLog();
+  for (let i = 0; i < 80; i++)
+    if (i === 30 || i === 79) kafka.mark(10n, true);
+    else kafka.send(10n, 5000);
+  const { state, skimmed } = await served(
+    { ...kafka.stop(), "replication-offset-checkpoint": checkpoint(79) },
+    "quick",
+  );
+  expect([state.unstable, skimmed]).toEqual([31, 1]);
 });
