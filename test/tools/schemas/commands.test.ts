@@ -243,3 +243,8 @@ test("a subject that is withheld from producers is still listed", async () => {
   await expect(registry.version("cards-value", "latest")).rejects.toThrow("lacks its encryption rule");
   expect((await listSubjects(registry)).text).toContain("cards-value");
 });
+
+test("an option import of edition 2024 is read from its file", () => {
+  const path = folderWith({ "a.proto": 'edition = "2024"; import option "b.proto";', "b.proto": 'edition = "2024";' });
+  expect(wanted(path("a.proto")).map(({ subject }) => subject)).toEqual(["b.proto", "orders-value"]);
+});

@@ -8,7 +8,7 @@ const AVRO_NAMED = /^(record|error|enum|fixed)$/;
 const PROTOBUF_BUILT_IN = /^(google\/(protobuf|type)|confluent)\//;
 /** Comments and strings are matched too, so that an import within them is passed over. */
 const PROTOBUF_PART =
-  /\/\/.*|\/\*[^]*?(?:\*\/|$)|\bimport\s*(?:(?:public|weak)\s*)?(?:"([^"\n]*)"|'([^'\n]*)')|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
+  /\/\/.*|\/\*[^]*?(?:\*\/|$)|\bimport\s*(?:(?:public|weak|option)\s*)?(?:"([^"\n]*)"|'([^'\n]*)')|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?/g;
 /** Keywords of JSON Schema whose values are data. */
 const JSON_DATA = /^(const|default|enum|examples)$/;
 /** Those whose keys are names that a user has chosen. */
