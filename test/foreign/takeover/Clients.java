@@ -17,6 +17,9 @@ public class Clients {
   static final String SERVERS = System.getProperty("servers");
   static final short REPLICAS = Short.parseShort(System.getProperty("replicas"));
   static final String PASSWORD = "the same as before";
+  static final String TRUSTSTORE = System.getProperty("truststore");
+  /** The number of brokers that are stopped on purpose. */
+  static int absent;
 
   /** What this version of Kafka can do. */
   static boolean has(String feature) {
@@ -28,7 +31,7 @@ public class Clients {
     String module = has("scram") ? "scram.ScramLoginModule" : "plain.PlainLoginModule";
     return Map.of(
       "bootstrap.servers", System.getProperty("secured"),
-      "security.protocol", "SASL_PLAINTEXT",
+      "security.protocol", TRUSTSTORE == null ? "SASL_PLAINTEXT" : "SASL_SSL",
       "sasl.mechanism", has("scram") ? mechanism : "PLAIN",
       "sasl.jaas.config", "org.apache.kafka.common.security." + module + " required username=\"" + user + "\" password=\"" + password + "\";");
   }
@@ -40,6 +43,7 @@ public class Clients {
   @SafeVarargs
   static Map<String, Object> settings(Map<String, Object>... parts) {
     var all = new HashMap<String, Object>(Map.of("bootstrap.servers", SERVERS, "enable.metrics.push", false));
+    if (TRUSTSTORE != null) all.put("ssl.truststore.location", TRUSTSTORE);
     for (var part : parts) all.putAll(part);
     return all;
   }
@@ -77,12 +81,12 @@ public class Clients {
   /** All brokers are there, and each partition has a leader and all replicas in sync. */
   static void awaitReady(Admin admin) throws Exception {
     until("all replicas are in sync", () -> {
-      if (admin.describeCluster().nodes().get().size() < SERVERS.split(",").length) return false;
+      if (admin.describeCluster().nodes().get().size() < SERVERS.split(",").length - absent) return false;
       // A broker on ZooKeeper answers before its controller has told it of any topic.
       var topics = topics(admin);
       if (topics.isEmpty() && Fill.written > 0) return false;
       return topics.values().stream().flatMap(topic -> topic.partitions().stream())
-        .allMatch(partition -> partition.leader() != null && partition.leader().id() >= 0 && partition.isr().size() == partition.replicas().size());
+        .allMatch(partition -> partition.leader() != null && partition.leader().id() >= 0 && partition.isr().size() == partition.replicas().size() - absent);
     });
   }
 
@@ -94,6 +98,7 @@ public class Clients {
   static String run(Admin admin, String[] words) throws Exception {
     switch (words[0]) {
       case "ready" -> awaitReady(admin);
+      case "absent" -> absent = Integer.parseInt(words[1]);
       case "create" -> Fill.create(admin);
       case "write" -> Fill.write();
       case "elect" -> Fill.moveLeaders(admin);

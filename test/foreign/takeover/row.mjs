@@ -52,7 +52,7 @@ class Row {
     if (row.refusal) return;
 
     await site.stopZooKeeper();
-    site.startKontiki();
+    await this.#startKontiki();
     const last = await this.#goOn(expectedOnKontiki(before, row));
     await this.#ask("change");
     await site.stopNodes("SIGTERM");
@@ -82,6 +82,10 @@ class Row {
     if (row.migrates) await migrateToKraft(site, () => this.#ask("ready"));
     if (site.brokers.length > 1) await this.#ask("elect");
     if (row.restarts || row.migrates || site.brokers.length > 1) await this.#ask("ready", "write");
+    if (row.stale) {
+      await site.stopNodes("SIGTERM", { only: [row.stale] });
+      await this.#ask("absent 1", "ready", "write");
+    }
     await this.#ask("complete", "guards", "load");
     if (this.signal !== "SIGKILL") return;
     // Kafka stores a deleted start only now and then, and has forgotten it after a crash before that.
@@ -105,7 +109,22 @@ class Row {
     const { site } = this;
     if (site.shape.zooKeeper) site.startZooKeeper();
     if (site.shape.zooKeeper && this.signal === "SIGKILL") await site.awaitBrokersGone();
-    site.startKafka();
+    const { stale } = this.row;
+    if (stale === undefined) return site.startKafka();
+    // Kafka itself would elect the stale replica if it started first.
+    site.startKafka(site.ids.filter((id) => id !== stale));
+    await this.#ask("absent 1", "ready", "absent 0");
+    site.startKafka([stale]);
+  }
+
+  async #startKontiki() {
+    const { row, site } = this;
+    if (row.stale === undefined) return site.startKontiki();
+    site.startKontiki([...site.voters, row.stale]);
+    const log = join(site.folder, `kontiki-${row.stale}.out`);
+    await until(90, "the stale broker is ready", () => readFileSync(log, "utf8").includes("node-ready"));
+    site.startKontiki(site.brokers.filter((id) => id !== row.stale));
+    await this.#ask("absent 0");
   }
 
   /** Runs `kontiki takeover` on all nodes at the same time. Each has to end with this code. @returns what they have said */

@@ -4,6 +4,7 @@
  *   restarts    Kafka is restarted while it is filled, which gives one broker a second leader epoch
  *   migrates    Kafka goes from ZooKeeper to KRaft while it is filled
  *   fromFiles   ZooKeeper stops with Kafka, and its files are read
+ *   stale       this broker stops while Kafka is filled, and is the first to start after the takeover
  *   refusal     what the takeover has to say instead
  * A name that ends in "killed" means `kill -9`, any other SIGTERM.
  */
@@ -28,6 +29,8 @@ export const ROWS = {
   "3.9-migrated-stopped": { version: "3.9.2", zooKeeper, controllers: 1, migrates: true },
   "4.3-kraft-stopped": { version: "4.3.1", brokers: 3, controllers: 1, inTurn: true },
   "4.3-kraft-killed": { version: "4.3.1" },
+  "4.3-jks-stopped": { version: "4.3.1", brokers: 3, jks: true },
+  "4.3-stale-replica-stopped": { version: "4.3.1", brokers: 3, controllers: 1, stale: 3, settings: { "unclean.leader.election.enable": true } },
   "4.4-kraft-stopped": { version: "4.4.0", dynamic: true, controllers: 1, folders: 2 },
   "4.4-kraft-killed": { version: "4.4.0", dynamic: true, brokers: 3 },
 };

@@ -42,6 +42,7 @@ export function classPath(version) {
  * @property {number} [controllers] nodes that are no brokers
  * @property {number} [folders]     of each broker
  * @property {boolean} [dynamic]    the voters are in the metadata log, and not in the settings
+ * @property {boolean} [jks]        users and controllers connect by TLS, with JKS stores
  * @property {object} [settings]    beside the usual ones
  * @property {boolean} [hasDefaults] Kafka's own intervals and sizes
  * @property {string[]} [features]  for the clients, beside those of the version
@@ -124,6 +125,7 @@ export class Site {
       ...(isBroker && { "advertised.listeners": listeners(forClients), "inter.broker.listener.name": "PLAINTEXT" }),
       ...(isBroker && this.#logins()),
       "super.users": "User:ANONYMOUS",
+      ...(this.shape.jks && this.#tlsSettings()),
       "log.dirs": this.logDirs(id).join(","),
       // With the hours alone, Kafka 3.6 itself deletes old records of this cluster, while it describes no limit.
       [parseFloat(this.shape.version) < 3.9 ? "log.retention.ms" : "log.retention.hours"]: -1,
@@ -138,6 +140,32 @@ export class Site {
       "transaction.state.log.min.isr": Math.min(2, replicas),
       ...settings,
     };
+  }
+
+  /** No store type is set: JKS is Kafka's default. */
+  #tlsSettings() {
+    return {
+      "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,USERS:SASL_SSL,CONTROLLER:SSL",
+      "listener.name.controller.ssl.client.auth": "required",
+      "ssl.keystore.location": join(this.folder, "keystore.jks"),
+      "ssl.keystore.password": "store-secret",
+      "ssl.key.password": "key-secret",
+      "ssl.truststore.location": join(this.folder, "truststore.jks"),
+      "ssl.truststore.password": "store-secret",
+      "super.users": "User:ANONYMOUS;User:CN=node",
+    };
+  }
+
+  async #createStores() {
+    const certificate = join(this.folder, "node.der");
+    const keytool = (store, ...words) => {
+      const common = ["-alias", "node", "-storetype", "JKS", "-storepass", "store-secret", "-noprompt"];
+      return ended(this.#spawn("keytool", "keytool", [...words, ...common, "-keystore", join(this.folder, store)]));
+    };
+    const subject = ["-dname", "CN=node", "-ext", `SAN=ip:${HOST}`];
+    await keytool("keystore.jks", "-genkeypair", "-keyalg", "RSA", "-keypass", "key-secret", ...subject);
+    await keytool("keystore.jks", "-exportcert", "-file", certificate);
+    await keytool("truststore.jks", "-importcert", "-file", certificate);
   }
 
   #logins() {
@@ -172,7 +200,8 @@ export class Site {
   }
 
   /** Formats the folders, or starts ZooKeeper. */
-  prepare() {
+  async prepare() {
+    if (this.shape.jks) await this.#createStores();
     return this.shape.zooKeeper ? this.startZooKeeper() : this.format(this.ids, uuid());
   }
 
@@ -219,8 +248,8 @@ export class Site {
       this.#nodes.set(id, this.#java(`kafka-${id}`, ["kafka.Kafka", this.config(id)], this.shape.jvm));
   }
 
-  startKontiki() {
-    for (const id of this.ids)
+  startKontiki(ids = this.ids) {
+    for (const id of ids)
       this.#nodes.set(id, this.#spawn(`kontiki-${id}`, process.execPath, [MAIN, "node", "--config", this.config(id)]));
   }
 
@@ -230,7 +259,9 @@ export class Site {
     this.#nodes = new Map([...nodes].filter(([id]) => !only.includes(id)));
     const brokers = inTurn ? this.brokers.map((id) => [id]) : [this.brokers];
     for (const ids of signal === "SIGKILL" ? [this.ids] : [...brokers, this.ids])
-      await Promise.all(ids.filter((id) => only.includes(id)).map((id) => stop(nodes.get(id), signal)));
+      await Promise.all(
+        ids.filter((id) => only.includes(id) && nodes.has(id)).map((id) => stop(nodes.get(id), signal)),
+      );
   }
 
   /** Fails as soon as a node ends that nobody has stopped. */
@@ -261,6 +292,7 @@ export class Site {
       replicas: Math.min(3, this.brokers.length),
       features: this.features.join(","),
       began: Date.now(),
+      ...(this.shape.jks && { truststore: join(this.folder, "truststore.jks") }),
       "org.slf4j.simpleLogger.defaultLogLevel": "error",
     };
     const flags = Object.entries(properties).map(([name, value]) => `-D${name}=${value}`);
