@@ -53,6 +53,25 @@ export interface DeleteTopic {
   readonly topic: string;
 }
 
+export interface DeleteGroup {
+  readonly group: string;
+}
+
+export interface DeleteOffsets {
+  readonly group: string;
+  /** `orders` or `orders:0,2-5`. */
+  readonly topic: string;
+}
+
+export interface AddSchema {
+  readonly subject: string;
+  /** AVRO, PROTOBUF or JSON. */
+  readonly type: string;
+  readonly schema: string;
+  /** `name=subject` or `name=subject:version`, one on each line. */
+  readonly references: string;
+}
+
 export interface RedriveLetters {
   readonly group: string;
   /** The topic that gets all records. Empty: each goes where it came from. */
@@ -62,8 +81,13 @@ export interface RedriveLetters {
 
 /** A key, a value, or the value of a header. `same`: as in the form's `source`. A key of empty text is null. */
 export interface TypedBytes {
-  readonly as: "text" | "hex" | "null" | "same";
+  /** `schema`: the text is JSON to encode. A header cannot have a schema. */
+  readonly as: "text" | "hex" | "null" | "same" | "schema";
   readonly text: string;
+  /** `SUBJECT` or `SUBJECT:VERSION`. Empty: the schema of `source`, or else the latest of TOPIC-key or TOPIC-value. */
+  readonly subject?: string;
+  /** The Protobuf message. Empty: the first. */
+  readonly message?: string;
 }
 
 export interface ProduceRecord {
@@ -87,6 +111,9 @@ export interface Changes {
   readonly "add-partitions": AddPartitions;
   readonly "empty-topic": EmptyTopic;
   readonly "delete-topic": DeleteTopic;
+  readonly "delete-group": DeleteGroup;
+  readonly "delete-offsets": DeleteOffsets;
+  readonly "add-schema": AddSchema;
   readonly "redrive-letters": RedriveLetters;
   readonly "produce-record": ProduceRecord;
 }

@@ -19,7 +19,16 @@ export type Direction = "older" | "newer";
 
 /** A key or a value through the schema that it names by its id or GUID. The JSON is text: longs keep their digits. */
 export type ShownSchema =
-  | { readonly id: number | string; readonly type: SchemaTypeName; readonly json: string; readonly isCut: boolean }
+  | {
+      readonly id: number | string;
+      readonly type: SchemaTypeName;
+      readonly json: string;
+      readonly isCut: boolean;
+      /** The Protobuf message, if the schema has several. */
+      readonly message?: string;
+      /** They say where the JSON may differ from the record. */
+      readonly warnings?: readonly string[];
+    }
   | { readonly id: number | string; readonly problem: string };
 
 /** A key, a value, or the value of a header. */

@@ -170,7 +170,7 @@ async function withReader<T>(
   const registry = new ClusterClient({ reach, addresses: [address], timeoutMs });
   const newSchemas = () =>
     codecs !== undefined && hasRegistry(client)
-      ? new ThroughSchemas(clusterTransport(registry), reach.clock, codecs)
+      ? new ThroughSchemas(clusterTransport(registry), reach.clock, codecs, query.topic)
       : null;
   try {
     await leaders.refresh();

@@ -59,10 +59,14 @@ export async function versionOfId(client: KafkaClient, id: number, subject: stri
   return { found: all.find((one) => one.subject === subject) ?? all[0] ?? null };
 }
 
+export function withClusterRegistry<T>(client: KafkaClient, run: (registry: RegistryClient) => Promise<T>): Promise<T> {
+  return withClusterClient(client, (cluster) => run(new RegistryClient(clusterTransport(cluster))));
+}
+
 /** @returns null where the registry is off */
 async function withRegistry<T>(client: KafkaClient, run: (registry: RegistryClient) => Promise<T>): Promise<T | null> {
   try {
-    return await withClusterClient(client, (cluster) => run(new RegistryClient(clusterTransport(cluster))));
+    return await withClusterRegistry(client, run);
   } catch (error) {
     if (error instanceof NoRegistry) return null;
     throw error;

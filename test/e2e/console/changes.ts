@@ -242,6 +242,64 @@ export function changeTests(stage: Stage): void {
     expect([await offsetsOf("guarded"), await settingOf("guarded", "retention.bytes")]).toEqual([["0-2"], "-1"]);
   });
 
+  test("a schema is added, and a record is produced with it and edited as JSON", async () => {
+    await create("takings", []);
+    const page = await stage.open("#/schemas");
+    const field = (name: string) => dialogOf(page).getByRole("textbox", { name, exact: true });
+    await button(page, "Add schema").click();
+    await dialogOf(page).getByLabel("Subject").fill("takings-value");
+    await field("Schema").fill('{"type":"record","name":"Sale","fields":[{"name":"cents","type":"long"}]}');
+    await preview(page, /the first version of takings-value/);
+    await confirm(page, "Add");
+
+    await page.goto(`${stage.url()}/#/topics/takings/records`);
+    await button(page, "Produce").click();
+    await field("Value").fill('{"cents": 1}');
+    await preview(page, /has the subject takings-value, but this value has no schema/);
+    await button(page, "Edit").click();
+    await page.getByLabel("Value as").selectOption("Schema");
+    await preview(page, /version 1 of takings-value/);
+    await confirm(page, "Produce");
+
+    await page.locator(".records summary").click();
+    await button(page, "Produce again").click();
+    await page.getByLabel("Value as").selectOption("Hex");
+    expect(await field("Value").inputValue()).toMatch(/^00 .* 02$/);
+    await page.getByLabel("Value as").selectOption("Schema");
+    await field("Value").fill((await field("Value").inputValue()).replace("1", "2"));
+    await stage.checkAccess(page);
+    await preview(page, /--schema takings-value:1/);
+    await confirm(page, "Produce");
+    await page.reload();
+    await textOf(page.locator(".record-value")).toMatch(/schema \d+ {"cents":2}[^]*schema \d+ {"cents":1}/);
+  });
+
+  test("offsets and a group are deleted, but not by a user who may only read, who adds no schema either", async () => {
+    await stage.command("groups", "reset", "former", "--topic", "guarded", "--topic", "takings", "--to", "1", "--yes");
+    await stage.command("acls", "add", "--allow", "alice", "--group", "former", "--operation", "read");
+    const [page, alice] = [await stage.open("#/groups/former"), new Browser(stage.url())];
+    await alice.logIn("alice");
+    const data = { group: "former", topic: "guarded", subject: "guarded-value", type: "AVRO", schema: '"int"' };
+    for (const name of ["delete-offsets", "delete-group", "add-schema"]) {
+      const { plan } = (await (
+        await page.request.post(`${stage.url()}/api/preview-${name}`, { data })
+      ).json()) as Preview;
+      for (const route of [`preview-${name}`, name])
+        expect((await alice.post(`/api/${route}`, { ...data, plan })).status, route).toBe(403);
+    }
+
+    await button(page, "Delete offsets").click();
+    await dialogOf(page).getByLabel("Topic").fill("takings");
+    await preview(page, /deleted in 1 partition/);
+    await confirm(page, "Delete");
+    await button(page, "Delete group").click();
+    await textOf(dialogOf(page)).toMatch(/offsets in 1 partition[^]*guarded/);
+    await dialogOf(page).getByLabel("Type former to confirm").fill("former");
+    await button(dialogOf(page), "Delete").click();
+    await page.waitForURL(/#\/groups$/);
+    expect((await alice.get("/api/group?name=former")).status).toBe(404);
+  });
+
   test("with the switch off these changes have no buttons, and the server refuses them", async () => {
     const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
     stage.atEnd(close);
@@ -256,7 +314,13 @@ export function changeTests(stage: Stage): void {
     await page.goto(`${url}/#/groups/couriers/dead-letters`);
     await page.getByText("waiting in").waitFor();
     expect(await changes.count()).toBe(0);
-    for (const name of [...Object.keys(formsOf("guarded")), "redrive-letters"]) {
+    for (const name of [
+      ...Object.keys(formsOf("guarded")),
+      "redrive-letters",
+      "add-schema",
+      "delete-group",
+      "delete-offsets",
+    ]) {
       const refused = await page.request.post(`${url}/api/${name}`, { data: {} });
       expect([refused.status(), await refused.text()]).toEqual([403, expect.stringContaining("switched off")]);
     }

@@ -37,7 +37,7 @@ export function Opener({ label, isQuiet = false, children }: OpenerProps) {
 }
 
 /** Text fields of a form. @returns its values, and the props of the control of a field */
-export function useForm<Form extends { readonly [name in keyof Form]: string }>(initial: Form) {
+export function useForm<Form extends { readonly [name in keyof Form]: string }>(initial: Form | (() => Form)) {
   const [form, setForm] = useState(initial);
   const set = (name: keyof Form, value: string) => setForm((before) => ({ ...before, [name]: value }));
   const control = (name: keyof Form) => ({

@@ -4,9 +4,9 @@ import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/change
 import type { ShownRecord } from "../../../protocol/reports/records.js";
 import { Field } from "../kit/parts.js";
 import { AS_TYPED, Change, Opener, useForm } from "./change.js";
-import { NEW_RECORD, typedRecord } from "./typed-record.js";
+import { inForm, NEW_RECORD, typedJson, typedRecord } from "./typed-record.js";
 
-const FORMS = { text: "Text", hex: "Hex", null: "Null", same: "Unchanged" } as const;
+const FORMS = { text: "Text", schema: "Schema", hex: "Hex", null: "Null", same: "Unchanged" } as const;
 
 export function Produce({ topic, onProduced }: { topic: string; onProduced: () => void }) {
   return <Opener label="Produce">{(close) => <Dialog topic={topic} onDone={onProduced} onClose={close} />}</Opener>;
@@ -19,12 +19,14 @@ export function ProduceAgain({ topic, record }: { topic: string; record: ShownRe
 function Dialog(props: { topic: string; like?: ShownRecord; onDone?: () => void; onClose: () => void }) {
   const { topic, like, onDone, onClose } = props;
   const [first] = useState(() => (like === undefined ? NEW_RECORD : typedRecord(like)));
-  const [parts, setParts] = useState(first);
+  const [json] = useState(() => ({ key: like && typedJson(like, "key"), value: like && typedJson(like, "value") }));
+  const [parts, setParts] = useState({ ...first, key: json.key ?? first.key, value: json.value ?? first.value });
   const [place, control] = useForm({ topic, partition: `${like?.partition ?? ""}` });
   const source = like === undefined ? null : { topic, partition: like.partition, offset: like.offset };
   const part = (name: "key" | "value") => ({
     bytes: parts[name],
-    hasSame: first[name].as === "same",
+    originals: [first[name], json[name] ?? []].flat(),
+    defaultSchema: json[name] ? "as in the record" : `${place.topic}-${name}`,
     onChange: (bytes: TypedBytes) => setParts((before) => ({ ...before, [name]: bytes })),
   });
   return (
@@ -63,23 +65,33 @@ interface BytesProps {
   /** What an empty field of text means. */
   none: "none" | "empty";
   hasLines?: boolean;
-  /** The shown record's bytes are too many to edit, so the server can take them from there. */
-  hasSame?: boolean;
+  /** The part of the shown record, in each form that it has. */
+  originals?: readonly TypedBytes[];
+  /** What an empty subject means. Left out for a header, which cannot have a schema. */
+  defaultSchema?: string;
   onChange: (bytes: TypedBytes) => void;
 }
 
-function Bytes({ label, bytes, none, hasLines = false, hasSame = false, onChange }: BytesProps) {
+function Bytes({ label, bytes, none, hasLines = false, originals = [], defaultSchema, onChange }: BytesProps) {
   const { as, text } = bytes;
-  const isTyped = as === "text" || as === "hex";
+  const isTyped = as !== "null" && as !== "same";
   const control = {
     ...AS_TYPED,
     class: "mono",
     value: isTyped ? text : "",
     disabled: !isTyped,
-    placeholder: { text: none, hex: "empty", null: "null", same: "too large to edit" }[as],
-    onInput: (event: { currentTarget: { value: string } }) => onChange({ as, text: event.currentTarget.value }),
+    placeholder: { text: none, schema: "JSON", hex: "empty", null: "null", same: "too large to edit" }[as],
+    onInput: (event: { currentTarget: { value: string } }) => onChange({ ...bytes, text: event.currentTarget.value }),
   };
-  const forms = Object.entries(FORMS).filter(([name]) => hasSame || name !== "same");
+  const hasSame = originals.some((original) => original.as === "same");
+  const forms = Object.entries(FORMS).filter(
+    ([name]) => (name !== "same" || hasSame) && (name !== "schema" || defaultSchema !== undefined),
+  );
+  const choice = (name: "subject" | "message") => ({
+    ...AS_TYPED,
+    value: bytes[name] ?? "",
+    onInput: (event: { currentTarget: { value: string } }) => onChange({ ...bytes, [name]: event.currentTarget.value }),
+  });
   return (
     <div class="change-bytes">
       <Field label={label}>
@@ -88,12 +100,22 @@ function Bytes({ label, bytes, none, hasLines = false, hasSame = false, onChange
       <select
         aria-label={`${label} as`}
         value={as}
-        onInput={(event) => onChange({ text, as: event.currentTarget.value as TypedBytes["as"] })} // one of FORMS
+        onInput={(event) => onChange(inForm(bytes, event.currentTarget.value as TypedBytes["as"], originals))} // one of FORMS
       >
         {forms.map(([name, title]) => (
           <option value={name}>{title}</option>
         ))}
       </select>
+      {as === "schema" && (
+        <div class="change-pair">
+          <Field label={`${label} subject`} hint="SUBJECT or SUBJECT:VERSION">
+            <input placeholder={defaultSchema} {...choice("subject")} />
+          </Field>
+          <Field label={`${label} message`} hint="Only for Protobuf">
+            <input placeholder="the first" {...choice("message")} />
+          </Field>
+        </div>
+      )}
     </div>
   );
 }

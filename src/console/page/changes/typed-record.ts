@@ -2,6 +2,7 @@
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import type { ShownBytes, ShownRecord } from "../../../protocol/reports/records.js";
 import { bytesOf, hex } from "../records/bytes.js";
+import { layOutJson } from "../records/json-layout.js";
 
 type Parts = Pick<ProduceRecord, "key" | "value" | "headers">;
 
@@ -24,6 +25,26 @@ export function typedRecord({ key, value, headers, headerCount }: ShownRecord): 
     value: typedBytes(value, EDITED_MAX.valueBytes, /[^\P{Cc}\t\n]/u),
     headers: isEditable ? typed : null,
   };
+}
+
+/** The JSON of a part that was decoded with a schema; null if there is none, or too much to edit. */
+export function typedJson(record: ShownRecord, part: "key" | "value"): TypedBytes | null {
+  const schema = record[part]?.schema;
+  if (schema === undefined || !("json" in schema) || schema.isCut) return null;
+  const { json, message = "" } = schema;
+  const text =
+    (part === "value"
+      ? layOutJson(json)
+          ?.map((token) => token.text)
+          .join("")
+      : null) ?? json;
+  return text.length > EDITED_MAX[`${part}Bytes`] ? null : { as: "schema", text, message };
+}
+
+/** Changes the form of a part. Unless it was edited, its text becomes that of the original in the new form. */
+export function inForm(part: TypedBytes, as: TypedBytes["as"], originals: readonly TypedBytes[]): TypedBytes {
+  const isUnedited = originals.some(({ text }) => text === part.text);
+  return (isUnedited ? originals.find((original) => original.as === as) : undefined) ?? { ...part, as };
 }
 
 /** @param lost finds what its field would drop or change at the first key that is typed, such as the CR of a CRLF */

@@ -1,7 +1,9 @@
 /** A group: why it is as it is, its lag, members and partitions, and its rebalances. */
+import { useRef } from "preact/hooks";
 import type { Explanation } from "../../../protocol/reports/explanation.js";
 import type { GroupPartitionSort, GroupRow, GroupView } from "../../../protocol/reports/groups.js";
 import type { Rebalances } from "../../../protocol/reports/rebalances.js";
+import { DeleteGroup, DeleteOffsets } from "../changes/delete-group.js";
 import { ResetOffsets } from "../changes/reset-offsets.js";
 import { Explained, EXPLAIN_EVERY_MS, toneOf } from "../explain/explained.js";
 import { Chart, SpanSwitch } from "../kit/chart.js";
@@ -46,7 +48,7 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
     <Page
       title={groupName(name)}
       crumbs={[["Groups", href(["groups"])]]}
-      actions={view.data && <ResetOffsets group={name} topics={topicsOf(view.data)} />}
+      actions={<Actions key={name} group={name} view={view.data} />}
       lead={group ? <Summary {...group} /> : "\u00a0"}
     >
       <Tabs label="Group" tabs={tabs} shown={shown} hrefOf={(one) => groupHref(name, one)} />
@@ -83,6 +85,21 @@ export function GroupPage({ name, tab }: { name: string; tab: string | undefined
         </Loaded>
       )}
     </Page>
+  );
+}
+
+/** A group disappears with its last offset. The buttons stay, so that the open dialog can still offer its undo file. */
+function Actions({ group, view }: { group: string; view: GroupView | undefined }) {
+  const last = useRef(view);
+  last.current = view ?? last.current;
+  if (last.current === undefined) return null;
+  const topics = topicsOf(last.current);
+  return (
+    <>
+      <ResetOffsets group={group} topics={topics} />
+      <DeleteOffsets group={group} topics={topics} />
+      <DeleteGroup group={group} />
+    </>
   );
 }
 

@@ -97,6 +97,9 @@ export function Content({ title, part, absent, subject, onSave }: ContentProps) 
         )}
       </div>
       {schema !== undefined && "problem" in schema && <Notice tone="warn">Shown as bytes: {schema.problem}.</Notice>}
+      {schema !== undefined && "json" in schema && schema.warnings && (
+        <Notice tone="warn">{schema.warnings.join("\n")}</Notice>
+      )}
       {form !== undefined && (
         <pre class={form.name === "Hex" ? "hex" : ""} tabIndex={0}>
           {drawn}

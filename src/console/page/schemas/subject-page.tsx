@@ -1,6 +1,7 @@
 /** A subject: one of its versions, or the difference between two. The choice lives in the address. */
 import { useMemo } from "preact/hooks";
 import type { Subject, SubjectVersion, SubjectView } from "../../../protocol/reports/subjects.js";
+import { AddSchema } from "../changes/add-schema.js";
 import { count, plural } from "../kit/format.js";
 import { Card, Empty, Facts, Field, Loaded, Notice, Page } from "../kit/parts.js";
 import { href, setParams, subjectHref, useParam } from "../kit/route.js";
@@ -26,6 +27,7 @@ export function SubjectPage({ name }: { name: string }) {
     <Page
       title={name}
       crumbs={[["Schemas", href(["schemas"])]]}
+      actions={view.data?.subject && <AddSchema subject={name} like={view.data.subject.shown} />}
       lead={versions ? plural(versions.length, "version") : "\u00a0"}
     >
       <Loaded view={view}>

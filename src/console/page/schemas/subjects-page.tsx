@@ -1,5 +1,6 @@
 /** The page that lists the subjects of the schema registry. */
 import type { SubjectRow, SubjectsView } from "../../../protocol/reports/subjects.js";
+import { AddSchema } from "../changes/add-schema.js";
 import { plural } from "../kit/format.js";
 import { Filter, Pager, useList } from "../kit/list.js";
 import { Command, Empty, Loaded, Page } from "../kit/parts.js";
@@ -19,7 +20,7 @@ export function SubjectsPage() {
   const empty = useRoute().query.has("search") ? <NoMatch /> : <NoSubjects />;
   const subjects = view.data?.subjects;
   return (
-    <Page title="Schemas">
+    <Page title="Schemas" actions={subjects && <AddSchema />}>
       <div class="card">
         {subjects !== null && (
           <div class="row">

@@ -6,6 +6,12 @@ import {
   previewConfigure,
 } from "../../../tools/overview/changes/alter-topic.js";
 import { applyCreate, previewCreate } from "../../../tools/overview/changes/create-topic.js";
+import {
+  applyDeleteGroup,
+  applyDeleteOffsets,
+  previewDeleteGroup,
+  previewDeleteOffsets,
+} from "../../../tools/overview/changes/delete-group.js";
 import { applyDelete, previewDelete } from "../../../tools/overview/changes/delete-topic.js";
 import { applyEmpty, previewEmpty } from "../../../tools/overview/changes/empty-topic.js";
 import { applyMove, moveTargets, previewMove } from "../../../tools/overview/changes/move-replicas.js";
@@ -63,6 +69,16 @@ export const CHANGE_ROUTES: Routes = {
     formOf: (body) => ({ group: required(body, "group"), ...texts(body, "topic", "to", "shiftBy") }),
     preview: previewReset,
     apply: applyReset,
+  }),
+  ...changeRoutes("delete-offsets", {
+    formOf: (body) => ({ group: required(body, "group"), topic: required(body, "topic") }),
+    preview: previewDeleteOffsets,
+    apply: applyDeleteOffsets,
+  }),
+  ...changeRoutes("delete-group", {
+    formOf: (body) => ({ group: required(body, "group") }),
+    preview: previewDeleteGroup,
+    apply: applyDeleteGroup,
   }),
   "dead-letters": { get: ({ client, query }) => deadLettersView(client, query.required("group")) },
   ...changeRoutes("redrive-letters", {

@@ -2,9 +2,9 @@
 import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import { INT32_MOST, wholeNumber } from "../../../tools/common/input-values.js";
-import { type Body, required, text } from "../body.js";
+import { type Body, required, text, texts } from "../body.js";
 
-const FORMS = ["text", "hex", "null", "same"] as const;
+const FORMS = ["text", "hex", "null", "same", "schema"] as const;
 
 /** @throws UsageError */
 export function produceFormOf(body: Body): ProduceRecord {
@@ -27,7 +27,7 @@ function bytesOf(value: unknown, name: string): TypedBytes {
   const fields = fieldsOf(value, name);
   const as = FORMS.find((one) => one === fields["as"]);
   if (as === undefined) throw new UsageError(`${name}: "as" must be one of ${FORMS.join(", ")}`);
-  return { as, text: text(fields, "text") };
+  return { as, ...texts(fields, "text", "subject", "message") };
 }
 
 function sourceOf(fields: Body): ProduceRecord["source"] {

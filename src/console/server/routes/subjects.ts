@@ -2,7 +2,10 @@
 import { UsageError } from "../../../client/cluster/errors.js";
 import { RegistryRefusal } from "../../../client/schemas/errors.js";
 import { INT32_MOST } from "../../../tools/common/input-values.js";
+import { applyAddSchema, previewAddSchema } from "../../../tools/overview/changes/add-schema.js";
 import { subjectsView, subjectView, versionOfId } from "../../../tools/overview/subjects.js";
+import { required, texts } from "../body.js";
+import { changeRoutes } from "../change-routes.js";
 import { Refusal } from "../responses.js";
 import type { Routes } from "../route.js";
 
@@ -15,6 +18,12 @@ export const SUBJECT_ROUTES: Routes = {
         against: query.integer("against", 1, INT32_MOST),
       }).catch(refused),
   },
+  ...changeRoutes("add-schema", {
+    formOf: (body) => ({ schema: required(body, "schema"), ...texts(body, "subject", "type", "references") }),
+    preview: (client, form) => previewAddSchema(client, form).catch(refused),
+    apply: (client, form, plan) => applyAddSchema(client, form, plan).catch(refused),
+    logged: ["subject", "type"],
+  }),
   "schema-id": {
     get: ({ client, query }) => {
       const id = query.integer("id", 0, INT32_MOST);

@@ -14,37 +14,44 @@ import { textOrBase64 } from "../../records/consume.js";
 import { typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
-import { recordOf, type RecordParts } from "./typed-record.js";
+import { encodedRecord, subjectWarnings } from "./record-schemas.js";
+import type { RecordParts } from "./typed-record.js";
 
 export async function previewProduce(client: KafkaClient, form: ProduceRecord): Promise<Preview> {
-  const { topic, record, partition, ofKey, isCompacted, line, plan } = await planOf(client, form);
-  const { key, value, headers } = record;
+  const { topic, record, partition, ofKey, isCompacted, encoded, plan } = await planOf(client, form);
+  const { value, headers } = record;
   const isTombstone = isCompacted && value === null;
   const notes = [
+    ...(await subjectWarnings(client, topic, record)),
+    ...encoded.notes,
     isCompacted && `The topic is compacted: this ${isTombstone ? "deletes its key" : "replaces the value of its key"}.`,
     ofKey !== null &&
       partition !== ofKey &&
       `Producers with Kafka's default partitioner write this key to partition ${ofKey}.`,
   ];
-  const size = (bytes: Uint8Array | null) => (bytes === null ? "null" : sizeText(bytes.length));
+  const size = (part: "key" | "value") => {
+    const [bytes, encoder] = [record[part], encoded.encoders[part]];
+    return bytes === null ? "null" : `${sizeText(bytes.length)}${encoder === null ? "" : `, ${encoder.name}`}`;
+  };
   const command = commandText("produce", topic, [
     ["--input-format", "json"],
     ["--partition", partition],
+    ...encoded.options,
   ]);
   return {
     summary: `One record is going to be written to ${partition === null ? "a partition" : `partition ${partition}`} of ${topic}. Its timestamp will be the current time.`,
     columns: ["Key", "Value", "Headers"],
-    ...firstRows([[size(key), size(value), headers.length === 0 ? "none" : counted(headers.length, "header")]]),
+    ...firstRows([[size("key"), size("value"), headers.length === 0 ? "none" : counted(headers.length, "header")]]),
     notes: notes.filter((one) => one !== false),
-    command: `printf '%s\\n' ${quoted(line)} | ${command}`,
+    command: `printf '%s\\n' ${quoted(jsonOf(encoded.input))} | ${command}`,
     plan: digestOf(plan),
-    ...(isTombstone && { confirm: topic }),
+    ...((isTombstone || encoded.dropsData) && { confirm: topic }),
   };
 }
 
 export async function applyProduce(client: KafkaClient, form: ProduceRecord, previewed: string): Promise<Applied> {
   const { topic, record, partition, plan } = await planOf(client, form);
-  checkPreviewed(plan, previewed, `topic ${topic} has`);
+  checkPreviewed(plan, previewed, `topic ${topic} or its schema has`);
   const written = await writeRecord(client, topic, { ...record, partition: partition ?? undefined });
   return {
     summary: `The record was written to partition ${written.partition} of ${topic}, at offset ${written.offset}.`,
@@ -56,7 +63,8 @@ async function planOf(client: KafkaClient, form: ProduceRecord) {
   const { id, partitions, isInternal } = await permittedTopic(client, topic, "write", "write to");
   if (isInternal) throw new UserError(`cannot write to topic ${topic}: the cluster keeps its own state there`);
   const chosen = typed("partition", form.partition, (text) => wholeNumber(text, [0, partitions.length - 1]));
-  const record = await recordOf(client, form);
+  const encoded = await encodedRecord(client, topic, form);
+  const { record } = encoded;
   const limits = await limitsOf(client, topic);
   if (limits.needsKeys && record.key === null)
     throw new UsageError(`key: must be given, because topic ${topic} is compacted`);
@@ -64,7 +72,7 @@ async function planOf(client: KafkaClient, form: ProduceRecord) {
   if (violation !== null) throw new UserError(`the record ${violation}`);
   const ofKey = record.key === null ? null : partitionOfKey(record.key, partitions.length);
   const [partition, line, isCompacted] = [chosen ?? ofKey, jsonOf(record), limits.needsKeys];
-  return { topic, record, partition, ofKey, isCompacted, line, plan: [id, partition, isCompacted, line] };
+  return { topic, record, partition, ofKey, isCompacted, encoded, plan: [id, partition, isCompacted, line] };
 }
 
 async function limitsOf(client: KafkaClient, topic: string) {

@@ -37,6 +37,7 @@ export class ThroughSchemas {
     transport: RegistryTransport,
     private readonly clock: Clock,
     cache: CodecCache,
+    private readonly topic?: string,
   ) {
     this.#decoder = new RecordDecoder(new RegistryClient(this.#bounded(transport)), clock, cache);
   }
@@ -77,10 +78,14 @@ export class ThroughSchemas {
   async shown(part: RecordPart, record: RecordCursor, maxLength: number): Promise<ShownSchema | null> {
     const decoded = await this.#decode(part, record);
     if (decoded?.kind !== "decoded") return problemOf(decoded);
-    const { id, type, json } = decoded;
+    const { id, type, json, message, incomplete } = decoded;
+    const warnings = [...new Set([incomplete ?? [], decoded.warnings ?? []].flat())].map((text) =>
+      text.slice(0, REASON_MAX_LENGTH),
+    );
+    const findings = { ...(message !== undefined && { message }), ...(warnings.length > 0 && { warnings }) };
     const isCut = json.length > maxLength;
     // A copy, since a slice would keep the whole text in memory.
-    return { id, type, isCut, json: isCut ? Buffer.from(json.slice(0, maxLength)).toString() : json };
+    return { id, type, isCut, ...findings, json: isCut ? Buffer.from(json.slice(0, maxLength)).toString() : json };
   }
 
   #decode(part: RecordPart, record: RecordCursor): Decoded | Promise<Decoded> | null {
@@ -88,7 +93,7 @@ export class ThroughSchemas {
     const id = data === null ? undefined : readFramed(part, data, headers)?.id;
     if (id === undefined) return null;
     if (this.#elapsedMs() >= SCHEMA_TIMES.allMs) return { kind: "unread", id, cause: "unavailable", reason: TOO_SLOW };
-    return this.#decoder.decode(part, data, headers);
+    return this.#decoder.decode(part, data, headers, { topic: this.topic });
   }
 
   #elapsedMs(): number {

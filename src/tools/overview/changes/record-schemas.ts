@@ -1,0 +1,137 @@
+/** Encodes the parts of a form's record that are JSON for a schema, and checks the others against the topic's subjects. */
+import { within } from "../../../platform/world/within.js";
+import type { ProduceRecord, TypedBytes } from "../../../protocol/reports/changes.js";
+import { readFramed, type RecordPart, type SchemaId } from "../../../protocol/schemas/framing.js";
+import { answered, UsageError, UserError } from "../../../client/cluster/errors.js";
+import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
+import { hasRegistry } from "../../../client/schemas/cluster-transport.js";
+import { unlessMissing } from "../../../client/schemas/errors.js";
+import type { RegistryClient } from "../../../client/schemas/registry-client.js";
+import { subjectAndVersion } from "../../common/subject-values.js";
+import { BadLine } from "../../records/json-records.js";
+import { type Decoded, RecordDecoder } from "../../schemas/record-decoder.js";
+import { type PartEncoder, partEncoder, recordEncoder } from "../../schemas/record-encoder.js";
+import { typed } from "../forms.js";
+import { SCHEMA_TIMES } from "../records/through-schemas.js";
+import { withClusterRegistry } from "../subjects.js";
+import { sentence } from "./preview.js";
+import { recordOf, type RecordParts, sourceRecord } from "./typed-record.js";
+
+const PARTS = ["key", "value"] as const;
+
+export interface EncodedRecord {
+  readonly record: RecordParts;
+  /** `kontiki produce` writes the same record from this input with these options. */
+  readonly input: RecordParts;
+  readonly options: readonly (readonly [option: string, value: string | null])[];
+  readonly encoders: { readonly [part in RecordPart]: PartEncoder | null };
+  readonly notes: readonly string[];
+  /** The record that was edited has data that its JSON lacks. */
+  readonly dropsData: boolean;
+}
+
+/** @throws UserError */
+export async function encodedRecord(client: KafkaClient, topic: string, form: ProduceRecord): Promise<EncodedRecord> {
+  const input = { ...(await recordOf(client, form)) };
+  const parts = PARTS.filter((part) => form[part].as === "schema" && input[part] !== null);
+  const source = parts.length > 0 && form.source !== null ? await sourceRecord(client, form) : null;
+  const encoders: Record<RecordPart, PartEncoder | null> = { key: null, value: null };
+  const options: [string, string | null][] = [];
+  const notes: string[] = [];
+  const warn = (text: string) => void notes.push(sentence(text));
+  let dropsData = false;
+  await withClusterRegistry(client, async (registry) => {
+    const decoder = new RecordDecoder(registry, client.reach.clock);
+    for (const part of parts) {
+      const usual = `${topic}-${part}`;
+      const named = typed(`${part} subject`, form[part].subject ?? "", subjectAndVersion);
+      const message = typed(`${part} message`, form[part].message ?? "", String) ?? undefined;
+      const read = source && (await decoder.decode(part, source[part], source.headers, { topic: form.source?.topic }));
+      if (read?.kind === "unread" && read.cause === "unavailable") throw new UserError(read.reason);
+      const original = read?.kind === "decoded" ? read : null;
+      // Encoding is not canonical, and a key with other bytes is another key. So an unedited part keeps its bytes.
+      if (source !== null && original !== null && named === null && isUnedited(form[part], original)) {
+        input[part] = source[part];
+        continue;
+      }
+      if (original?.incomplete !== undefined) {
+        dropsData = true;
+        warn(`the new ${part} lacks data of the original: ${original.incomplete}`);
+      }
+      const { subject, version } =
+        named ??
+        (original === null ? { subject: usual, version: null } : await versionWithId(registry, original.id, usual));
+      encoders[part] = await partEncoder(registry, { subject, version, message, usual, warn });
+      const prefix = part === "key" ? "--key-" : "--";
+      options.push([`${prefix}schema`, `${subject}:${version ?? "latest"}`], [`${prefix}message`, message ?? null]);
+    }
+  });
+  return { record: encode(input, encoders), input, options, encoders, notes, dropsData };
+}
+
+function encode(input: RecordParts, encoders: EncodedRecord["encoders"]): RecordParts {
+  try {
+    const { key = null, value, headers = [] } = recordEncoder(encoders).encode(input);
+    return { key, value, headers };
+  } catch (error) {
+    throw error instanceof BadLine ? new UsageError(`the record ${error.message}`) : error;
+  }
+}
+
+/** The page only adds white space between tokens. */
+function isUnedited({ text, message = "" }: TypedBytes, original: Extract<Decoded, { kind: "decoded" }>): boolean {
+  const tokens = (json: string) => json.match(/"[^"\\]*(?:\\[^][^"\\]*)*"?|[{}[\],:]|[^\s"{}[\],:]+/g)?.join(" ");
+  return message.trim() === (original.message ?? "") && tokens(text) === tokens(original.json);
+}
+
+/** An edited record keeps its schema, because the latest version may have other fields. @throws UserError */
+async function versionWithId(registry: RegistryClient, id: SchemaId, preferred: string) {
+  const all = await versionsWithId(registry, id, preferred);
+  const found = all.find(({ subject }) => subject === preferred) ?? all[0];
+  if (found === undefined) throw new UserError(`no subject was found for the record's schema ${id}: name a subject`);
+  return found;
+}
+
+/** The registry does not list versions by GUID, so only `subject` is searched for one. */
+async function versionsWithId(registry: RegistryClient, id: SchemaId, subject: string) {
+  if (typeof id === "number") return (await unlessMissing(registry.versionsOfId(id))) ?? [];
+  const schema = await unlessMissing(registry.schemaByGuid(id));
+  const found = schema && (await registry.lookUp(subject, schema));
+  return found === null ? [] : [{ subject, version: found.version }];
+}
+
+/** Warns about parts that the consumers of a topic with a subject cannot read. A registry that is down blocks no write. */
+export async function subjectWarnings(
+  client: KafkaClient,
+  topic: string,
+  record: RecordParts,
+): Promise<readonly string[]> {
+  if (!hasRegistry(client)) return [];
+  const { clock } = client.reach;
+  const check = async (registry: RegistryClient) => {
+    const warnings: string[] = [];
+    for (const part of PARTS) {
+      const [bytes, subject] = [record[part], `${topic}-${part}`];
+      if (bytes === null || (await unlessMissing(registry.versions(subject))) === null) continue;
+      const id = readFramed(part, bytes, record.headers)?.id;
+      const about = `Topic ${topic} has the subject ${subject}, but this ${part}`;
+      if (id === undefined) {
+        warnings.push(
+          `${about} has no schema: consumers that expect one will fail on it. Choose Schema to encode JSON.`,
+        );
+        continue;
+      }
+      const read = await new RecordDecoder(registry, clock).decode(part, bytes, record.headers, { topic });
+      if (read.kind === "unread") warnings.push(`${about} cannot be decoded: ${read.reason}.`);
+      else if (!(await versionsWithId(registry, id, subject)).some((version) => version.subject === subject))
+        warnings.push(`${about} uses schema ${id}, which is not one of its versions.`);
+    }
+    return warnings;
+  };
+  const warnings = await withClusterRegistry(client, (registry) =>
+    within(clock, SCHEMA_TIMES.registryMs, answered(check(registry)), null),
+  );
+  return (
+    warnings ?? ["The schema registry did not answer, so the record was not checked against the topic's subjects."]
+  );
+}
