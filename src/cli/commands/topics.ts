@@ -9,6 +9,7 @@ import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-plan
 import { nodeIds } from "../../tools/common/input-values.js";
 import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
+import { note } from "../output/note.js";
 import { giveUpCommand } from "./give-up.js";
 
 type Setting = readonly [name: string, value: string];
@@ -183,6 +184,7 @@ export const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) 
   dryRun,
   deleteSchemas,
   ask: confirmationOnTerminal(yes),
+  warn: note,
 });
 
 interface EmptyGiven extends CautionGiven {

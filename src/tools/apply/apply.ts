@@ -28,7 +28,7 @@ import type { ReassignOptions } from "../reassign/reassign.js";
 import { carryOut, type Status, validate } from "./carry-out.js";
 import { type Interest, observe, type Observed } from "./observe.js";
 import { compareHashes, comparePasswords } from "./passwords.js";
-import { lossesOf, misspellings, schemaLossOf, withRecordCounts } from "./records-at-risk.js";
+import { lossesOf, misspellings, schemaLossOf, splitKeyWarnings, withRecordCounts } from "./records-at-risk.js";
 import type { SchemaChanges } from "./schemas.js";
 
 /** How long a broker may take to show what the controller has done. */
@@ -190,12 +190,14 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
       isThrottled: options.throttle != null,
     })),
   ];
+  const growing = changes.filter(({ kind }) => kind === "add-partitions").map(({ name }) => name);
   const notes = [
     ...loaded.notes,
     ...unnamedSettingsNotes(file, state),
     ...(await misspellings(cluster, file, deleted)),
     ...(deleteRecords ? losses.map(({ message }) => message) : []),
     ...(schemaLoss !== null && options.deleteSchemas === true ? [schemaLoss.message] : []),
+    ...(await splitKeyWarnings(cluster, growing)),
     ...notesOf(file, state, usersWith("unknown")),
   ];
   return { file, changes, deleted, problems, notes };

@@ -16,7 +16,7 @@ import { requireSchemaConsent, type SchemaConsent, schemaLoss } from "../common/
 import { type SettingChange, settingChanges } from "../common/typed-settings.js";
 import { validate } from "./carry-out.js";
 import { observe } from "./observe.js";
-import { lossesOf, schemaLossOf } from "./records-at-risk.js";
+import { lossesOf, schemaLossOf, splitKeyWarnings } from "./records-at-risk.js";
 import { changesTable } from "./text.js";
 
 const NEWS_MS = 1_000;
@@ -25,6 +25,7 @@ const NOTHING = "nothing was changed";
 export interface Caution extends SchemaConsent {
   readonly dryRun: boolean;
   readonly ask: Ask;
+  readonly warn?: (text: string) => void;
 }
 
 export function deleteAfterAsking(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
@@ -71,9 +72,12 @@ export function alterAfterAsking(
     const settings = settingChanges(options);
     const { records, schemas } = await lossesBy(cluster, name, settings);
     const losses = [...requireSchemaConsent(schemas, caution), ...records];
+    const growing = options.partitions !== undefined && caution.warn !== undefined ? [name] : [];
+    const warnings = (await answered(splitKeyWarnings(cluster, growing))) ?? [];
     if (dryRun && (settings.length > 0 || options.partitions !== undefined)) {
       const changes = await alterations(client, name, settings, options.partitions);
       await refuseInvalid(cluster, changes);
+      for (const warning of warnings) caution.warn?.(warning);
       return {
         text: [changesTable(changes), "", ...losses, NOTHING].join("\n"),
         data: { name, changed: [], losses, ...(schemas !== null && { schemaLoss: schemas }) },
@@ -82,6 +86,7 @@ export function alterAfterAsking(
     if (losses.length > 0 && !(await ask(losses.join("\n"))))
       throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
     const { text, data } = await alterTopic(client, name, options);
+    for (const warning of warnings) caution.warn?.(warning);
     return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object
   });
 }

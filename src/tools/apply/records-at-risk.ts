@@ -2,6 +2,7 @@
 import { thousands } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { durationText } from "../../platform/format/durations.js";
+import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
@@ -110,6 +111,15 @@ export async function withRecordCounts(cluster: ClusterClient, planned: readonly
 }
 
 const isEmpty = ({ records, uncountedPartitions }: TopicLoss): boolean => records + uncountedPartitions === 0;
+
+/** Warns about those of the topics that have records: a key's partition depends on the number of partitions. */
+export async function splitKeyWarnings(cluster: ClusterClient, growing: readonly string[]): Promise<readonly string[]> {
+  const names = (await countRecords(cluster, growing)).filter((count) => !isEmpty(count)).map(({ topic }) => topic);
+  if (names.length === 0) return [];
+  return [
+    `with more partitions, keys of ${someNames(names)} may move to another partition while their existing records stay: consumers may read such a key out of order, and compaction does not remove its old value`,
+  ];
+}
 
 /**
  * A misspelled topic may exist already, by an earlier run or a client's first use. What gives it away then is that it

@@ -258,7 +258,7 @@ describe("without logins", () => {
   test("more replicas are a move, of new partitions too, and the records stay", async () => {
     await produce(0);
     const text = "topics: {old: {partitions: 3, replicas: 3}}";
-    expect(await apply(text)).toMatchObject({ outcome: "applied", notes: [] });
+    expect(await apply(text)).toMatchObject({ outcome: "applied", notes: [expect.stringContaining("keys of old")] });
     expect((await kafka.partitions("old")).map(({ isr }) => isr.length)).toEqual([3, 3, 3]);
     expect(await kafka.records("old")).toHaveLength(1);
     expect(await apply(text)).toMatchObject({ outcome: "unchanged" });

@@ -73,7 +73,7 @@ test("retention and emptying need consent, however young the schemas are, and fr
       { removeConfig: ["cleanup.policy"] },
     ])
       await expect(alterAfterAsking(client, topic, change, YES)).rejects.toThrow(LOSS);
-    await alterAfterAsking(client, topic, { config: [["retention.ms", "1h"]], removeConfig: [] }, YES); // it is compacted
+    await alterAfterAsking(client, topic, { config: [["retention.ms", "1h"]] }, YES); // it is compacted
     await alterAfterAsking(client, topic, { removeConfig: ["retention.ms"] }, YES);
     expect(await previewConfigure(client, { topic, name: "cleanup.policy", value: "delete" })).toMatchObject(ASKED);
 
