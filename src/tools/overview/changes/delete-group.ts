@@ -16,7 +16,7 @@ import { denial, typed } from "../forms.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
 
-const COLUMNS = ["Topic", "Partition", "Offset"];
+const COLUMNS: readonly string[] = ["Topic", "Partition", "Offset"];
 const UNDO_FILE = "offsets.json";
 
 const restartNote = (isShare: boolean): string =>
