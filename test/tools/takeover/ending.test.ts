@@ -209,7 +209,8 @@ describe("finish verifies", () => {
       await stage.takeOver();
       stage.start(1);
       await stage.until("it is ready", () => stage.nodes.get(1)?.isReady);
-      await run(stage, ({ disk }) => disk.unlink(`${OURS}/${name(0)}`));
+      stage.machine(1).crash();
+      write(stage, `${FIRST}/kontiki/log-start-offset-checkpoint`, "0\n1\norders 0 2\n"); // the segment is still there
       expect(await outcome(stage)).toBe("passes");
       expect(await outcome(stage, { settings: { "log.retention.minutes": "30" } })).toBe("retention:orders");
     }));

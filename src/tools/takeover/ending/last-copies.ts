@@ -5,11 +5,13 @@
  *     the partition is on other nodes   it was reassigned
  *     the cluster lacks the topic id    it was deleted if it had been taken over, and is a loss otherwise
  */
+import { decodeCheckpoint, LOG_STARTS, type OffsetCheckpoint } from "../../../broker/log/directory/checkpoint-file.js";
 import { decodePartitionMetadata, folderName, PARTITION_METADATA } from "../../../broker/log/files/file-names.js";
 import { ClusterImage } from "../../../controller/metadata/cluster-image.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { topicSetting, topicSettingValues } from "../../../controller/metadata/topic-settings.js";
 import { nodeId, type Uuid } from "../../../platform/base/ids.js";
+import { parentFolder } from "../../../platform/world/atomic-file.js";
 import type { World } from "../../../platform/world/world.js";
 import { readingOf, type Reading } from "../logs/read-batches.js";
 import { surveyFolder } from "../logs/survey-folder.js";
@@ -56,6 +58,8 @@ class LogCheck {
   readonly findings = new FindingsBuilder();
   readonly #reading: Reading;
   readonly #ends: ReadonlyMap<string, LogEnd>;
+  /** By log directory of the node. */
+  readonly #starts = new Map<string, OffsetCheckpoint | null>();
   #fetched: Promise<MetadataImage | null> | null = null;
 
   constructor(
@@ -85,9 +89,14 @@ class LogCheck {
       start: Math.max(log.start, taken?.start ?? 0),
       end: Math.min(committed, log.end - written),
     };
-    const { start, missing } = await compareLog(this.#reading, served, folder);
+    const visible = { ...served, start: Math.max(served.start, await this.#logStart(parentFolder(folder), name)) };
+    const { start, missing } = await compareLog(this.#reading, visible, folder);
     if (missing > 0) this.findings.lose(lostRecords("records-missing", log, missing));
-    else if (taken === null && (await hasOtherBatch(this.#reading, `${from}/${name}`, folder, served.end - 1)))
+    else if (
+      taken === null &&
+      start < served.end &&
+      (await hasOtherBatch(this.#reading, `${from}/${name}`, folder, served.end - 1))
+    )
       this.findings.lose(lostRecords("records-missing", log, served.end - start));
     if (start === served.start) return;
     const early = Math.min(start, await this.#overdueEnd(served, stoppedMs)) - served.start;
@@ -126,6 +135,13 @@ class LogCheck {
     };
     const rule = { ms: limit("retention.ms"), bytes: limit("retention.bytes") };
     return overdueEnd(log, rule, lastCheckMs(stoppedMs, settings.number("log.retention.check.interval.ms")), false);
+  }
+
+  /** Segments below the log start offset stay on disk for a while, so their files do not show that they are served. */
+  async #logStart(directory: string, name: string): Promise<number> {
+    if (!this.#starts.has(directory))
+      this.#starts.set(directory, decodeCheckpoint(await this.world.disk.readFile(`${directory}/${LOG_STARTS}`)));
+    return this.#starts.get(directory)?.get(name) ?? 0;
   }
 
   async #replica(name: string, id: Uuid): Promise<string | null> {

@@ -99,7 +99,7 @@ function retentionLines({ expired, overdue, beyondKafka }: RetentionReport): rea
   if (beyondKafka.bytes > 0) return [`retention deletes ${amount(beyondKafka)} that Kafka would have kept`];
   if (overdue.bytes > 0)
     return [
-      `retention deletes ${amount(expired)} at its first check. ${amount(overdue)} expired over an hour ago: if Kafka ran until now, it had other retention settings than the given ones`,
+      `retention deletes ${amount(expired)} at its first check. ${amount(overdue)} was already due while Kafka ran, so it had other retention settings than the given ones`,
     ];
   const same = "retention deletes nothing that Kafka would have kept";
   return [expired.bytes > 0 ? `${same}; ${amount(expired)} are due in both` : same];
