@@ -6,6 +6,7 @@
  */
 import { quoted } from "../../platform/format/shell.js";
 import { fetchStartOffsets } from "../admin/share-groups.js";
+import { SHORT } from "../cluster/retry.js";
 import type { Brokers } from "./brokers.js";
 import type { Context } from "./context.js";
 import type { Fetched } from "./held.js";
@@ -84,7 +85,7 @@ export class NewPartitions {
     const deadlineMs = clock.nowMs() + COUNT_TIMEOUT_MS;
     while (this.#unreported.has(change) && skippedMax(change) === Infinity && clock.nowMs() < deadlineMs) {
       await clock.sleep(POLL_MS);
-      const starts = this.brokers.cluster.atCoordinator(group, (client) => fetchStartOffsets(client, group), 0);
+      const starts = this.brokers.cluster.atCoordinator(group, (client) => fetchStartOffsets(client, group), SHORT);
       for (const { topic, partition, offset } of await starts.catch(() => []))
         if (topic === change.topic) noteOffset(change, partition, offset);
     }
