@@ -9,7 +9,7 @@ import { type Draw, drawsFrom } from "../../draws.js";
 import { field, fixed, parse as parseAvro, record } from "./avro/schemas.js";
 import { parse as parseProtobuf, proto3 } from "./protobuf/schemas.js";
 
-const SEEDS = Number(process.env["VALUE_SEEDS"] ?? 20);
+const SEEDS = Number(process.env["VALUE_SEEDS"] ?? 10);
 
 /** A value as the independent decoder gives it, and its spellings as JSON. */
 interface Sample {

@@ -9,7 +9,7 @@ import { bigDecimalOf, hasLoneSurrogate, LONE_SURROGATE, RAW_ADVICE, roundingOf 
 import { type EncodeOptions, type RecordCodec, SCHEMA_LIMITS } from "../format.js";
 import { describeJson, isJsonArray, isJsonObject, type Json, JsonNumber, parseJson } from "../json-text.js";
 import { parseLogicalBytes, printLogicalBytes } from "./logical-bytes.js";
-import { isTemporal, logicalTypeOf } from "./logical-types.js";
+import { isTemporal, type LogicalType, logicalTypeOf } from "./logical-types.js";
 import { parseTemporal, parseUuid, printTemporal, temporalFlaw } from "./logical-values.js";
 import { integerOf } from "./numbers.js";
 import {
@@ -123,7 +123,7 @@ class Encoder {
       return raw ?? this.#refuse(type, json);
     }
     const parsed = logicalBytesOf(type, json);
-    if (raw === undefined) return parsed ?? this.#refuse(type, json);
+    if (raw === undefined) return parsed ?? this.#beyondPrecision(type, logical, json);
     const rejection = (reason: string) => valueError(this.#path, `${reason}; ${BYTES_ADVICE}`);
     if (this.#inDefault) {
       if (logical.name !== "decimal" || bigDecimalOf(json) === undefined) return raw;
@@ -144,6 +144,16 @@ class Encoder {
       atPath(this.#path, `a byte string was read as the ${logical.name} ${meaning}; ${BYTES_ADVICE}`),
     );
     return raw;
+  }
+
+  /** The decoder prints a decimal that exceeds its precision, so there has to be a way to write it again. */
+  #beyondPrecision(type: AvroType, logical: LogicalType, json: Json): Uint8Array {
+    if (logical.name !== "decimal" || this.#inDefault) return this.#refuse(type, json);
+    const size = type.kind === "fixed" ? type.size : undefined;
+    const bytes = parseLogicalBytes(json, { ...logical, precision: Infinity }, size);
+    if (bytes === undefined || bytes.length > (size ?? Infinity)) return this.#refuse(type, json);
+    this.#rejectFlaw(`expected ${expectation(type)}, found ${describeJson(json)}`);
+    return bytes;
   }
 
   #string(text: string): void {

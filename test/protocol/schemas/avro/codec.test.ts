@@ -72,6 +72,7 @@ test.each([
 
 test.each([
   [PRICE, '"\\u007fÿ"', "00047fff", "327.67"],
+  [fixed("F", 2, { ...MONEY, type: "fixed" }), "327.67", "7fff", "327.67"],
   [logical("long", "time-micros"), "-1", "01", "-1"],
 ])("%j takes the invalid %s only as a raw value, and shows it with a warning", (schema, json, hex, shown) => {
   const [codec, warnings] = [codecOf(schema), new Array<string>()];
