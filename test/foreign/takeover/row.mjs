@@ -55,6 +55,8 @@ class Row {
     await this.#startKontiki();
     const last = await this.#goOn(expectedOnKontiki(before, row));
     await this.#ask("change");
+    await this.#onEachNode(0, ["finish", "--dry-run"]);
+    this.check("finish finds no loss after compaction and requested deletions");
     await site.stopNodes("SIGTERM");
     await this.#onEachNode(0, ["undo", "--yes"]);
     this.check(`after undo Kafka's ${files.size} files and folders are the same`, differences(files, this.#kafkaFiles())); // prettier-ignore
