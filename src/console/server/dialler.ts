@@ -18,7 +18,7 @@ export class Dialler {
   reach({ own, tls }: ClusterAccess, sasl: SaslLogin | null): Reach {
     const { clock, network, random } = this.world;
     if (tls !== undefined && tls.authorities !== this.#material.authorities)
-      this.#material = { own: null, authorities: tls.authorities };
+      this.#material = { own: null, authorities: tls.authorities, allowsPartialChains: tls.allowsPartialChains };
     return {
       clock,
       random,

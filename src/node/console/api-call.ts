@@ -22,6 +22,7 @@ export interface ClusterAccess {
   readonly tls?: {
     /** PEM. Null: those of the system. */
     readonly authorities: string | null;
+    readonly allowsPartialChains?: true | undefined;
     readonly versions: readonly TlsVersion[];
     readonly ciphers: string | null;
     readonly checksNames: boolean;

@@ -75,6 +75,7 @@ function accessOf({ listener }: ConsoleConfig, { access }: BrokerConfig): (broke
       ...(tls !== null && {
         tls: {
           authorities: tls.current().authorities,
+          allowsPartialChains: tls.current().allowsPartialChains,
           versions: tls.versions,
           ciphers: tls.ciphers,
           checksNames: tls.checksNames,

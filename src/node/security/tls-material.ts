@@ -5,6 +5,7 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { decodeText } from "../../platform/base/text-file.js";
 import { readStoreFile } from "../../platform/host/disk/input-file.js";
+import { subjectOf } from "../../platform/host/tls/subject.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
@@ -17,10 +18,17 @@ export type SettingText = (name: string) => string | null;
 const KEY_FILES: readonly string[] = ["tls.key", "tls.crt"];
 const AUTHORITY_FILES: readonly string[] = ["ca.crt"];
 
+/**
+ * This is off by default because PEM and PKCS#12 files often include the issuers of the node's own certificate, which
+ * may be public CAs. A JKS file distinguishes those from its trusted entries, and needs no setting.
+ */
+export const PARTIAL_CHAINS = "kontiki.ssl.partial.chains";
+
 /** The content of files and settings, which is compared to detect changes. */
 export interface TlsSource {
   readonly own: Source | null;
   readonly trusted: Source | null;
+  readonly allowsPartialChains?: boolean;
 }
 
 interface Source {
@@ -49,6 +57,7 @@ export function readTlsSource(value: SettingText): TlsSource {
       authorities === null
         ? readLocation(value, "ssl.truststore", AUTHORITY_FILES)
         : { at: "ssl.truststore.certificates", bytes: Buffer.from(authorities), password: null },
+    allowsPartialChains: given(value, PARTIAL_CHAINS)?.toLowerCase() === "true",
   };
 }
 
@@ -59,12 +68,24 @@ export function sameSource(a: TlsSource, b: TlsSource): boolean {
 }
 
 /** @throws SettingsError */
-export function materialOf({ own, trusted }: TlsSource, nowMs: number): TlsMaterial {
+export function materialOf({ own, trusted, allowsPartialChains = false }: TlsSource, nowMs: number): TlsMaterial {
   return {
     own: own === null ? null : readOwn(own, nowMs),
     authorities: trusted === null ? null : readAuthorities(trusted),
+    ...(trusted !== null && (allowsPartialChains || magicOf(trusted) === JKS_MAGIC) && { allowsPartialChains: true }),
   };
 }
+
+/** The subjects of trusted certificates that have no effect, because their issuer is not in the trust store. */
+export function withoutIssuer({ authorities, allowsPartialChains }: TlsMaterial): readonly string[] {
+  if (authorities === null || allowsPartialChains === true) return [];
+  const all = certificatesIn(pemBlocks(authorities), "the trust store");
+  const subjects = new Set(all.map(({ subject }) => subject));
+  return all.filter(({ issuer }) => !subjects.has(issuer)).map(subjectOf);
+}
+
+const JKS_MAGIC = "feedfeed";
+const magicOf = ({ bytes }: Source) => Buffer.from(bytes.subarray(0, 4)).toString("hex");
 
 function given(value: SettingText, name: string): string | null {
   const text = value(name)?.trim() ?? "";
@@ -95,8 +116,8 @@ function readLocation(
  */
 function blocksIn(source: Source, use: StoreUse): readonly PemBlock[] {
   const { at, bytes, password } = source;
-  const magic = Buffer.from(bytes.subarray(0, 4)).toString("hex");
-  if (magic === "feedfeed") return jksBlocks(source, use);
+  const magic = magicOf(source);
+  if (magic === JKS_MAGIC) return jksBlocks(source, use);
   if (magic === "cececece")
     throw new SettingsError(
       `${at} is a JCEKS key store, which is not supported. Convert it: keytool -importkeystore -srcstoretype JCEKS -srckeystore OLD.jceks -destkeystore NEW.p12 -deststoretype PKCS12`,

@@ -6,6 +6,8 @@ export interface TlsMaterial {
   readonly own: { readonly key: string; readonly chain: string } | null;
   /** Null: the authorities that the system trusts. */
   readonly authorities: string | null;
+  /** Each of the authorities is a trust anchor, as in Java. Otherwise only the self-signed ones are. */
+  readonly allowsPartialChains?: true | undefined;
 }
 
 export interface TlsIdentity {

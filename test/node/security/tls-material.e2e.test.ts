@@ -167,6 +167,11 @@ describe("JKS stores made by keytool", () => {
     expect([trusted(store("trust.jks")), trusted(store("rsa.jks"), "store-secret")]).toEqual([["CN=ca"], ["CN=rsa"]]);
   });
 
+  test("only this format has trust anchors other than roots by default", () => {
+    const allows = (location: string) => read({ "ssl.truststore.location": location }).allowsPartialChains;
+    expect([allows(store("rsa.jks")), allows(file(root.certificate))]).toEqual([true, undefined]);
+  });
+
   test("errors name the password or key that is missing", () => {
     expect(() => keys(store("rsa.jks"))).toThrow("set ssl.key.password");
     expect(() => keys(store("rsa.jks"), { "ssl.keystore.password": "" })).toThrow("set ssl.keystore.password");

@@ -431,6 +431,7 @@ sasl.mechanism.controller.protocol=PLAIN\nlistener.security.protocol.map=PLAINTE
 describe("the checks of a dry run", () => {
   const authority = Authority.create();
   const intermediate = authority.below("Intermediate");
+  const PARTIAL = "kontiki.ssl.partial.chains";
   const inline = (pem: string) => pem.replaceAll("\n", " ");
   const withTls = ({ key, chain }: Identity, more: string) =>
     prepare(
@@ -446,8 +447,14 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
     [
       "trusted by its intermediate",
       intermediate.issue(),
-      `ssl.truststore.certificates=${inline(intermediate.certificate)}`,
+      `ssl.truststore.certificates=${inline(intermediate.certificate)}\n${PARTIAL}=true`,
       /^$/,
+    ],
+    [
+      "from an intermediate without its root",
+      intermediate.issue(),
+      `ssl.truststore.certificates=${inline(intermediate.certificate)}`,
+      /untrusted/,
     ],
     [
       "from the root of a trusted intermediate",
@@ -465,6 +472,18 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
     const check = (hasPeers: boolean) => checkCertificates(config, { hasPeers, checksNames: true, nowMs: Date.now() });
     expect(errorsOf(await check(true))).toMatch(errors);
     expect(await check(false)).toEqual({ refusals: [], notes: [expect.stringContaining("expires at")] });
+  });
+
+  test("a trusted CA without its root needs a decision if clients have certificates", async () => {
+    const errors = async (trusted: string, more = "") => {
+      const settings = `listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL\nssl.client.auth=required
+ssl.truststore.certificates=${inline(trusted)}\n${more}`;
+      const { config } = await withTls(authority.issue(), settings);
+      return errorsOf(await checkCertificates(config, { hasPeers: false, checksNames: true, nowMs: 0 }));
+    };
+    expect(await errors(intermediate.certificate)).toMatch(/CN=Intermediate.*partial\.chains=true/);
+    expect(await errors(intermediate.certificate + authority.certificate)).toBe("");
+    for (const choice of [true, false]) expect(await errors(intermediate.certificate, `${PARTIAL}=${choice}`)).toBe("");
   });
 
   test("a key that fits no cipher suite is rejected on a single node too", async () => {

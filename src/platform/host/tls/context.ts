@@ -23,11 +23,13 @@ export function contextOf(identity: TlsIdentity): tls.SecureContext {
   return context;
 }
 
-function makeContext({ own, authorities }: TlsMaterial, { versions, ciphers }: TlsIdentity): tls.SecureContext {
+function makeContext(
+  { own, authorities, allowsPartialChains }: TlsMaterial,
+  { versions, ciphers }: TlsIdentity,
+): tls.SecureContext {
   return tls.createSecureContext({
     ...(own === null ? {} : { key: own.key, cert: own.chain }),
-    // As in Java, each certificate of a trust store is a trust anchor, even if it is not a root (from Node 20.18).
-    ...(authorities === null ? {} : { ca: authorities, allowPartialTrustChain: true }),
+    ...(authorities === null ? {} : { ca: authorities, allowPartialTrustChain: allowsPartialChains === true }),
     ...(ciphers === null ? {} : { ciphers }),
     minVersion: versions.includes("TLSv1.2") ? "TLSv1.2" : "TLSv1.3",
     maxVersion: versions.includes("TLSv1.3") ? "TLSv1.3" : "TLSv1.2",

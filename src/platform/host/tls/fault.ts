@@ -23,6 +23,10 @@ const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
   [/^INVALID_PURPOSE$/, "its certificate is not for this purpose: check its extended key usage"],
   [/^(UNSPECIFIED|UNABLE_TO_GET_CERT)$/, "it presented no certificate"],
   [
+    /^UNABLE_TO_GET_ISSUER_CERT$/,
+    "its certificate is from an untrusted authority: the trust store has an intermediate CA without its root",
+  ],
+  [
     /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_\w+|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE)$/,
     "its certificate is from an untrusted authority: add that authority to ssl.truststore",
   ],

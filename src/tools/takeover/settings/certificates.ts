@@ -1,5 +1,6 @@
 /** Finds certificates that Kafka could use and a node cannot, before Kafka is stopped. */
 import type { NodeConfig } from "../../../node/config.js";
+import { PARTIAL_CHAINS, withoutIssuer } from "../../../node/security/tls-material.js";
 import { testIdentity } from "../../../platform/host/tls/self-test.js";
 import type { ListenerTls } from "../../../protocol/security/listener-security.js";
 import { FindingsBuilder } from "../plan/findings.js";
@@ -42,6 +43,17 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
     else if (check.hasPeers && isClient && result.asClient !== null)
       refuse(
         `other nodes would reject this one, because ${result.asClient}. Nodes also present their certificates as clients: set ${store} to a trusted one with extendedKeyUsage=serverAuth,clientAuth`,
+      );
+    const isForClients = config.listeners.some((listener) => listener.name === name);
+    const checksPeers = (check.hasPeers && (isServer || isClient)) || (isForClients && tls.clients !== "none");
+    for (const subject of checksPeers && !config.settings.of(name).has(PARTIAL_CHAINS)
+      ? withoutIssuer(tls.current())
+      : [])
+      findings.refuseFor(
+        `"${subject}"`,
+        "certificate",
+        (names) =>
+          `the trust store has ${names} without the root CA, which a node requires and Kafka does not. Set ${PARTIAL_CHAINS}=true to trust every certificate in the store, or false if no client or node depends on these`,
       );
     const { untilMs } = tls.state();
     if (untilMs !== null && untilMs - check.nowMs < EXPIRES_SOON_MS)
