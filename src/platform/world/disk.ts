@@ -51,6 +51,8 @@ export interface Disk {
   link?(from: string, to: string): Promise<boolean>;
   /** False if `link` is known to fail from this file into that existing directory. Writes nothing. */
   mayLink?(from: string, directory: string): Promise<boolean>;
+  /** Identifies the file system that has this path. */
+  deviceOf?(path: string): Promise<string>;
   /** Sets a file's `modifiedMs`. */
   setModified?(path: string, modifiedMs: number): Promise<void>;
   /** A missing file is no error. */

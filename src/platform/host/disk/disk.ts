@@ -146,6 +146,10 @@ export class HostDisk implements Disk {
     return this.#run(from, (full) => mayLink(full, this.#at(directory)));
   }
 
+  deviceOf(name: string): Promise<string> {
+    return this.#run(name, async (full) => String((await fs.promises.stat(full, { bigint: true })).dev));
+  }
+
   setModified(name: string, modifiedMs: number): Promise<void> {
     const seconds = (modifiedMs + 0.5) / 1000; // the middle of the millisecond, since the fraction is rounded
     return this.#run(name, (full) => fs.promises.utimes(full, seconds, seconds));

@@ -19,7 +19,7 @@ import type { CoordinatorRecords } from "./coordinator-records.js";
 import { EpochRuns } from "./epoch-runs.js";
 import { IndexAudit } from "./index-audit.js";
 import type { ProducerReplay } from "./producer-replay.js";
-import { markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
+import { isCorruptAt, markerOf, readBatches, type BatchesEnd, type Reading } from "./read-batches.js";
 import { damagedLog, oddBatch, oldFormat, wrongIndex } from "./refusals.js";
 import type { SegmentFile } from "./segment-files.js";
 import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
@@ -129,7 +129,7 @@ export class LogWalk {
       if (reason === "old-format") {
         this.refusal = oldFormat(topic);
         this.problems.push(`${file.path} has messages in format 0 or 1 after offset ${this.end - 1}`);
-      } else if (!mayBeTorn)
+      } else if (!mayBeTorn || (isRunning && (await isCorruptAt(this.walking, file, position))))
         this.refusal = this.#corrupt(`${file.path} is damaged at byte ${position}, behind offset ${this.end - 1}`);
       else if (!isRunning) {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);

@@ -73,6 +73,26 @@ export async function readBatches(
   }
 }
 
+/** Whether the batch at `position` is bad although the next is intact, so that it cannot be a write in progress. */
+export async function isCorruptAt(
+  { disk }: Reading,
+  segment: { readonly path: string; readonly bytes: number },
+  position: number,
+): Promise<boolean> {
+  const file = disk.open(segment.path, { readOnly: true });
+  try {
+    const window = () => new Window(file, segment.bytes, Buffer.alloc(HEADER_BYTES));
+    const isIntactAt = async (at: number) =>
+      (await visitAll(window(), { checksums: true, visit: () => false }, at)).reason === "stopped";
+    const header = window();
+    if (!(await header.load(position, HEADER_BYTES))) return false;
+    const bytes = sizeAt(header.bytes);
+    return bytes >= HEADER_BYTES && (await isIntactAt(position + bytes)) && !(await isIntactAt(position));
+  } finally {
+    file.close();
+  }
+}
+
 async function visitAll(window: Window, visitor: BatchVisitor, sparseFrom?: number): Promise<BatchesEnd> {
   if (sparseFrom !== undefined) window.aheadBytes = 0;
   for (let position = sparseFrom ?? 0; ;) {

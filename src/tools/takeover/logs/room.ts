@@ -77,11 +77,35 @@ export function expectedNeeds(disk: Disk, found: SurveyedFolder, into: string): 
 }
 
 export async function lackOfRoom(disk: Disk, into: string, needs: DiskNeeds): Promise<readonly Refusal[]> {
-  return (await spaceFindings(disk, into, needs)).refusals;
+  return (await spaceFindings(disk, [{ into, needs }])).refusals;
 }
 
-export async function spaceFindings(disk: Disk, into: string, needs: DiskNeeds): Promise<Findings> {
-  return checkSpace(into, needs, await spaceOf(disk, await nearestExisting(disk, into)));
+/** Adds up the needs of log directories that share a file system. */
+export async function spaceFindings(
+  disk: Disk,
+  directories: readonly { readonly into: string; readonly needs: DiskNeeds }[],
+): Promise<Findings> {
+  const devices = new Map<string, { paths: readonly string[]; needs: DiskNeeds; space: DiskSpace }>();
+  for (const { into, needs } of directories) {
+    const existing = await nearestExisting(disk, into);
+    const device = (await disk.deviceOf?.(existing)) ?? into;
+    const others = devices.get(device);
+    devices.set(device, {
+      paths: [...(others?.paths ?? []), into],
+      needs: others === undefined ? needs : sumOf(others.needs, needs),
+      space: await spaceOf(disk, existing),
+    });
+  }
+  const all = [...devices.values()].map(({ paths, needs, space }) =>
+    checkSpace(`${paths.length > 1 ? "the file system of " : ""}${paths.join(", ")}`, needs, space),
+  );
+  return { refusals: all.flatMap(({ refusals }) => refusals), notes: all.flatMap(({ notes }) => notes) };
+}
+
+function sumOf(a: DiskNeeds, b: DiskNeeds): DiskNeeds {
+  const sum = { ...a };
+  for (const key of Object.keys(sum) as (keyof DiskNeeds)[]) sum[key] += b[key];
+  return sum;
 }
 
 export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Findings {

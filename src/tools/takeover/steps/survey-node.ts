@@ -26,6 +26,7 @@ import {
 } from "../types.js";
 import { kontikiFolderRefusals } from "../zookeeper/kontiki-folder.js";
 import { readZooKeeper } from "../zookeeper/read-zookeeper.js";
+import { withoutChangedTopics } from "./changed-topics.js";
 import { pack } from "./line.js";
 import type { TakeoverOptions } from "./options.js";
 
@@ -125,7 +126,9 @@ export async function surveyNode(
     refusals,
     notes: [...running.notes, ...disks.notes],
   };
-  return { survey, stamp, digest: digestOf(setup, survey, stamp), folders };
+  const later =
+    how.isRunning === true && cluster !== null ? await attempt(() => readCluster(world, setup, options)) : null;
+  return { survey: withoutChangedTopics(survey, later), stamp, digest: digestOf(setup, survey, stamp), folders };
 }
 
 const SILENT_MS = 3_000;
@@ -172,19 +175,18 @@ async function folderFindings(
   folders: readonly SurveyedInto[],
   { depth, isRunning = false }: SurveyOptions,
 ): Promise<Findings> {
-  const notes: string[] = [];
-  const allNeeds = [];
+  const directories = [];
   const refusals = [...refusalsAcross(folders.map(({ found }) => found))];
   // What an earlier run has built takes room, and is removed before the build looks for itself.
   const isBegun = (await readRecord(world.disk, setup)) !== null;
   for (const { found, into } of folders) {
-    const needs = await expectedNeeds(world.disk, found, into);
-    const space = await spaceFindings(world.disk, into, needs);
-    allNeeds.push(needs);
-    notes.push(...space.notes);
-    if (!isBegun) refusals.push(...space.refusals);
+    directories.push({ into, needs: await expectedNeeds(world.disk, found, into) });
     if (setup.origin === "kontiki-zookeeper") refusals.push(...(await kontikiFolderRefusals(world, found.survey.path)));
   }
+  const space = await spaceFindings(world.disk, directories);
+  if (!isBegun) refusals.push(...space.refusals);
+  const notes = [...space.notes];
+  const allNeeds = directories.map(({ needs }) => needs);
   const logs = folders.flatMap(({ found }) => found.logs);
   if (depth === "full" && folders.length > 0) notes.push(downtimeNote(logs, allNeeds, isRunning));
   return { refusals, notes };

@@ -173,6 +173,19 @@ test("a segment that Kafka compacts after it was listed is not called corrupt", 
   expect(survey).toMatchObject({ refusals: [], logs: [{ end: 6, bytes: batches(2, 4).length }] });
 });
 
+test.each([
+  ["a batch that is being written", batches(2).subarray(0, -5), []],
+  ["such a batch in a preallocated file", Buffer.concat([batches(2).subarray(0, -5), Buffer.alloc(500)]), []],
+  ["a corrupt batch before an intact one", flipped(batches(2, 4), 80), ["damaged-log"]],
+])("the active segment of a running Kafka has %s", async (_, rest, codes) => {
+  const stage = new Stage({ [logName(0)]: Buffer.concat([batches(0), rest]) });
+  const { survey, logs } = await stage.run(() =>
+    surveyFolder(stage.world, KAFKA, undefined, { depth: "full", isRunning: true }),
+  );
+  expect([survey.refusals.map(({ code }) => code), survey.notes]).toEqual([codes, []]);
+  expect(logs[0]?.segments[0]?.file.bytes).toBe(batches(0).length); // it will be linked, not copied
+});
+
 test("a recreated topic keeps its earlier records, at the leader epoch to which Kafka fell back", async () => {
   const at = (...epochs: number[]) => Buffer.concat(epochs.map((leaderEpoch, i) => batchAt(2 * i, { leaderEpoch })));
   const stage = new Stage({ ...stoppedAt(8), [logName(0)]: at(0, 5, 1, 2), [EPOCHS]: "0\n3\n0 0\n1 4\n2 6\n" });
