@@ -262,6 +262,14 @@ test("a registration keeps the message indexes of its text, and a lookup finds e
 
   const descriptor = protobuf(PROTOBUF.print(PROTOBUF.parse({ ...folded, imports: [] }, "strict"), "serialized"));
   expect([await registry.register("r", declared), await registry.register("r", descriptor)]).toEqual([2, 2]);
+
+  // A producer of an older version is not rejected, and does not make its schema the latest.
+  for (const [subject, added] of Object.entries({ field: "bool more = 2;", message: "message More {}" })) {
+    await registry.register(subject, folded);
+    await registry.register(subject, event(`map<bool, bool> t = 1; ${added}`));
+    expect(await registry.register(subject, declared)).toBe(1);
+    expect(await registry.versions(subject)).toEqual([1, 2]);
+  }
 });
 
 test("a schema that was stored with a list of messages in an option keeps its id", async () => {

@@ -72,14 +72,17 @@ export const lacksText = (body: JsonObject): boolean => (body["schema"] ?? "") =
 export const isDescriptor = ({ content }: Posted): boolean =>
   content.type === "PROTOBUF" && /^[\w+/=]+$/.test(content.text);
 
-/** By default an Avro schema may keep the flaws of the latest version, which a less strict registry accepted. */
+/** By default a schema may keep the latest version's Avro flaws and its references to other types. */
 export async function checkValid(request: ApiRequest, posted: Posted): Promise<void> {
   const { state, parser } = request;
   const { type } = posted.content;
   const { flaw } = await posted.print();
   const { validateNewSchemas } = configInForce(state, posted.subject);
   if (posted.inheritsText || validateNewSchemas === false) return;
-  const foreign = posted.imports.find(({ version }) => version.content.type !== type);
+  const latest = validateNewSchemas === true ? undefined : state.latest(posted.subject)?.content;
+  const isKept = ({ subject }: Version) =>
+    latest?.type === type && importsOf(state, latest.references).some(({ version }) => version.subject === subject);
+  const foreign = posted.imports.find(({ version }) => version.content.type !== type && !isKept(version));
   if (foreign !== undefined)
     refuse(
       "invalidSchema",
@@ -87,7 +90,6 @@ export async function checkValid(request: ApiRequest, posted: Posted): Promise<v
     );
   if (flaw === null) return;
   if (type !== "AVRO") refuse("invalidSchema", `Invalid schema: ${flaw}`);
-  const latest = validateNewSchemas === true ? undefined : state.latest(posted.subject)?.content;
   const added = latest?.type === type ? await parser.newFlaw(request, posted, latest) : flaw;
   if (added === null) return;
   const advice = `To accept it, send {"validateNewSchemas":false} to PUT /config/${encodeURIComponent(posted.subject)}`;

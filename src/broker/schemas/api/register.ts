@@ -85,7 +85,8 @@ async function findKnown(request: ApiRequest, posted: Posted): Promise<Version |
     .filter(({ id, version }) => id === (posted.id ?? id) && version === (posted.version ?? version));
   const found = await findPosted(request, posted, versions);
   if (found === undefined || posted.id !== null || posted.version !== null) return found;
-  const mayAdd = modeInForce(request.state, posted.subject) === "READWRITE";
+  // Adding another form of an older version would fail the compatibility check, or make an old schema the latest.
+  const mayAdd = found === versions.at(-1) && modeInForce(request.state, posted.subject) === "READWRITE";
   return mayAdd && (await movesMessageIndexes(request, posted, found)) ? undefined : found;
 }
 

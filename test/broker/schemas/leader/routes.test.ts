@@ -716,3 +716,15 @@ describe("rights", () => {
     await play([["PUT /config/s", { compatibility: "BACKWARD" }, 40301]], stage, (action) => action === "read");
   });
 });
+
+test("a new version may keep a reference to another type that the latest version has", async () => {
+  const json = (schema: string) => ({ ...refer(schema, "s"), schemaType: "JSON" });
+  await play([
+    ["POST /subjects/s/versions", "a", { id: 1 }],
+    ["POST /subjects/j/versions", json("b"), 42201],
+    ["PUT /config", { validateNewSchemas: false }, {}],
+    ["POST /subjects/j/versions", json("b"), { id: 2 }],
+    ["DELETE /config", {}],
+    ["POST /subjects/j/versions", json("b c?"), { id: 3 }],
+  ]);
+});
