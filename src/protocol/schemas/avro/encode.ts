@@ -26,6 +26,8 @@ import { atPath, valueError, type ValuePath } from "./value-path.js";
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;
 const NOT_FINITE: readonly Json[] = ["NaN", "Infinity", "-Infinity"];
 const BYTES_ADVICE = "for input in Avro's JSON encoding, where all such strings are bytes, use --raw-values";
+/** People write amounts like this. Fewer than 1 in 100,000 byte strings have the form by chance. */
+const AMOUNT = /^-?\d+\.\d+$/;
 
 /** What the records of one input have shown so far. */
 interface Input {
@@ -61,7 +63,8 @@ class Encoder {
     return concatBytes(this.#writer.finish().parts);
   }
 
-  #value(type: AvroType, json: Json): void {
+  /** @param isWrapped whether the value names its union branch, as in Avro's JSON encoding */
+  #value(type: AvroType, json: Json, isWrapped = false): void {
     const writer = this.#writer;
     if (this.#inDefault) this.#countDefault(json);
     switch (type.kind) {
@@ -76,9 +79,9 @@ class Encoder {
       case "double":
         return writer.raw(this.#float(type, json));
       case "fixed":
-        return writer.raw(this.#bytes(type, json));
+        return writer.raw(this.#bytes(type, json, isWrapped));
       case "bytes":
-        return this.#withLength(this.#bytes(type, json));
+        return this.#withLength(this.#bytes(type, json, isWrapped));
       case "string":
         if (typeof json !== "string") return this.#refuse(type, json);
         if (logicalTypeOf(type)?.name === "uuid" && parseUuid(json) === undefined)
@@ -114,9 +117,12 @@ class Encoder {
   }
 
   /** In Avro's JSON encoding "9.99" is four bytes, which as a decimal are 9593306.17. People mean the number. */
-  #bytes(type: AvroType, json: Json): Uint8Array {
+  #bytes(type: AvroType, json: Json, isWrapped = false): Uint8Array {
     const [raw, logical] = [rawBytesOf(type, json), logicalTypeOf(type)];
-    if (raw !== undefined && this.options.rawValues) return raw;
+    if (raw !== undefined && this.options.rawValues) {
+      if (logical !== undefined && !this.#inDefault) this.#checkRaw(json, raw, logical);
+      return raw;
+    }
     if (logical === undefined) {
       if (type.kind !== "union" && type.properties.get("logicalType") === "decimal" && isNumberAsBytes(type, json))
         this.#rejectFlaw("the type holds plain bytes, because its decimal has no valid precision and scale");
@@ -132,11 +138,18 @@ class Encoder {
         `the default ${describeJson(json)} is a byte string that means ${meaning}: give the field a value`,
       );
     }
-    if (parsed !== undefined) {
-      if (!this.input.hasByteStrings) return parsed;
-      throw rejection(`${describeJson(json)} is ambiguous, because the input has byte strings too`);
-    }
     const { json: meaning, flaw } = printLogicalBytes(raw, logical);
+    if (parsed !== undefined) {
+      if (this.input.hasByteStrings)
+        throw rejection(`${describeJson(json)} is ambiguous, because the input has byte strings too`);
+      if (logical.name !== "decimal" || flaw !== undefined || matches(json, AMOUNT)) return parsed;
+      const doubt = `as a byte string it means ${meaning}: write numbers without quotes`;
+      if (isWrapped || matches(json, /^0\d/)) throw rejection(`${describeJson(json)} is ambiguous, because ${doubt}`);
+      this.options.warn?.(
+        atPath(this.#path, `${describeJson(json)} was read as a number, but ${doubt}; ${BYTES_ADVICE}`),
+      );
+      return parsed;
+    }
     if (!isBinary(json) || flaw !== undefined)
       throw rejection(`expected ${expectation(type)}, found ${describeJson(json)}`);
     this.input.hasByteStrings = true;
@@ -154,6 +167,19 @@ class Encoder {
     if (bytes === undefined || bytes.length > (size ?? Infinity)) return this.#refuse(type, json);
     this.#rejectFlaw(`expected ${expectation(type)}, found ${describeJson(json)}`);
     return bytes;
+  }
+
+  /** Errors in other fields advise --raw-values too, so the option alone does not prove that "9.99" is bytes. */
+  #checkRaw(json: Json, raw: Uint8Array, logical: LogicalType): void {
+    if (logical.name !== "decimal" && logical.name !== "big-decimal") return;
+    if (bigDecimalOf(json) === undefined) {
+      this.input.hasByteStrings = true;
+      return;
+    }
+    const meaning = printLogicalBytes(raw, logical).json ?? "no decimal";
+    const reason = `with --raw-values ${describeJson(json)} is a byte string that means ${meaning}: write numbers without quotes`;
+    if (matches(json, AMOUNT) && !this.input.hasByteStrings) throw valueError(this.#path, reason);
+    this.options.warn?.(atPath(this.#path, reason));
   }
 
   #string(text: string): void {
@@ -188,7 +214,7 @@ class Encoder {
     const { index, value } = named ?? { index: this.#branch(union, json), value: json };
     const branch = union.branches[index] ?? this.#refuse(union, json);
     this.#writer.varint(index);
-    this.#value(branch, value);
+    this.#value(branch, value, named !== undefined);
   }
 
   #record(record: RecordType, json: Json): void {
@@ -338,6 +364,8 @@ function rawBytesOf(type: AvroType, json: Json): Uint8Array | undefined {
   if (typeof json !== "string" || (type.kind === "fixed" && json.length !== type.size)) return undefined;
   return /[\u0100-\uffff]/.test(json) ? undefined : Buffer.from(json, "latin1");
 }
+
+const matches = (json: Json, form: RegExp): boolean => typeof json === "string" && form.test(json);
 
 /** People type no control characters other than white space. 0x80 is the euro sign of Windows-1252. */
 function isBinary(json: Json): boolean {

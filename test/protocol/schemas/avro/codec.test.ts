@@ -91,6 +91,25 @@ test("a quoted number is ambiguous once the input has had a byte string", () => 
   expect(codec.decode(codec.encode('"5"', { rawValues: true }))).toBe("0.53");
 });
 
+test("bytes of Avro's JSON encoding that look like a number are not read as that number silently", () => {
+  expect(() => encode(PRICE, '{"bytes":"2"}')).toThrow("as a byte string it means 0.50");
+  expect(() => encode({ ...MONEY, precision: 9 }, '"09"')).toThrow("as a byte string it means 123.45");
+  const [codec, warnings] = [codecOf(PRICE), new Array<string>()];
+  for (const json of ['"2"', '"2.00"', "2"])
+    expect(codec.decode(codec.encode(json, { warn: (text) => warnings.push(text) }))).toBe("2.00");
+  expect(warnings).toEqual([expect.stringContaining("as a byte string it means 0.50")]);
+});
+
+test("raw values that were allowed for another field do not turn a quoted price into bytes", () => {
+  const [codec, warnings] = [codecOf({ ...MONEY, precision: 12 }), new Array<string>()];
+  const raw = (json: string) => codec.encode(json, { rawValues: true, warn: (text) => warnings.push(text) });
+  expect(() => raw('"9.99"')).toThrow("means 9593306.17");
+  raw('"5"');
+  raw('"d"');
+  expect(codec.decode(raw('"9.99"'))).toBe("9593306.17");
+  expect(warnings).toEqual([expect.stringContaining("0.53"), expect.stringContaining("9593306.17")]);
+});
+
 test("blocks may come with their size", () => expect(decode(array("int"), "03040204020600")).toBe("[1,2,3]"));
 
 test.each([
