@@ -8,7 +8,7 @@
 import type { MetadataImage } from "./image.js";
 import type { MetadataRecord } from "./records.js";
 
-const ENTRY = "schema-registry";
+export const SCHEMA_IDS_ENTRY = "schema-registry";
 const DELETIONS = "kontiki.topic.deletions";
 const BLOCK_IDS = 1_000_000;
 /** An id is an int32. The blocks wrap around, so that a test cluster that is wiped often never runs out of ids. */
@@ -16,11 +16,11 @@ const BLOCKS = 2_000;
 
 type Image = Pick<MetadataImage, "config">;
 
-const deletionsIn = (image: Image): number => Number(image.config("broker", ENTRY).get(DELETIONS) ?? 0);
+const deletionsIn = (image: Image): number => Number(image.config("broker", SCHEMA_IDS_ENTRY).get(DELETIONS) ?? 0);
 
 export function schemasDeletedRecord(image: Image): MetadataRecord {
   const changes = [{ name: DELETIONS, value: String(deletionsIn(image) + 1) }];
-  return { kind: "config-changed", type: "broker", name: ENTRY, changes };
+  return { kind: "config-changed", type: "broker", name: SCHEMA_IDS_ENTRY, changes };
 }
 
 /**

@@ -3,8 +3,9 @@
  * into one; a larger topic is repaired by the next controller, should this one end in between (load.ts).
  */
 import type { ChangeLog } from "../../metadata/changes.js";
-import type { ClusterImage, TopicState } from "../../metadata/cluster-image.js";
+import { type ClusterImage, configKey, type TopicState } from "../../metadata/cluster-image.js";
 import type { KeptType, PartitionImage } from "../../metadata/image.js";
+import { SCHEMA_IDS_ENTRY } from "../../metadata/schema-ids.js";
 import type { Change } from "../wire/messages.js";
 import * as paths from "./paths.js";
 import { configNode, registrationNode, stateNode, toJson, topicNode } from "./znodes.js";
@@ -38,11 +39,14 @@ export function transactionsOf(
     groups.push({
       changes: [upsert(paths.OWN, toJson({ feature_level: after.featureLevel }), before.featureLevel > 0)],
     });
+  // The counter is written before `_schemas` is deleted, so that a crash in between skips ids instead of reusing them.
+  const counter = configKey("broker", SCHEMA_IDS_ENTRY);
+  if (changed.configs.has(counter)) groups.push({ changes: configChange(before, after, counter) });
   for (const [id, name] of changed.topicsDeleted) {
     const topic = before.topicById(id);
     if (topic !== null) groups.push({ changes: deletion(topic), marker: `${paths.DELETIONS}/${name}` });
   }
-  for (const key of changed.configs) groups.push({ changes: configChange(before, after, key) });
+  for (const key of changed.configs) if (key !== counter) groups.push({ changes: configChange(before, after, key) });
   for (const [id, indexes] of changed.partitions) {
     const topic = after.topicById(id);
     if (topic !== null)

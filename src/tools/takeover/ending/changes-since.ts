@@ -11,6 +11,7 @@ import type { ClusterImage } from "../../../controller/metadata/cluster-image.js
 import type { KeptType, MetadataImage } from "../../../controller/metadata/image.js";
 import { decodeBatch } from "../../../controller/metadata/records.js";
 import { replay } from "../../../controller/metadata/replay.js";
+import { SCHEMA_IDS_ENTRY } from "../../../controller/metadata/schema-ids.js";
 import { SnapshotLoader } from "../../../controller/metadata/snapshot.js";
 import { SnapshotFiles } from "../../../controller/raft/store/snapshot-files.js";
 import { decodeSegmentHead, recordsOf } from "../../../controller/raft/store/store-format.js";
@@ -127,6 +128,7 @@ export function differences(before: MetadataImage, after: MetadataImage): Omit<M
     const names = [...new Set([...before.configured(type), ...after.configured(type)])]
       .filter((name) => text(before, type, name) !== text(after, type, name))
       .filter((name) => type !== "topic" || ![...created, ...deleted].includes(name))
+      .filter((name) => type !== "broker" || name !== SCHEMA_IDS_ENTRY)
       .filter((name) => type !== "user" || name !== ""); // a node keeps secrets of its own there
     return [type, names] as const;
   });

@@ -9,6 +9,7 @@ import type { ClusterImage } from "../../../../src/controller/metadata/cluster-i
 import { replicationFactor } from "../../../../src/controller/metadata/image.js";
 import { decodeBatch, encodeBatch, type MetadataRecord } from "../../../../src/controller/metadata/records.js";
 import { replay } from "../../../../src/controller/metadata/replay.js";
+import { schemaIdFloor } from "../../../../src/controller/metadata/schema-ids.js";
 import { loadMetadata } from "../../../../src/controller/zookeeper/coordination/load.js";
 import {
   brokerPath,
@@ -165,6 +166,23 @@ describe("a controller that ended in the middle", () => {
     run.client = client;
     return run.load();
   }
+
+  test("of deleting _schemas never leaves its ids free to be assigned again", async () => {
+    const decide = await import("../../../../src/controller/coordination/decide/topics.js");
+    const topics = [{ name: "_schemas", id: null, partitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+    for (let written = 1, isCut = true; isCut; written++) {
+      const run = new Written();
+      run.batched = false;
+      run.prepare();
+      run.up(0);
+      const creation = { kind: "create-topics", topics, validateOnly: false } as const;
+      run.commit(decide.decideCreateTopics(run.image, creation, run.context).records);
+      run.left = written;
+      run.commit(decide.decideDeleteTopics(run.image, { kind: "delete-topics", topics }, run.context).records);
+      isCut = run.left < 0;
+      expect(schemaIdFloor(await run.load(), 0)).toBe(1_000_000);
+    }
+  });
 
   test("a broker is not registered anew before it has left the ISRs of what it lost", async () => {
     const { decideCreateTopics } = await import("../../../../src/controller/coordination/decide/topics.js");
