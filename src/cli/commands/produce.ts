@@ -77,6 +77,7 @@ export function produceCommand(program: Command): void {
     )
     .option("--skip-rule <name>", "Write without executing this rule of the schema; repeatable", repeatable)
     .option("--allow-incomplete", 'Encode "decoded" even if it lacks data of the saved record')
+    .option("--delete-schemas", "For the topic _schemas: accept that records can replace or delete schemas")
     .examples(
       "kontiki produce orders < orders.txt",
       "echo hello | kontiki produce greetings --create",

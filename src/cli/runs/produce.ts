@@ -5,6 +5,7 @@ import { hasRegistry } from "../../client/schemas/cluster-transport.js";
 import type { RegistryClient } from "../../client/schemas/registry-client.js";
 import { thousands } from "../../platform/base/counted.js";
 import type { Moment } from "../../platform/format/times.js";
+import { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -24,6 +25,7 @@ const FILE_MAX_BYTES = 256 * 1024 * 1024;
 
 export interface ProduceWords
   extends RegistryOptions, Pick<ProduceOptions, "uncommitted" | "onlyTopic" | "mergeTopics" | "requireKey"> {
+  readonly deleteSchemas?: boolean;
   readonly keepBytes?: boolean;
   readonly create?: boolean;
   readonly keySeparator?: string;
@@ -67,6 +69,10 @@ export async function produceFromInput(
     throw new UsageError(
       'bytes in --key and --header that are not UTF-8 would be stored as U+FFFD: --input-format json takes {"base64": "…"}',
     );
+  if (topic === SCHEMAS_TOPIC && words.deleteSchemas !== true) {
+    const { requireSchemaConsent, schemaLossByWriting } = await import("../../tools/common/schema-loss.js");
+    requireSchemaConsent(await schemaLossByWriting(client, topic), words);
+  }
   const encoder = await encoderOf(client, topic, words);
   const input = files === undefined ? openInput() : null;
   if (words.create === true) await createIfMissing(client, topic, words.inputFormat === "json");

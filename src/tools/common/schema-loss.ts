@@ -43,6 +43,10 @@ export async function schemaLoss(
   });
 }
 
+/** The topic is compacted, so any record can replace a version or a setting. */
+export const schemaLossByWriting = (client: KafkaClient, topic: string): Promise<string | null> =>
+  schemaLoss(client, topic, "a record with an existing key replaces or deletes one");
+
 export const withSchemaAdvice = (loss: string): string => `${loss}; --delete-schemas allows it`;
 
 /** A dry run continues without consent, and names the option. @returns the lines to show. @throws UserError */

@@ -1,6 +1,8 @@
 /** No command deletes the registry's topic without consent, and no client makes it assign an id twice. */
 import { expect, test } from "vitest";
 import { deleteTopics } from "../../../src/client/admin/topics.js";
+import { replay } from "../../../src/controller/metadata/replay.js";
+import { schemasDeletedRecord } from "../../../src/controller/metadata/schema-ids.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { applyFile, type ApplyOptions } from "../../../src/tools/apply/apply.js";
 import { alterAfterAsking, deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/one-topic.js";
@@ -11,8 +13,12 @@ import { alterTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { previewConfigure } from "../../../src/tools/overview/changes/alter-topic.js";
 import { applyDelete, previewDelete } from "../../../src/tools/overview/changes/delete-topic.js";
 import { previewEmpty } from "../../../src/tools/overview/changes/empty-topic.js";
+import { previewProduce } from "../../../src/tools/overview/changes/produce-record.js";
+import { differences } from "../../../src/tools/takeover/ending/changes-since.js";
 import { withClient } from "../../broker/server/client.js";
+import { RandomRun } from "../../controller/coordination/random-run.js";
 import { cluster } from "../../testing/kit/stage.js";
+import { typed } from "../backup/shell.js";
 import { backedUp, restored, stage } from "../backup/stage.js";
 
 const topic = "_schemas";
@@ -99,6 +105,23 @@ test("retention and emptying need consent, however young the schemas are, and fr
   await kafka.broker(1).kill();
   await kafka.broker(1).start();
   expect(await register(kafka, "people-value", "int")).toMatchObject({ id: 3 }); // two records were deleted
+});
+
+test("writing to the topic needs consent, because a record can delete or replace a schema", async () => {
+  const kafka = await withSales();
+  const key = JSON.stringify({ keytype: "SCHEMA", subject: "sales-value", version: 1, magic: 1 });
+  const command = `echo NULL | kontiki produce ${topic} --key '${key}' --null-marker NULL`;
+  expect(await typed(command, kafka)).toEqual({ code: 1, said: expect.stringMatching(LOSS) as string });
+  expect((await fetch(`${kafka.registry}/schemas/ids/1`)).status).toBe(200);
+  const parts = { key: { as: "text", text: key }, value: { as: "null", text: "" } } as const;
+  const form = { topic, partition: "", ...parts, headers: [], source: null };
+  expect(await withClient(kafka, (client) => previewProduce(client, form))).toMatchObject(ASKED);
+  expect(await typed(`${command} --delete-schemas`, kafka)).toMatchObject({ code: 0 });
+});
+
+test("undoing a takeover does not list the count of deletions as a broker's setting", () => {
+  const { image } = new RandomRun();
+  expect(differences(image, replay(image, [schemasDeletedRecord(image)], image.position + 1n)).kept).toEqual({});
 });
 
 test("a restore needs consent to replace schemas that are newer than its backup", async () => {

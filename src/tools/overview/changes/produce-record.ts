@@ -10,20 +10,22 @@ import { TopicLeaders } from "../../../client/cluster/topic-leaders.js";
 import { topicLimits, violationOf } from "../../../client/producer/limits.js";
 import { writeRecord } from "../../../client/producer/write-record.js";
 import { wholeNumber } from "../../common/input-values.js";
+import { schemaLossByWriting } from "../../common/schema-loss.js";
 import { textOrBase64 } from "../../records/consume.js";
 import { typed } from "../forms.js";
-import { checkPreviewed, commandText, digestOf, firstRows } from "./preview.js";
+import { checkPreviewed, commandText, digestOf, firstRows, SCHEMAS_CONSENT, sentence } from "./preview.js";
 import { permittedTopic } from "./topic-rights.js";
 import { encodedRecord, subjectWarnings } from "./record-schemas.js";
 import type { RecordParts } from "./typed-record.js";
 
 export async function previewProduce(client: KafkaClient, form: ProduceRecord): Promise<Preview> {
-  const { topic, record, partition, ofKey, isCompacted, encoded, plan } = await planOf(client, form);
+  const { topic, record, partition, ofKey, isCompacted, encoded, schemaLoss, plan } = await planOf(client, form);
   const { value, headers } = record;
   const isTombstone = isCompacted && value === null;
   const notes = [
     ...(await subjectWarnings(client, topic, record)),
     ...encoded.notes,
+    schemaLoss !== null && sentence(schemaLoss),
     isCompacted && `The topic is compacted: this ${isTombstone ? "deletes its key" : "replaces the value of its key"}.`,
     ofKey !== null &&
       partition !== ofKey &&
@@ -37,6 +39,7 @@ export async function previewProduce(client: KafkaClient, form: ProduceRecord): 
     ["--input-format", "json"],
     ["--partition", partition],
     ...encoded.options,
+    ["--delete-schemas", schemaLoss === null ? null : true],
   ]);
   return {
     summary: `One record is going to be written to ${partition === null ? "a partition" : `partition ${partition}`} of ${topic}. Its timestamp will be the current time.`,
@@ -46,6 +49,7 @@ export async function previewProduce(client: KafkaClient, form: ProduceRecord): 
     command: `printf '%s\\n' ${quoted(jsonOf(encoded.input))} | ${command}`,
     plan: digestOf(plan),
     ...((isTombstone || encoded.dropsData) && { confirm: topic }),
+    ...(schemaLoss !== null && { confirm: SCHEMAS_CONSENT }),
   };
 }
 
@@ -72,7 +76,9 @@ async function planOf(client: KafkaClient, form: ProduceRecord) {
   if (violation !== null) throw new UserError(`the record ${violation}`);
   const ofKey = record.key === null ? null : partitionOfKey(record.key, partitions.length);
   const [partition, line, isCompacted] = [chosen ?? ofKey, jsonOf(record), limits.needsKeys];
-  return { topic, record, partition, ofKey, isCompacted, encoded, plan: [id, partition, isCompacted, line] };
+  const schemaLoss = await schemaLossByWriting(client, topic);
+  const plan = [id, partition, isCompacted, line, ...(schemaLoss === null ? [] : [SCHEMAS_CONSENT])];
+  return { topic, record, partition, ofKey, isCompacted, encoded, schemaLoss, plan };
 }
 
 async function limitsOf(client: KafkaClient, topic: string) {
