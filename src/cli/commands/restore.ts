@@ -37,6 +37,7 @@ export function restoreCommand(program: Command): void {
     )
     .option("--replace", "Delete topics of the same name that have other records; asks first on a terminal")
     .option("--delete-schemas", "Allow --replace to delete schemas in the topic _schemas that the backup may not have")
+    .option("--accept-schema-conflicts", "Restore records even if their schema ids mean other schemas in this cluster")
     .option("--yes", "Do not ask before --replace deletes")
     .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
     .option("--same-retention", "Do not raise a retention that would delete restored records")

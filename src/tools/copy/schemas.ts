@@ -44,7 +44,7 @@ export async function checkSchemas(
 
 const hasSchemas = (side: ClusterClient): boolean => side.partitionCount(SCHEMAS_TOPIC) > 0;
 
-async function surveyOf(side: ClusterClient, warn: Sides["warn"]): Promise<SchemaSurvey> {
+export async function surveyOf(side: ClusterClient, warn: Sides["warn"]): Promise<SchemaSurvey> {
   const survey = new SchemaSurvey();
   try {
     if (hasSchemas(side)) await readSchemas(side, survey);

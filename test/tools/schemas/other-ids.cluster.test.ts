@@ -26,7 +26,10 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
   const otherIds = "may stand for another schema";
   await expect(copied({ source, target })).rejects.toThrow(/nothing was copied.* orders-value[^]*--exclude _schemas/);
   expect((await copied({ source, target }, { dryRun: true, exclude: ["_schemas"] })).warnings).toEqual([]);
-  const partly = await restored(target, store, { topics: ["orders"], dryRun: true });
+  await expect(restored(target, store, { topics: ["orders"], as: "old-orders" })).rejects.toThrow(
+    /nothing was restored.* orders-value[^]*--accept-schema-conflicts/,
+  );
+  const partly = await restored(target, store, { topics: ["orders"], dryRun: true, acceptSchemaConflicts: true });
   expect([partly.text, ...partly.warnings].join()).toContain(otherIds);
   const refusal = await messageOf(restored(target, store));
   for (const text of [refusal, await messageOf(copied({ source, target }, { topics: null }))]) {
@@ -69,4 +72,18 @@ test("a copy stops before a _schemas that the target's registry cannot serve, un
   expect((await copied(both)).warnings).toEqual([expect.stringContaining("may stand for another schema")]);
   const withoutRegistry = await copied({ source, target: await emptyCluster() }, { topics: null });
   expect(withoutRegistry.warnings.join()).toMatch(findings);
+});
+
+test("a restore lists the schemas that are not served, and takes one topic next to a restored registry", async () => {
+  const { source, store } = await stage({ schemas: true });
+  await register(source, "orders-value", '"string"');
+  const key = JSON.stringify({ keytype: "SCHEMA", subject: ":.eu:stock-value", version: 1 });
+  // A recent record of another writer would make the restored registry reject registrations for 10 s.
+  const messages = [{ key, timestamp: "1", value: JSON.stringify({ id: 1, schema: '"long"' }) }];
+  await (await producerOf(client(source))).producer.send({ topic: "_schemas", messages });
+  await backedUp(source, store);
+  const target = await emptyCluster({ schemas: true });
+  expect((await restored(target, store, { topics: ["_schemas"] })).text).toContain("1 subject in a context");
+  await register(target, "counts-value", '"int"');
+  expect((await restored(target, store, { topics: ["orders"] })).text).toContain("orders");
 });

@@ -35,6 +35,7 @@ export function restoreAgain(given: Placed, changes: Partial<RestoreOptions>): s
     ...(options.standby === true ? ["--standby"] : []),
     ...(options.replace === true ? ["--replace"] : []),
     ...(options.replace === true && options.deleteSchemas === true ? ["--delete-schemas"] : []),
+    ...(options.acceptSchemaConflicts === true ? ["--accept-schema-conflicts"] : []),
     ...(options.dryRun === true ? ["--dry-run"] : []),
     ...given.places.cluster,
   ];

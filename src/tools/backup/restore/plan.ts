@@ -28,6 +28,7 @@ import { requireSchemaConsent } from "../../common/schema-loss.js";
 import { refuseInTheWay, replacedSchemas } from "./in-the-way.js";
 import { type Continuation, Continuations } from "./continuation.js";
 import { markOfBackup } from "./marks.js";
+import { checkSchemas } from "./schema-check.js";
 import { schemaNotes } from "./schemas.js";
 import { planStandby } from "./standby.js";
 import { topUpNotes } from "./top-up-notes.js";
@@ -83,6 +84,7 @@ export async function planRestore(
   }
   await refuseInTheWay(side, store, topics, { ...context, header });
   notes.push(...requireSchemaConsent(await replacedSchemas(side, topics), options));
+  notes.push(...(await checkSchemas(side, store, topics, { ...context, manifest, warn })));
   notes.push(...topUpNotes(topics, context));
   notes.push(...schemaNotes(manifest, topics, names.has(SCHEMAS_TOPIC) ? side.topicId(SCHEMAS_TOPIC) : null));
 

@@ -21,6 +21,8 @@ export interface RestoreOptions extends WantedParts, SchemaConsent {
   readonly cluster?: string | undefined;
   readonly untilMs?: number | undefined;
   readonly replicas?: number | undefined;
+  /** Restores records even if their schema ids mean other schemas in this cluster. */
+  readonly acceptSchemaConflicts?: boolean | undefined;
   readonly sameRetention?: boolean | undefined;
   readonly throttle?: number | undefined;
   readonly dryRun?: boolean | undefined;

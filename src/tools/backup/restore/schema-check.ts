@@ -1,0 +1,67 @@
+/** Checks, before anything is written, that the cluster's registry would give the restored records their meaning. */
+import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
+import { UserError } from "../../../client/cluster/errors.js";
+import { counted } from "../../../platform/base/counted.js";
+import { someNames } from "../../../platform/format/lists.js";
+import { eachRecord } from "../../../protocol/records/record.js";
+import { SCHEMAS_TOPIC } from "../../../protocol/schemas/topic.js";
+import { SchemaSurvey } from "../../copy/schema-survey.js";
+import { surveyOf } from "../../copy/schemas.js";
+import { encodeAgain } from "../../schemas/other-ids.js";
+import { Damaged, type Manifest } from "../manifest.js";
+import type { Store } from "../store/store.js";
+import { restoreAgain } from "./advice.js";
+import { committedBatches, type Cut } from "./committed.js";
+import type { Placed, TopicPlan } from "./types.js";
+
+interface Context {
+  readonly manifest: Manifest;
+  readonly options: Placed;
+  readonly there: ReadonlySet<string | null>;
+  readonly warn: (text: string) => void;
+}
+
+/** @returns notes. @throws UserError if an id of a restored topic's subject means another schema in the cluster */
+export async function checkSchemas(
+  side: ClusterClient,
+  store: Store,
+  topics: readonly TopicPlan[],
+  { manifest, options, there, warn }: Context,
+): Promise<readonly string[]> {
+  const restored = topics.find(({ name }) => name === SCHEMAS_TOPIC);
+  if (restored !== undefined) {
+    // A standby resumes often, and reads only what is new.
+    const survey = await surveyOfBackup(store, restored.action === "resume" ? [] : restored.cuts, warn);
+    return survey.unserved().map((text) => `Kontiki's registry cannot serve all of ${SCHEMAS_TOPIC}: it has ${text}`);
+  }
+  const stored = manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
+  const isOther = stored !== undefined && there.has(SCHEMAS_TOPIC) && stored.id !== side.topicId(SCHEMAS_TOPIC);
+  if (!isOther || topics.length === 0 || options.acceptSchemaConflicts === true) return [];
+
+  const logs = manifest.logs.filter(({ topic }) => topic === SCHEMAS_TOPIC);
+  const cuts = logs.map((log) => ({ log, untilMs: Infinity, end: log.end }));
+  const [theirs, own] = [await surveyOfBackup(store, cuts, warn), await surveyOf(side, warn)];
+  const conflicts = theirs.conflicts(own, new Set(topics.map((topic) => topic.stored.name)));
+  if (conflicts.length === 0) return [];
+  const lines = [
+    `nothing was restored: this cluster has other schemas under the ids of ${counted(conflicts.length, "subject")}: ${someNames(conflicts)}`,
+    `consumers would fail or read wrong values: restore the topics with ${SCHEMAS_TOPIC} into a cluster that has no schemas`,
+    encodeAgain("that cluster"),
+    `${restoreAgain(options, { acceptSchemaConflicts: true })} restores the records with their ids anyway`,
+  ];
+  throw new UserError(lines.join("\n  "));
+}
+
+async function surveyOfBackup(store: Store, cuts: readonly Cut[], warn: Context["warn"]): Promise<SchemaSurvey> {
+  const survey = new SchemaSurvey();
+  try {
+    for (const cut of cuts)
+      for await (const { batches } of committedBatches(store, cut, cut.log.start))
+        for (const { bytes } of batches) for (const { key, value } of eachRecord(bytes)) survey.add(key, value);
+  } catch (error) {
+    // A corrupt file must not prevent the restore of other topics.
+    if (!(error instanceof Damaged)) throw error;
+    warn(`not all schemas of the backup are checked: ${error.message}`);
+  }
+  return survey;
+}
