@@ -79,6 +79,8 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
   const source = await lookAtSource(world.disk, setup);
   const record = await readRecord(world.disk, setup);
   if (record !== null && record.state !== "begun" && record.state !== "built") refuse("taken-over", TAKEN_OVER);
+  // Reading may take hours, during which Kafka deletes segments that the survey has already seen.
+  const nowMs = world.clock.wallMs();
   const { survey } = await surveyNode(world, setup, { ...options, source, isDryRun: true });
   const refusals = [
     ...(source.kind === "kafka" ? [] : [noData(setup)]),
@@ -86,8 +88,7 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
     ...(await occupiedFolders(world, setup, record)),
   ];
   const { without, acceptLoss } = options;
-  return decidePlan([{ ...survey, refusals }], { without, acceptLoss, nowMs: world.clock.wallMs(), isDryRun: true })
-    .report;
+  return decidePlan([{ ...survey, refusals }], { without, acceptLoss, nowMs, isDryRun: true }).report;
 }
 
 const TAKEN_OVER =
