@@ -56,8 +56,9 @@ const refusalLines = (refusals: readonly Refusal[]) => refusals.map(({ message }
 async function looked(from: From, options: HostOptions): Promise<CommandResult> {
   const report = await dryRunHere(from, options);
   const isRefused = report.refusals.length > 0;
+  const isReady = report.cluster !== null && report.refusals.every(({ code }) => code === "kafka-running");
   const last = isRefused
-    ? "nothing was changed"
+    ? `nothing was changed${isReady ? ". All other checks passed: this node is ready once the cluster has stopped" : ""}`
     : "nothing was changed. To take over, run the same command without --dry-run, on every node at the same time";
   const text = [...reportLines(report), ...refusalLines(report.refusals), last].join("\n");
   return { text, data: report, exitCode: isRefused ? 1 : 0 };

@@ -21,6 +21,11 @@ const WARNINGS: readonly string[] = [
   "cannot tell whether",
   "fewer replicas remain",
   "lack a segment",
+  "before the disk is full",
+  "the leader epoch falls",
+  "the node will not start",
+  "too old for Kafka 4",
+  "to keep Kafka's behaviour",
 ];
 
 /** Whether a line of the report says that something is dropped or at risk. */

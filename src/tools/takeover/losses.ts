@@ -12,7 +12,7 @@ const CAUSES = {
   retention: {
     kind: "retention",
     what: "retention deletes records that Kafka has kept, so Kafka probably ran with other settings",
-    fix: "Set the log.retention and log.cleanup.policy values that were in effect in Kafka, and remove variables that it ignored",
+    fix: "Set the log.retention and log.cleanup.policy values that were in effect in Kafka, and remove variables that it ignored. If they are right, or the topic has its own, Kafka may have run too briefly to check retention, and would delete these records too",
   },
   "retention-not-given": {
     kind: "retention",
@@ -67,7 +67,7 @@ const CAUSES = {
   "corrupt-log": {
     kind: "corrupt",
     what: "Kafka's logs have faults, so Kontiki may not serve them as Kafka did",
-    fix: 'To rebuild a wrong index, create an empty file "suspect" in that partition directory of the node, restart the node, and then accept. To return to Kafka, run "kontiki takeover undo" on all nodes, which discards later writes',
+    fix: 'To rebuild a wrong index, create an empty file "suspect" in that partition directory of the node, restart the node, and then accept. That does not restore values that compaction has removed because of a wrong transaction index: move that directory of Kafka out of log.dirs to keep them. To return to Kafka, run "kontiki takeover undo" on all nodes, which discards later writes',
   },
 } as const;
 
@@ -78,6 +78,7 @@ export interface Loss {
   readonly subject: string;
   /** Where, and how much. */
   readonly detail: string;
+  readonly records?: { readonly partition: string; readonly offsets: number };
 }
 
 export const ACCEPTED = "accepted loss";
@@ -96,7 +97,19 @@ export function lostRecords(
   offsets: number,
 ): Loss {
   const broker = nodeId === undefined ? "" : ` on broker ${nodeId}`;
-  return { cause, subject: topic, detail: `${topic}-${partition}${broker} (up to ${counted(offsets, "record")})` };
+  const name = `${topic}-${partition}`;
+  const detail = `${name}${broker} (up to ${counted(offsets, "record")})`;
+  return { cause, subject: topic, detail, records: { partition: name, offsets } };
+}
+
+/** Follows a shortened list. Each partition counts once, by the replica that loses most. */
+function totalText(losses: readonly Loss[]): string {
+  const most = new Map<string, number>();
+  for (const { partition, offsets } of losses.flatMap(({ records }) => records ?? []))
+    most.set(partition, Math.max(offsets, most.get(partition) ?? 0));
+  if (losses.length <= DETAILS_SHOWN || most.size === 0) return "";
+  const total = [...most.values()].reduce((sum, offsets) => sum + offsets, 0);
+  return `; in total up to ${counted(total, "record")} in ${counted(most.size, "partition")}`;
 }
 
 /** Returns an error for each cause with losses that are not accepted, and a warning for those that are. */
@@ -107,7 +120,7 @@ export function decideLosses(losses: readonly Loss[], names: readonly string[], 
   for (const [cause, all] of groupBy(losses, (loss) => loss.cause)) {
     const { what, fix } = CAUSES[cause];
     const describe = (some: readonly Loss[]) =>
-      `${what}: ${someNames([...new Set(some.map(({ detail }) => detail))], DETAILS_SHOWN)}`;
+      `${what}: ${someNames([...new Set(some.map(({ detail }) => detail))], DETAILS_SHOWN)}${totalText(some)}`;
     const passed = all.filter((loss) => accepted.has(lossName(loss)));
     const open = all.filter((loss) => !accepted.has(lossName(loss)));
     if (passed.length > 0) notes.push(`${ACCEPTED}: ${describe(passed)}`);

@@ -52,7 +52,10 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
   const { disk } = world;
   return withNode(disk, source, async (node) => {
     if (node === null)
-      refuse("no-takeover", "nothing was taken over in this node's folders: check --config and log.dirs");
+      refuse(
+        "no-takeover",
+        `nothing was taken over in this node's folders: run "kontiki takeover" first, or check --config and log.dirs`,
+      );
     const { record } = node;
     await checkComplete(world, node);
     const folders = [...new Set(record.folders.map(({ from }) => from))];

@@ -33,8 +33,9 @@ export function completeReplicas(
   // Replicas compact independently, so their gaps differ below the highest offset that a cleaner has reached.
   const floor = Math.max(...logs.map(({ cleanedTo = 0 }) => cleanedTo));
   const lacks = (log: FoundLog, other: FoundLog) => {
-    const areInSync = [log, other].every(({ nodeId }) => partition.isr.includes(nodeId));
-    const ranges = [...gapsOf(log), ...(areInSync ? missingHead(log, other, keptSinceMs) : [])];
+    // A replica outside the ISR may have missed a DeleteRecords, so its earlier start proves nothing.
+    const isInSync = partition.isr.includes(other.nodeId);
+    const ranges = [...gapsOf(log), ...(isInSync ? missingHead(log, other, keptSinceMs) : [])];
     return ranges.reduce((sum, [from, end]) => sum + offsetsIn(other, [Math.max(from, floor), end]), 0);
   };
   const lacking = (log: FoundLog) => Math.max(0, ...logs.map((other) => (other === log ? 0 : lacks(log, other))));
@@ -56,7 +57,9 @@ export function completeReplicas(
   }
   for (const log of incomplete)
     findings.noteFor(place(log), (names) => `replicas that lack a segment are fetched again from the leader: ${names}`);
-  return { isr: complete.map(({ nodeId }) => nodeId), refetched: incomplete.map(({ nodeId }) => nodeId) };
+  const planned = complete.filter((log) => leaders.includes(log));
+  const first = planned.length > 0 ? planned : complete;
+  return { isr: first.map(({ nodeId }) => nodeId), refetched: incomplete.map(({ nodeId }) => nodeId) };
 }
 
 function gapsOf({ segments, start, end }: FoundLog): readonly Range[] {

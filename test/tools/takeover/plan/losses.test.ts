@@ -1,5 +1,8 @@
 /** No plan loses a record that Kafka would have served, unless that loss is accepted by name. */
 import { describe, expect, test } from "vitest";
+import { isWarning } from "../../../../src/cli/takeover/words.js";
+import { checkSpace } from "../../../../src/tools/takeover/logs/room.js";
+import { decideLosses, lostRecords } from "../../../../src/tools/takeover/losses.js";
 import type { KafkaPartition, Kept, LogSurvey, NodeSurvey, Values } from "../../../../src/tools/takeover/types.js";
 import {
   cluster,
@@ -115,6 +118,7 @@ describe("replicas with different segments", () => {
     ["also if it is the first segment", pair(having(25, 50, 75), WHOLE), [2], [1]],
     ["also if it was the last in the ISR", pair(HOLED, WHOLE, ONLY_1), [2], [1]],
     ["also if it is a follower", pair(WHOLE, HOLED, ONLY_1), [1], [2]],
+    ["also the first segment of a follower that stopped earlier", pair(WHOLE, having(25, 50, 75), ONLY_1), [1], [2]],
     ["a gap in all of them is no loss", pair(HOLED, HOLED), [1, 2], undefined],
     ["nor is an earlier compaction", pair(HOLED, { ...WHOLE, cleanedTo: 50 }), [1, 2], undefined],
     ["nor a start that a stale one has missed", pair(having(25, 50, 75), WHOLE, ONLY_1), [1], undefined],
@@ -123,6 +127,13 @@ describe("replicas with different segments", () => {
   ])("%s", (_, surveys, isr, refetched) => {
     const planned = planOf(surveys).topics[0]?.partitions[0];
     expect([planned?.isr, planned?.refetched]).toEqual([isr, refetched]);
+  });
+
+  test("a replica that missed a DeleteRecords does not lead because a third one lacks a segment", () => {
+    const of = cluster({ topics: [topic("orders", partition([1, 2, 3], ONLY_1))] });
+    const node = (survey: Partial<LogSurvey>) => ({ logs: [log("orders", survey)] });
+    const plan = planOf(three(of, { 1: node({ ...WHOLE, start: 10 }), 2: node(WHOLE), 3: node(HOLED) }));
+    expect(plan.topics[0]?.partitions[0]).toMatchObject({ isr: [1], refetched: [3] });
   });
 
   test.each([
@@ -142,4 +153,16 @@ test("delegation tokens are a loss", () => {
 test("leaving out a broker warns that ZooKeeper must be stopped", () => {
   const { notes } = planOf(three(cluster({ origin: "zookeeper" })).slice(0, 2), { without: ids(3) });
   expect(notes).toContainEqual(expect.stringMatching(/^stop ZooKeeper.*broker 3/));
+});
+
+test("a shortened list of losses has a total that counts each partition once", () => {
+  const losses = Array.from({ length: 12 }, (_, i) =>
+    lostRecords("retention", { topic: "t", partition: i % 6, nodeId: i }, 5),
+  );
+  expect(decideLosses(losses, [], "takeover").refusals[0]?.message).toContain("up to 30 records in 6 partitions");
+});
+
+test("a disk that will fill up is a warning", () => {
+  const needs = { bytes: 0, files: 0, links: 1, linkedBytes: 70, copiedBytes: 0, unlinkableBytes: 0 };
+  expect(checkSpace("/data", needs, { freeBytes: 30, totalBytes: 100 }).notes.map(isWarning)).toEqual([true]);
 });
