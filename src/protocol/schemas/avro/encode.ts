@@ -172,13 +172,12 @@ class Encoder {
   /** Errors in other fields advise --raw-values too, so the option alone does not prove that "9.99" is bytes. */
   #checkRaw(json: Json, raw: Uint8Array, logical: LogicalType): void {
     if (logical.name !== "decimal" && logical.name !== "big-decimal") return;
-    if (bigDecimalOf(json) === undefined) {
-      this.input.hasByteStrings = true;
-      return;
-    }
+    this.input.hasByteStrings ||= isBinary(json);
+    const hasAmount = !isBinary(json) && matches(json, /\d[.,]\d/);
+    if (this.input.hasByteStrings && !hasAmount && bigDecimalOf(json) === undefined) return;
     const meaning = printLogicalBytes(raw, logical).json ?? "no decimal";
     const reason = `with --raw-values ${describeJson(json)} is a byte string that means ${meaning}: write numbers without quotes`;
-    if (matches(json, AMOUNT) && !this.input.hasByteStrings) throw valueError(this.#path, reason);
+    if (hasAmount && !this.input.hasByteStrings) throw valueError(this.#path, reason);
     this.options.warn?.(atPath(this.#path, reason));
   }
 

@@ -105,9 +105,12 @@ test("raw values that were allowed for another field do not turn a quoted price 
   const raw = (json: string) => codec.encode(json, { rawValues: true, warn: (text) => warnings.push(text) });
   expect(() => raw('"9.99"')).toThrow("means 9593306.17");
   raw('"5"');
+  raw('"N/A"');
+  for (const text of ["9,99", "$9.99", "1,000", "9.99"]) expect(() => raw(`"${text}"`)).toThrow("without quotes");
+  raw('"\\u0001"');
   raw('"d"');
   expect(codec.decode(raw('"9.99"'))).toBe("9593306.17");
-  expect(warnings).toEqual([expect.stringContaining("0.53"), expect.stringContaining("9593306.17")]);
+  expect(warnings.join().match(/"[^"]+"/g)).toEqual(['"5"', '"N/A"', '"9.99"']);
 });
 
 test("blocks may come with their size", () => expect(decode(array("int"), "03040204020600")).toBe("[1,2,3]"));
