@@ -20,6 +20,8 @@ export interface TopicLimits {
   readonly retentionMs: number;
   /** True: the broker's clock replaces the timestamps of records. */
   readonly isLogAppendTime: boolean;
+  /** Set if the settings could not be read, so that the fields above restrict nothing. */
+  readonly isUnknown?: true;
 }
 
 /** @param leaders whose metadata was read */
@@ -36,6 +38,7 @@ export async function topicLimits(client: KafkaClient, leaders: TopicLeaders): P
     needsKeys: policy.includes("compact"),
     retentionMs: policy.includes("delete") && limit("retention.ms") >= 0 ? limit("retention.ms") : Infinity,
     isLogAppendTime: values?.get("message.timestamp.type") === "LogAppendTime",
+    ...(values?.has("cleanup.policy") !== true && { isUnknown: true }),
   };
 }
 

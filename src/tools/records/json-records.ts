@@ -24,7 +24,8 @@ export function recordOfJson(line: Uint8Array): RecordToWrite | null {
 /** @returns null for a blank line. @throws BadLine */
 export function fieldsOf(line: Uint8Array): Fields | null {
   const text = asBuffer(line).toString();
-  if (!Buffer.from(text).equals(line)) throw new BadLine("is not valid UTF-8: save the input as UTF-8");
+  if (text.includes("\ufffd") && !Buffer.from(text).equals(line))
+    throw new BadLine("is not valid UTF-8: save the input as UTF-8");
   if (text.trim() === "") return null;
   const fields = objectOf(text);
   if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
@@ -96,7 +97,8 @@ function wellFormed(what: string, text: string): string {
   return text;
 }
 
-function headersOf(given: unknown): NonNullable<RecordToWrite["headers"]> {
+/** @throws BadLine */
+export function headersOf(given: unknown): NonNullable<RecordToWrite["headers"]> {
   const wrong = () => new BadLine('has "headers" that are not a list such as [{"key": "trace", "value": "7f"}]');
   if (!Array.isArray(given)) throw wrong();
   return given.map((header: unknown) => {

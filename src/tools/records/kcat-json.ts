@@ -5,13 +5,14 @@ import { BadLine, objectOf } from "./json-records.js";
 /** With one of these fields, kcat has replaced the record's bytes with decoded Avro, or with null after an error. */
 const AVRO_FIELDS: readonly string[] = ["key_schema_id", "value_schema_id", "key_error", "payload_error"];
 const UNUSED_FIELDS: readonly string[] = ["tstype", "broker"];
+const PAYLOAD: Readonly<Buffer> = Buffer.from('"payload"');
 
 const isUtf8 = (bytes: Buffer) => Buffer.from(bytes.toString()).equals(bytes);
 
 /** @returns any other line unchanged. @throws BadLine */
 export function fromKcat(line: Uint8Array): Uint8Array {
   const bytes = asBuffer(line);
-  if (!bytes.includes('"payload"')) return line;
+  if (!bytes.includes(PAYLOAD)) return line;
   // kcat copies binary data into its strings and escapes only ASCII, so each Latin-1 character is one original byte.
   const encoding = isUtf8(bytes) ? "utf8" : "latin1";
   const fields = objectOf(bytes.toString(encoding));

@@ -6,9 +6,18 @@ const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? 0xedb88320 : 0);
   return crc;
 });
-const crc32 = (key: Uint8Array) =>
-  ~key.reduce((crc, byte) => (crc >>> 8) ^ (CRC_TABLE[(crc ^ byte) & 0xff] ?? 0), -1) >>> 0;
-const fnv1a = (key: Uint8Array) => key.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5 | 0);
+
+function crc32(key: Uint8Array): number {
+  let crc = -1;
+  for (const byte of key) crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ byte) & 0xff] ?? 0);
+  return ~crc >>> 0;
+}
+
+function fnv1a(key: Uint8Array): number {
+  let hash = 0x811c9dc5 | 0;
+  for (const byte of key) hash = Math.imul(hash ^ byte, 0x01000193);
+  return hash;
+}
 
 /** The default partitioners of the Java client, librdkafka and Sarama. */
 const PARTITIONERS: readonly (typeof partitionOfKey)[] = [

@@ -15,7 +15,7 @@ import {
   transactionOf,
 } from "./json-records.js";
 import { fromKcat } from "./kcat-json.js";
-import type { Line } from "./produce-rounds.js";
+import type { Line, Saved } from "./produce-rounds.js";
 import { isLegacyEncoding } from "./record-input.js";
 
 /** What is given here for every record replaces what a line of JSON says. */
@@ -87,7 +87,7 @@ export class LineRecords {
     return read === null ? { number, record: null } : this.#lineOf(this.#encoded(read), number, nowMs);
   }
 
-  #lineOf(given: RecordToWrite, number: number, nowMs: number): Line {
+  #lineOf(given: RecordToWrite, number: number, nowMs: number, saved?: Saved): Line {
     const { options } = this;
     const timestamp = options.timestamp === "now" ? undefined : (unlessKeep(options.timestamp) ?? given.timestamp);
     const record = {
@@ -99,7 +99,8 @@ export class LineRecords {
     const violation = violationOf(record, this.target, options.codec);
     if (violation !== null) throw new BadLine(violation + this.#keyAdvice(record));
     if (timestamp !== undefined) this.#checkTimestamp(timestamp, nowMs);
-    return { number, record, partition: this.#partitionOf(record, unlessKeep(options.partition) ?? given.partition) };
+    const partition = this.#partitionOf(record, unlessKeep(options.partition) ?? given.partition);
+    return { number, record, partition, saved };
   }
 
   #encoded(record: RecordToWrite): RecordToWrite {
@@ -131,10 +132,10 @@ export class LineRecords {
     const given = (encoder && recordOfJson(encoder.withJsonTexts(line))) ?? recordOf(fields);
     const { decoded } = fields;
     const decodedParts = isObject(decoded) ? PARTS.filter((part) => part in decoded) : [];
-    const encoded = this.#encoded({ ...given, key: key ?? given.key });
+    const encoded = this.#encoded(key === undefined ? given : { ...given, key });
     const isKeyChanged = encoded.key !== given.key && !isSame(encoded.key, savedBytes(fields["key"]));
-    const saved = { line, topic, partition: given.partition, transaction, decodedParts, isKeyChanged };
-    return { ...this.#lineOf(encoded, number, nowMs), saved };
+    const saved = { line, fields, topic, partition: given.partition, transaction, decodedParts, isKeyChanged };
+    return this.#lineOf(encoded, number, nowMs, saved);
   }
 
   #plain(line: Uint8Array, number: number): RecordToWrite | null {

@@ -19,9 +19,13 @@ export class LoadCheck {
   readonly #problems = new Map<string, { count: number; readonly first: number }>();
   readonly #placement: KeyPlacement;
   readonly #topics = new Set<string>();
+  #hasNotedUnknown = false;
 
   constructor(
-    private readonly options: RecordOptions & { readonly schemas?: SchemaCheck | undefined },
+    private readonly options: RecordOptions & {
+      readonly schemas?: SchemaCheck | undefined;
+      readonly note?: (text: string) => void;
+    },
     private readonly target: TopicLimits & { readonly partitionCount: number },
   ) {
     this.#placement = new KeyPlacement(target.partitionCount);
@@ -32,26 +36,54 @@ export class LoadCheck {
     await this.options.schemas?.(lines, (line, problem) => this.#reject(line, problem));
   }
 
-  /** @param noun what the input's numbers count. @throws UserError with all problems of the lines so far */
-  verify(noun: string): void {
+  /**
+   * @param noun what the input's numbers count
+   * @param advice ends the error's text
+   * @throws UserError with all problems of the lines so far
+   */
+  verify(noun: string, advice?: () => string): void {
     const problems = Array.from(
       this.#problems,
       ([text, { count, first }]) =>
         `${counted(count, "record")} (${count > 1 ? "first: " : ""}${noun} ${first}): ${text}`,
     );
-    // Lines that name no source topic were not saved by a consumer, so their author has chosen the partitions.
-    if (this.target.needsKeys && this.#topics.size > 0) problems.push(...this.#splitKeys(), ...this.#mergedTopics());
-    if (problems.length > 0) throw new UserError(problems.join("\n  "));
+    if (this.#isStrict) problems.push(...this.#splitKeys(), ...this.#mergedTopics());
+    if (problems.length > 0) throw new UserError(problems.concat(advice?.() ?? []).join("\n  "));
   }
 
   /** Without compaction, other partitions and merged topics lose nothing, and are usual for an archive. */
   warnings(): readonly string[] {
+    if (this.#isStrict) return [];
     // LineRecords has already warned about a smaller target.
     return [...(this.#placement.exceedsTarget ? [] : this.#splitKeys()), ...this.#mergedTopics()];
   }
 
+  /** Lines that name no source topic were not saved by a consumer, so their author has chosen the partitions. */
+  get #isStrict(): boolean {
+    return this.target.needsKeys && this.#topics.size > 0;
+  }
+
+  /** Writing needs no more than the Write permission, so this is a warning. */
+  #noteUnknownSettings({ fields, topic }: Saved): void {
+    const { options, target } = this;
+    const skipped = [
+      fields["timestamp"] != null &&
+        options.timestamp === undefined &&
+        "retention deletes records with the saved timestamps (--timestamp now or keep)",
+      topic !== undefined &&
+        options.partition === undefined &&
+        "the topic is compacted, and needs each key in one partition (--partition auto or keep)",
+    ].filter((text) => text !== false);
+    if (skipped.length === 0) return;
+    this.#hasNotedUnknown = true;
+    options.note?.(
+      `cannot read the settings of ${target.topic}, which needs the DescribeConfigs permission: not checking whether ${skipped.join(", or whether ")}`,
+    );
+  }
+
   #addSaved(line: number, { key, timestamp }: NewRecord, saved: Saved, nowMs: number): void {
     const { options, target } = this;
+    if (target.isUnknown && !this.#hasNotedUnknown) this.#noteUnknownSettings(saved);
     if (saved.topic !== undefined && this.#topics.size <= TOPICS_MAX) this.#topics.add(saved.topic);
     if (saved.partition !== undefined && options.partition === undefined)
       this.#placement.add(key, saved.partition, saved.isKeyChanged);

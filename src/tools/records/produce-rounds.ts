@@ -6,6 +6,7 @@ import type { ProducerId } from "../../client/admin/producers.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { faultText } from "../../client/cluster/fault-text.js";
 import { type Outcome, Producer, type Route } from "../../client/producer/producer.js";
+import type { Fields } from "./json-records.js";
 import { spansOf, type Tally } from "./produce-tally.js";
 import { Stopping } from "./read-ahead.js";
 
@@ -22,12 +23,13 @@ export interface Line {
   /** Left out: by the key. */
   readonly partition?: number | undefined;
   /** Set for a record from JSON input. */
-  readonly saved?: Saved;
+  readonly saved?: Saved | undefined;
 }
 
 /** What a line of JSON says about the origin of its record. */
 export interface Saved {
   readonly line: Uint8Array;
+  readonly fields: Fields;
   readonly topic: string | undefined;
   readonly partition: number | undefined;
   readonly transaction: "aborted" | "pending" | undefined;

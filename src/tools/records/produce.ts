@@ -15,6 +15,7 @@ import { type Line, Rounds } from "./produce-rounds.js";
 import { Tally } from "./produce-tally.js";
 import { readAhead, Stopping } from "./read-ahead.js";
 import { asUtf8Lines, linesOf, LineTooLong } from "./record-input.js";
+import { ResumePoint } from "./resume-point.js";
 
 export { keyAndValue, type NullText } from "./line-records.js";
 
@@ -63,6 +64,7 @@ export async function produce(
     };
     const { clock } = client.reach;
     const check = new LoadCheck(options, target);
+    const resume = new ResumePoint();
     const reread = options.format === "json" ? options.reread : undefined;
     let [records, bytes, linesRead] = [0, 0, 0];
     const read = async (by: LineRecords, chunk: readonly Uint8Array[], isChecked: boolean) => {
@@ -83,15 +85,18 @@ export async function produce(
       }
       for await (const chunk of chunksOf(reread?.() ?? input, note)) {
         const { lines, fault } = await read(reader, chunk, reread !== undefined);
-        check.verify(tally.noun);
+        check.verify(tally.noun, records > 0 ? () => resume.advice(tally) : undefined);
         await rounds.send(lines);
-        if (fault !== null) throw fault;
         records += lines.filter(({ record }) => record !== null).length;
+        if (fault !== null) throw fault;
+        if (options.format === "json" && reread === undefined) resume.add(lines);
         bytes += chunk.reduce((sum, line) => sum + line.length, 0);
         options.onProgress?.(records, bytes);
       }
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
+      // A pipe from a consumer that follows its topic always ends here, by Ctrl-C.
+      if (records > 0) for (const warning of check.warnings()) note(warning);
       const limit = isVerbatim
         ? `${topic} accepts at most ${target.maxBytes} bytes (max.message.bytes, segment.bytes)`
         : "a line may have at most 256 MiB";

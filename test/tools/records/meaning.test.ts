@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { partitionKey, type TopicPartition } from "../../../src/client/cluster/topic-partition.js";
 import type { RegistryClient } from "../../../src/client/schemas/registry-client.js";
-import { writeFramed } from "../../../src/protocol/schemas/framing.js";
+import { type RecordPart, writeFramed } from "../../../src/protocol/schemas/framing.js";
 import { assign } from "../../../src/tools/records/assignors.js";
 import { jsonOf } from "../../../src/tools/records/consume.js";
 import { subscriptionOf } from "../../../src/tools/records/group-member.js";
@@ -10,6 +10,7 @@ import { keyFilter } from "../../../src/tools/records/key-filter.js";
 import { KeyPlacement } from "../../../src/tools/records/key-placement.js";
 import type { Printed } from "../../../src/tools/records/line-format.js";
 import { LineRecords } from "../../../src/tools/records/line-records.js";
+import { LoadCheck } from "../../../src/tools/records/load-check.js";
 import { OutputNotes } from "../../../src/tools/records/output-notes.js";
 import { isSameJson, jsonIn } from "../../../src/tools/records/same-json.js";
 import { schemaCheck } from "../../../src/tools/records/schema-check.js";
@@ -38,12 +39,12 @@ const RECORD: Printed = {
 };
 const SAVED = Buffer.from(jsonOf("t", RECORD)).toString();
 
-async function registryWith(name: string) {
+const savedAs = (body: Iterable<number>, cents: string, id = 1) =>
+  `{"value":{"base64":"${Buffer.from(writeFramed(id, Uint8Array.from(body))).toString("base64")}"},"decoded":{"value":{"cents":${cents}}}}`;
+
+async function registryWith(name: string, type: unknown = "long") {
   const { registry } = memoryRegistry();
-  await registry.register(
-    "t-value",
-    avro(JSON.stringify({ type: "record", name: "R", fields: [{ name, type: "long" }] })),
-  );
+  await registry.register("t-value", avro(JSON.stringify({ type: "record", name: "R", fields: [{ name, type }] })));
   return registry;
 }
 
@@ -54,11 +55,15 @@ const read = (line: string, options = {}) =>
     0,
   );
 
-async function findings(registry: RegistryClient | null, ...lines: readonly string[]): Promise<string> {
+const findings = (registry: RegistryClient | null, ...lines: readonly string[]) =>
+  findingsIn(["key", "value"], registry, lines);
+
+/** @param parts those that are written as bytes */
+async function findingsIn(parts: readonly RecordPart[], registry: RegistryClient | null, lines: readonly string[]) {
   const found: string[] = [];
   const check = schemaCheck(registry, clock, {
     topic: "t",
-    parts: ["key", "value"],
+    parts,
     note: (text) => found.push(`note: ${text}`),
   });
   await check(
@@ -73,8 +78,51 @@ test("saved bytes are loaded only if the registry reads them as their decoded fo
   expect(await findings(own, SAVED)).toBe("");
   expect(await findings(own, SAVED.replace('"cents":1', '"cents":2'))).toMatch(/^error: "decoded" differs.*--schema/);
   expect(await findings(await registryWith("born"), SAVED)).toMatch(/^error: .*another schema/);
-  expect(await findings(memoryRegistry().registry, SAVED)).toMatch(/^error: .*unknown/);
+  expect(await findings(own, savedAs([2], "1", 9))).toMatch(/^error: .*unknown/);
   expect(await findings(null, SAVED, SAVED)).toMatch(/^note: edits in "decoded" are ignored.*$/);
+});
+
+test("unknown schema ids only warn if the registry has no subject for the topic", async () => {
+  expect(await findings(memoryRegistry().registry, SAVED, SAVED)).toMatch(/^note: .*not verified.*--registry.*$/);
+});
+
+test("with a schema, an edit of the bytes does not silently lose to the decoded form", async () => {
+  const own = await registryWith("cents");
+  const encoding = (line: string) => findingsIn([], own, [line]);
+  const edited = SAVED.replace("\\u0002", "\\u0004");
+  expect(await encoding(edited)).toMatch(/^note: "decoded" differs.*edits of the bytes are ignored/);
+  for (const line of [SAVED, edited.replace('"cents":1', '"cents":2')]) expect(await encoding(line)).toBe("");
+  expect(await encoding(savedAs([4], "1", 9))).toMatch(/^note: "decoded" cannot be compared/);
+});
+
+test("a long that a JSON tool has rounded is not encoded, and does not stop a load of the bytes", async () => {
+  const own = await registryWith("cents");
+  const line = (cents: string) => savedAs([0x82, ...Buffer.alloc(6, 0x80), 0x20], cents);
+  expect(await findings(own, line("9007199254740993"))).toBe("");
+  expect(await findings(own, line("9007199254740992"))).toMatch(/^note: .*rounded/);
+  expect(await findings(own, line("9007199254740994"))).toMatch(/^error: "decoded" differs/);
+  expect(await findingsIn([], own, [line("9007199254740992")])).toMatch(/^error: .*rounded/);
+});
+
+test.each([
+  [{ type: "fixed", name: "D", size: 12, logicalType: "duration" }, [], "\x07".padEnd(12, "\0")],
+  [{ type: "bytes", logicalType: "big-decimal" }, [6], "\x02\x07\x04"],
+  [{ type: "bytes", logicalType: "decimal", precision: 2, scale: 1 }, [4], "\x07\xff"],
+])("%j, saved as bytes by an earlier version, is not taken as edited", async (type, length, bytes) => {
+  const own = await registryWith("cents", type);
+  const line = (text: string) => savedAs([...length, ...Buffer.from(bytes, "latin1")], JSON.stringify(text));
+  expect(await findings(own, line(bytes))).toBe("");
+  expect(await findings(own, line(bytes.replace("\x07", "\x06")))).toMatch(/^error/);
+});
+
+test("a load says once which checks it skips if the topic's settings cannot be read", async () => {
+  const notes: string[] = [];
+  const options = { keySeparator: null, note: (text: string) => void notes.push(text) };
+  const check = new LoadCheck(options, { ...TARGET, retentionMs: Infinity, isUnknown: true });
+  await check.add([read('{"value":"a"}')], 0);
+  expect(notes).toEqual([]);
+  await check.add([read(SAVED), read(SAVED)], 0);
+  expect(notes).toEqual([expect.stringMatching(/DescribeConfigs.*retention.*compacted/)]);
 });
 
 test("text for a topic with a subject gets one warning, and a tombstone none", async () => {

@@ -266,3 +266,14 @@ test("a line without the key separator among others is counted, or rejected on r
     "line 2 has no key separator",
   );
 });
+
+test("a pipe that stops part of the way says how to resume, and warns about what it wrote", async () => {
+  const topic = await newTopic(1);
+  const saved = (source: string, offset: number) => ({ topic: source, partition: 0, offset, value: "" });
+  const input = `${lines(saved("a", 4), saved("b", 7))}${" ".repeat(3 << 20)}\n${lines({ ...saved("a", 5), transaction: "aborted" })}`;
+  const notes: string[] = [];
+  await expect(send(topic, input, { note: (note) => void notes.push(note) })).rejects.toThrow(
+    /"tail -n \+4".*a-0 from offset 5, b-0 from offset 8.*\n {2}lines 1-3 were written/,
+  );
+  expect(notes).toEqual([expect.stringContaining("several topics")]);
+});

@@ -1,0 +1,32 @@
+/** Says how to continue a load that a check has stopped after earlier rounds were written. Pure. */
+import type { Line } from "./produce-rounds.js";
+import type { Tally } from "./produce-tally.js";
+
+const PARTITIONS_MAX = 1_000;
+
+export class ResumePoint {
+  /** The next offset of each source partition; null if there are too many to list. */
+  #next: Map<string, number> | null = new Map();
+
+  /** @param lines have all been written */
+  add(lines: readonly Line[]): void {
+    lines.forEach(({ saved }, i) => {
+      const following = lines[i + 1]?.saved;
+      if (saved?.topic === undefined || saved.partition === undefined) return;
+      if (following?.partition === saved.partition && following.topic === saved.topic) return;
+      const { offset } = saved.fields;
+      if (typeof offset === "number") this.#next?.set(`${saved.topic}-${saved.partition}`, offset + 1);
+    });
+    if ((this.#next?.size ?? 0) > PARTITIONS_MAX) this.#next = null;
+  }
+
+  advice({ noun, through }: Tally): string {
+    const skip = noun === "line" ? `through "tail -n +${through + 1}"` : `from ${noun} ${through + 1} on`;
+    const same = `to resume without duplicates, send the same input ${skip}`;
+    if (this.#next?.size === 0) return same;
+    const order = `${same}. That does not work for a new run of a consumer, which may interleave partitions differently`;
+    if (this.#next === null) return order;
+    const starts = Array.from(this.#next, ([name, offset]) => `${name} from offset ${offset}`);
+    return `${order}: read ${starts.join(", ")}, and other partitions as before`;
+  }
+}
