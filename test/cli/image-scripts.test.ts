@@ -8,8 +8,8 @@ import { formatLine } from "../../src/tools/records/line-format.js";
 const { CONSUMER_GROUPS: GROUPS, CONSOLE_PRODUCER: PRODUCER, CONFIGS, LEADER_ELECTION, ACLS } = scripts;
 const ours = (line: string, script: scripts.Script) =>
   script.words(new ToolArguments(line.split(" "), script.syntax)).join(" ");
-const consumer = (line: string, file = {}) =>
-  consumerOptions(new ToolArguments(line.split(" "), CONSOLE_CONSUMER), new Map(Object.entries<string>(file)));
+const consumer = (line: string, file = {}, warn?: (text: string) => void) =>
+  consumerOptions(new ToolArguments(line.split(" "), CONSOLE_CONSUMER), new Map(Object.entries<string>(file)), warn);
 const RESET = "--reset-offsets --group g";
 
 test.each([
@@ -23,6 +23,12 @@ test.each([
   ["--topic t --property key.separator=:", PRODUCER, "produce -- t"],
   ["--topic t --property parse.key=true", PRODUCER, "produce --key-separator \t --require-key -- t"],
   ["--alter --broker 1 --add-config a=b", CONFIGS, "brokers alter --add-config=a=b --broker=1"],
+  ["--add --deny-principal User:a --topic t", ACLS, "acls add --deny-principal=User:a --topic=t --operation=All"],
+  [
+    "--add --allow-principal User:a --topic t --producer",
+    ACLS,
+    "acls add --allow-principal=User:a --topic=t --producer",
+  ],
 ])("%s is translated", (line, script, words) => expect(ours(line, script)).toBe(words));
 
 test.each([
@@ -45,6 +51,16 @@ test("the console consumer starts at the end, and obeys its configuration file",
   expect(consumer("--topic t", file)).toMatchObject({ from: "beginning", group: "f", committed: true });
   expect(() => consumer("--group g", file)).toThrow("one group");
   expect(() => consumer("--offset 3")).toThrow("needs --partition");
+});
+
+test.each([
+  [{ "group.id": "app" }, "app", "commits"],
+  [{ "group.id": "app", "enable.auto.commit": "false" }, undefined, "without a group"],
+  [{ "auto.offset.reset": "none" }, undefined, "starting at the end"],
+])("an application's file with %j works for the console consumer, with a warning", (file, group, text) => {
+  const notes: string[] = [];
+  expect(consumer("--topic t", file, (note) => notes.push(note)).group).toBe(group);
+  expect(notes).toEqual([expect.stringContaining(text)]);
 });
 
 test("the console consumer prints Kafka's columns in Kafka's order", () => {

@@ -160,7 +160,7 @@ export async function consoleConsumer(given: readonly string[]): Promise<void> {
     import("../runs/consume.js"),
   ]);
   const file = line.one(...FILES);
-  const options = consumerOptions(line, readProperties((file && readTextFile(homePath(file))) ?? "").values);
+  const options = consumerOptions(line, readProperties((file && readTextFile(homePath(file))) ?? "").values, note);
   await runConsume(commaList(line.required("topic")), { ...options, ...(await reachableCluster(line)) });
 }
 

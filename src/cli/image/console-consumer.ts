@@ -24,22 +24,25 @@ export const CONSOLE_CONSUMER: Syntax = {
 };
 
 /** @param file the settings in --consumer.config. @throws UsageError */
-export function consumerOptions(line: ToolArguments, file: ReadonlyMap<string, string>): Omit<Given, "bootstrap"> {
+export function consumerOptions(
+  line: ToolArguments,
+  file: ReadonlyMap<string, string>,
+  warn: (text: string) => void = () => undefined,
+): Omit<Given, "bootstrap"> {
   const typed = line.properties(CLIENT_OPTIONS, ["group.id", "auto.offset.reset", "isolation.level"]);
   const setting = (name: string) => (typed.get(name) ?? file.get(name))?.trim();
-  const groups = [line.one("group"), setting("group.id"), file.get("group.id")?.trim()];
-  const [group, other] = new Set(groups.filter((one) => one !== undefined));
-  if (other !== undefined || group === "") throw new UsageError("--group and group.id must name one group");
+  const group = groupOf(line, [line.one("group"), typed.get("group.id")?.trim()], file, warn);
   if (group !== undefined && line.has("partition")) throw new UsageError("--partition cannot be used with a group");
-  if (group !== undefined && !isTrue(file, "enable.auto.commit", true))
-    throw line.unsupported("a group with enable.auto.commit=false");
   if (line.has("offset") && (!line.has("partition") || line.has("from-beginning")))
     throw new UsageError("--offset needs --partition, and cannot be used with --from-beginning");
-  const start = (
+  let start = (
     line.one("offset") ?? (line.has("from-beginning") ? "earliest" : (setting("auto.offset.reset") ?? "latest"))
   ).toLowerCase();
-  if (start !== "earliest" && start !== "latest" && !line.has("offset"))
-    throw line.unsupported(`auto.offset.reset=${start}`);
+  if (start !== "earliest" && start !== "latest" && !line.has("offset")) {
+    if (group !== undefined || typed.has("auto.offset.reset")) throw line.unsupported(`auto.offset.reset=${start}`);
+    warn(`ignoring auto.offset.reset=${start} of the configuration file: starting at the end`);
+    start = "latest";
+  }
   const level = line.one("isolation-level") ?? setting("isolation.level");
   const number = (name: string, least: number, most = Number.MAX_SAFE_INTEGER) =>
     named(name, () => wholeNumber(line.required(name), [least, most]));
@@ -58,6 +61,29 @@ export function consumerOptions(line: ToolArguments, file: ReadonlyMap<string, s
     ...(line.has("max-messages") && { max: number("max-messages", 1) }),
     ...(line.has("timeout-ms") && { idleMs: number("timeout-ms", 0, INT32_MOST) }),
   };
+}
+
+/** The file is often an application's, given only for its credentials. @param typed the names on the command line */
+function groupOf(
+  line: ToolArguments,
+  typed: readonly (string | undefined)[],
+  file: ReadonlyMap<string, string>,
+  warn: (text: string) => void,
+): string | undefined {
+  const [group, other] = new Set([...typed, file.get("group.id")?.trim()].filter((one) => one !== undefined));
+  if (other !== undefined || group === "") throw new UsageError("--group and group.id must name one group");
+  if (group === undefined) return undefined;
+  const commits = isTrue(file, "enable.auto.commit", true);
+  if (typed.includes(group)) {
+    if (commits) return group;
+    throw line.unsupported("a group with enable.auto.commit=false");
+  }
+  warn(
+    commits
+      ? `the configuration file has group.id=${group}: this command joins that group and commits what it prints`
+      : `the configuration file has enable.auto.commit=false: reading without a group, not from the offsets of ${group}`,
+  );
+  return commits ? group : undefined;
 }
 
 function named<T>(option: string, read: () => T): T {

@@ -96,7 +96,8 @@ export const ACLS: Script = {
   words(line) {
     const action = line.action("add", "list");
     line.allowOnly(action, "force", ...ACL_VALUED, ...ACL_FLAGS);
-    return ["acls", action, ...line.copy(...ACL_VALUED, ...ACL_FLAGS)];
+    const isAll = action === "add" && !["operation", "producer", "consumer"].some((name) => line.has(name));
+    return ["acls", action, ...line.copy(...ACL_VALUED, ...ACL_FLAGS), ...(isAll ? ["--operation=All"] : [])];
   },
 };
 
