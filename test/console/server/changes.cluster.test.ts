@@ -13,8 +13,14 @@ import { startConsole, type TestConsole } from "./serve.js";
 let kafka: TestCluster;
 let site: TestConsole;
 beforeAll(async () => {
-  const topics = Object.fromEntries(["sales", "edits", "shapes", "plain"].map((name) => [name, { partitions: 1 }]));
-  kafka = await startTestCluster({ schemas: true, nodes: 1, topics });
+  const topics = Object.fromEntries(
+    ["sales", "edits", "shapes", "plain", "guarded"].map((name) => [name, { partitions: 1 }]),
+  );
+  const settings = {
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "allow.everyone.if.no.acl.found": true,
+  };
+  kafka = await startTestCluster({ schemas: true, nodes: 1, topics, settings });
   site = await startConsole(kafka.bootstrap);
 });
 afterAll(() => site.close().finally(kafka.close));
@@ -139,4 +145,14 @@ test("offsets and groups are deleted only as they were previewed", async () => {
   await change("delete-group", form);
   expect(site.log.at(-1)).toMatchObject({ message: "console change", fields: { route: "delete-group" } });
   expect(await post("preview-delete-group", form)).toMatchObject(refused(422, "does not exist"));
+});
+
+test("a user who may not read a topic's settings is warned that a record may replace or delete its key", async () => {
+  expect(await typed("kontiki acls add --allow User:ANONYMOUS --producer --topic guarded", kafka)).toMatchObject({
+    code: 0,
+  });
+  const form = record("guarded", { as: "null" }, { key: { as: "text", text: "k" } });
+  await expect
+    .poll(async () => (await preview("produce-record", form)).notes.join(), { timeout: 10_000 })
+    .toMatch(/DescribeConfigs.*deletes its key/);
 });

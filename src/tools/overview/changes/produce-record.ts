@@ -19,14 +19,21 @@ import { encodedRecord, subjectWarnings } from "./record-schemas.js";
 import type { RecordParts } from "./typed-record.js";
 
 export async function previewProduce(client: KafkaClient, form: ProduceRecord): Promise<Preview> {
-  const { topic, record, partition, ofKey, isCompacted, encoded, schemaLoss, plan } = await planOf(client, form);
+  const { topic, record, partition, ofKey, isCompacted, limits, encoded, schemaLoss, plan } = await planOf(
+    client,
+    form,
+  );
   const { value, headers } = record;
   const isTombstone = isCompacted && value === null;
+  const effect = value === null ? "deletes its key" : "replaces the value of its key";
   const notes = [
     ...(await subjectWarnings(client, topic, record)),
     ...encoded.notes,
     schemaLoss !== null && sentence(schemaLoss),
-    isCompacted && `The topic is compacted: this ${isTombstone ? "deletes its key" : "replaces the value of its key"}.`,
+    isCompacted && `The topic is compacted: this ${effect}.`,
+    limits.isUnknown === true &&
+      record.key !== null &&
+      `The topic's settings cannot be read without the DescribeConfigs permission. If it is compacted, this ${effect}.`,
     ofKey !== null &&
       partition !== ofKey &&
       `Producers with Kafka's default partitioner write this key to partition ${ofKey}.`,
@@ -78,7 +85,7 @@ async function planOf(client: KafkaClient, form: ProduceRecord) {
   const [partition, line, isCompacted] = [chosen ?? ofKey, jsonOf(record), limits.needsKeys];
   const schemaLoss = await schemaLossByWriting(client, topic);
   const plan = [id, partition, isCompacted, line, ...(schemaLoss === null ? [] : [SCHEMAS_CONSENT])];
-  return { topic, record, partition, ofKey, isCompacted, encoded, schemaLoss, plan };
+  return { topic, record, partition, ofKey, isCompacted, limits, encoded, schemaLoss, plan };
 }
 
 async function limitsOf(client: KafkaClient, topic: string) {
