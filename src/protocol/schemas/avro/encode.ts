@@ -26,6 +26,8 @@ import { atPath, valueError, type ValuePath } from "./value-path.js";
 const DEFAULTS_MAX = { values: 1_000_000, characters: 16 * 1024 * 1024 } as const;
 const NOT_FINITE: readonly Json[] = ["NaN", "Infinity", "-Infinity"];
 const BYTES_ADVICE = "for input in Avro's JSON encoding, where all such strings are bytes, use --raw-values";
+const CONNECT_DECIMAL = "org.apache.kafka.connect.data.Decimal";
+const DEBEZIUM_DECIMAL = "io.debezium.data.VariableScaleDecimal";
 /** People write amounts like this. Fewer than 1 in 100,000 byte strings have the form by chance. */
 const AMOUNT = /^-?\d+\.\d+$/;
 
@@ -126,6 +128,12 @@ class Encoder {
     if (logical === undefined) {
       if (type.kind !== "union" && type.properties.get("logicalType") === "decimal" && isNumberAsBytes(type, json))
         this.#rejectFlaw("the type holds plain bytes, because its decimal has no valid precision and scale");
+      if (
+        type.kind !== "union" &&
+        type.properties.get("connect.name") === CONNECT_DECIMAL &&
+        isNumberAsBytes(type, json)
+      )
+        this.#rejectFlaw("the type holds plain bytes, because its Kafka Connect decimal has no logicalType");
       return raw ?? this.#refuse(type, json);
     }
     const parsed = logicalBytesOf(type, json);
@@ -229,6 +237,8 @@ class Encoder {
       this.#inDefault = inDefault || given === undefined;
       if (field.properties.get("logicalType") === "decimal" && isNumberAsBytes(field.type, value))
         this.#rejectFlaw(`the field "${field.name}" holds plain bytes, because logicalType is outside its type`);
+      if (record.name.full === DEBEZIUM_DECIMAL && isNumberAsBytes(field.type, value))
+        this.#rejectFlaw(`the field "${field.name}" holds the bytes of an unscaled number, not its digits`);
       this.#inside(field.name, field.type, value);
     }
     this.#inDefault = inDefault;

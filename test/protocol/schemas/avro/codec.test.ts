@@ -133,6 +133,8 @@ test.each([
   ["string", '"\\ud83d"', "unpaired surrogate"],
   [{ ...MONEY, precision: "4" }, '"9.99"', "no valid precision"],
   [record("R", [field("a", "bytes", MONEY)]), '{"a":"9.99"}', "logicalType is outside its type"],
+  [{ type: "bytes", "connect.name": "org.apache.kafka.connect.data.Decimal" }, '"9.99"', "holds plain bytes"],
+  [record("io.debezium.data.VariableScaleDecimal", [field("value", "bytes")]), '{"value":"999"}', "unscaled number"],
   [record("R", [field("a", MONEY, { default: "0" })]), "{}", "a byte string that means 0.48"],
   [PRICE, "100", "at most 4 digits"],
   [PRICE, "1e999999999", "at most 4 digits"],
