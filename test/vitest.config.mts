@@ -43,7 +43,6 @@ export default defineConfig({
   test: {
     pool: "forks",
     maxWorkers: 2,
-    execArgv: ["--max-semi-space-size=64"], // simulated clusters allocate many short-lived objects
     setupFiles: ["test/claim-ports.mts"],
     experimental: { fsModuleCache: true }, // or each project would transform the sources again
     projects: [
