@@ -60,7 +60,7 @@ test("the only node comes back by itself, with its records", async () => {
   });
   kill(1);
   await says("node 1 is back");
-  expect(kontiki("produce kept --create", "after\n")).toMatchObject({ status: 0, stderr: "" });
+  expect(kontiki("produce kept --create --keep-bytes", "after\n")).toMatchObject({ status: 0, stderr: "" });
   expect(kontiki("consume kept --no-follow").stdout).toBe("before\nafter\n");
   expect(await subjectsOf(registry)).toEqual(["kept-value"]);
 });

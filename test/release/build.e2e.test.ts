@@ -6,7 +6,7 @@ import { dirname, join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
 const REPOSITORY = resolve(__dirname, "../..");
-const TOOLS = ["typescript", "@typescript", "@types", "rolldown", "preact"];
+const TOOLS = ["typescript", "@typescript", "@types", "rolldown", "preact", "@bokuweb"];
 const FILES = {
   ".ci/released-modules.txt": "base/assert\n",
   "src/platform/base/assert.ts": "export const answer = [42].map(String);\n",
@@ -48,7 +48,7 @@ function project(tools: readonly string[]) {
 
 test("dist/ follows the sources, and keeps nothing of an earlier build", () => {
   const { at, write, read, build, built } = project(TOOLS);
-  const all = [...MODULES, ...PAGE].sort();
+  const all = [...MODULES, ...PAGE, "zstd-wasm.js"].sort();
   expect(build()).toMatchObject({ status: 0, stdout: "", stderr: "" });
   expect(built()).toEqual(all);
   expect(read("dist/platform/base/assert.d.ts")).toContain("answer: string[]");

@@ -9,12 +9,19 @@ import { bytesOf, digest, keysOf, MIB, storeContract } from "./contract.js";
 
 /** Syncs and renames, in their order. */
 const calls = vi.hoisted((): string[] => []);
+const paths = vi.hoisted(() => new Map<number, string>());
+vi.mock("node:fs", async (original) => {
+  const real = await original<typeof fs>();
+  const fsync = (fd: number, done: fs.NoParamCallback) =>
+    real.fsync(fd, (error) => (calls.push(`sync ${paths.get(fd)}`), done(error)));
+  return { ...real, fsync };
+});
 vi.mock("node:fs/promises", async (original) => {
   const real = await original<typeof fs.promises>();
   const open = async (path: string, flags: string, mode?: number) => {
     const file = await real.open(path, flags, mode);
-    const sync = file.sync.bind(file);
-    return Object.assign(file, { sync: () => sync().then(() => void calls.push(`sync ${path}`)) });
+    paths.set(file.fd, path);
+    return file;
   };
   return { ...real, open, rename: (from: string, to: string) => (calls.push(`rename ${to}`), real.rename(from, to)) };
 });
