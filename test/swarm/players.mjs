@@ -61,8 +61,7 @@ class Player {
   #timer = null;
 
   constructor(folder, all) {
-    const flags = ["--enable-source-maps", "--max-semi-space-size=64"];
-    this.#child = spawn(process.execPath, [...flags, join(import.meta.dirname, "play.mjs"), folder], {
+    this.#child = spawn(process.execPath, ["--enable-source-maps", join(import.meta.dirname, "play.mjs"), folder], {
       stdio: ["pipe", "pipe", "pipe"],
     });
     all.add(this);
