@@ -54,7 +54,7 @@ export function takeoverCommands(program: Command): void {
   withConfig(takeover.command("finish"))
     .summary("Remove Kafka's files, and with them the way back")
     .description(
-      "Remove Kafka's files from this node's folders, also while the node runs. It first verifies that no record is lost with them. Until then, retention and compaction free no room that Kafka's records take. Run it on every node.",
+      "Remove Kafka's files from this node's log directories, even while the node runs. It first verifies that no record is lost with them. Until then, retention and compaction free no disk space that Kafka's records take. Run it on every node.",
     )
     .option("--dry-run", "Only show what would be removed")
     .option("--accept-loss <kind:topic,...>", ACCEPT_LOSS, repeatable)

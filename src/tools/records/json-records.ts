@@ -72,7 +72,7 @@ export function objectOf(text: string): Fields | null {
 export const isObject = (given: unknown): given is Fields =>
   typeof given === "object" && given !== null && !Array.isArray(given);
 
-/** The bytes of a saved key or value; null also if the field has another form. */
+/** Returns the bytes of a saved key or value, or null if the field is null or has another form. */
 export function savedBytes(given: unknown): Uint8Array | null {
   if (typeof given === "string") return Buffer.from(given);
   return isObject(given) && typeof given["base64"] === "string" ? Buffer.from(given["base64"], "base64") : null;
