@@ -6,6 +6,8 @@ export interface Pkcs12 {
   /** PEM. */
   readonly keys: readonly string[];
   readonly certificates: readonly string[];
+  /** The certificates that keytool has marked as trusted entries. */
+  readonly trusted: readonly string[];
 }
 
 const BAGS = {
@@ -14,6 +16,9 @@ const BAGS = {
   certificate: "1.2.840.113549.1.12.10.1.3",
 } as const;
 
+/** The attribute with which Java marks a trusted entry. */
+const TRUSTED_KEY_USAGE = "2.16.840.1.113894.746875.1.1";
+
 /** Loaded with the first such file: most nodes have none, and loading it delays the start of each thread. */
 const library = () => require("node-forge") as typeof forge;
 
@@ -21,7 +26,8 @@ const library = () => require("node-forge") as typeof forge;
 export function readPkcs12(file: Uint8Array, password: string): Pkcs12 | { readonly wrong: string } {
   let read: forge.pkcs12.Pkcs12Pfx;
   try {
-    const { asn1, pkcs12 } = library();
+    const { asn1, pkcs12, pki } = library();
+    pki.oids[TRUSTED_KEY_USAGE] = "trustedKeyUsage"; // the library drops attributes that it has no name for
     read = pkcs12.pkcs12FromAsn1(asn1.fromDer(Buffer.from(file).toString("binary")), true, password);
   } catch (error) {
     const said = isError(error) ? error.message : "";
@@ -30,11 +36,13 @@ export function readPkcs12(file: Uint8Array, password: string): Pkcs12 | { reado
     };
   }
   const bags = read.safeContents.flatMap(({ safeBags }) => safeBags);
+  const certificates = bags.filter(({ type }) => type === BAGS.certificate);
   return {
     keys: bags
       .filter(({ type }) => type === BAGS.key || type === BAGS.shroudedKey)
       .map((bag) => pemOf("PRIVATE KEY", keyOf(bag))),
-    certificates: bags.filter(({ type }) => type === BAGS.certificate).map((bag) => certificateOf(bag)),
+    certificates: certificates.map(certificateOf),
+    trusted: certificates.filter((bag) => "trustedKeyUsage" in bag.attributes).map(certificateOf),
   };
 }
 

@@ -9,7 +9,7 @@ import { subjectOf } from "../../platform/host/tls/subject.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
-import { readPkcs12 } from "./pkcs12.js";
+import { type Pkcs12, readPkcs12 } from "./pkcs12.js";
 
 /** The value or the default; null if there is neither. */
 export type SettingText = (name: string) => string | null;
@@ -71,7 +71,7 @@ export function sameSource(a: TlsSource, b: TlsSource): boolean {
 export function materialOf({ own, trusted, allowsPartialChains = false }: TlsSource, nowMs: number): TlsMaterial {
   return {
     own: own === null ? null : readOwn(own, nowMs),
-    authorities: trusted === null ? null : readAuthorities(trusted),
+    ...(trusted === null ? { authorities: null } : readAuthorities(trusted)),
     ...(trusted !== null && (allowsPartialChains || magicOf(trusted) === JKS_MAGIC) && { allowsPartialChains: true }),
   };
 }
@@ -129,10 +129,22 @@ function blocksIn(source: Source, use: StoreUse): readonly PemBlock[] {
   const found = readPkcs12(bytes, password ?? "");
   if ("wrong" in found)
     throw new SettingsError(`${at}: ${found.wrong}${password === null ? "; no password is set" : ""}`);
+  if (use === "trust" && found.keys.length > 0) return trustedInKeyStore(found);
   return [
     ...found.keys.map((pem) => ({ label: "PRIVATE KEY", text: pem })),
     ...found.certificates.map((pem) => ({ label: "CERTIFICATE", text: pem })),
   ];
+}
+
+/**
+ * Java trusts the trusted entries and the certificates of the keys, but not their issuers, which may be public CAs.
+ * OpenSSL marks no entry as trusted, so the issuers in its files are trusted, and flagged for the takeover's check.
+ */
+function trustedInKeyStore({ keys, certificates, trusted }: Pkcs12): readonly PemBlock[] {
+  const isOwn = (text: string) => keys.some((key) => readCertificate(text)?.checkPrivateKey(createPrivateKey(key)));
+  return certificates
+    .map((text) => ({ label: "CERTIFICATE", text, isKeyIssuer: !trusted.includes(text) && !isOwn(text) }))
+    .filter(({ isKeyIssuer }) => !isKeyIssuer || trusted.length === 0);
 }
 
 type StoreUse = "keys" | "trust";
@@ -186,8 +198,12 @@ function readKey(pem: string, { at, password }: Source): KeyObject {
   }
 }
 
-function readAuthorities(source: Source): string {
-  return certificatesIn(blocksIn(source, "trust"), source.at).map(String).join("");
+function readAuthorities(source: Source): Pick<TlsMaterial, "authorities" | "trustsKeyIssuers"> {
+  const blocks = blocksIn(source, "trust");
+  return {
+    authorities: certificatesIn(blocks, source.at).map(String).join(""),
+    ...(blocks.some(({ isKeyIssuer }) => isKeyIssuer) && { trustsKeyIssuers: true }),
+  };
 }
 
 function certificatesIn(blocks: readonly PemBlock[], at: string): readonly X509Certificate[] {
@@ -226,6 +242,8 @@ export interface PemBlock {
   readonly label: string;
   /** The block in canonical form. */
   readonly text: string;
+  /** The certificate is in a PKCS#12 file only to complete the chain of a key. */
+  readonly isKeyIssuer?: boolean;
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([^]*?)-----END \1-----/g;

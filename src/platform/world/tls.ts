@@ -8,6 +8,8 @@ export interface TlsMaterial {
   readonly authorities: string | null;
   /** Each of the authorities is a trust anchor, as in Java. Otherwise only the self-signed ones are. */
   readonly allowsPartialChains?: true | undefined;
+  /** The authorities include the issuers of a key in the trust store, which Java would not trust. */
+  readonly trustsKeyIssuers?: true | undefined;
 }
 
 export interface TlsIdentity {

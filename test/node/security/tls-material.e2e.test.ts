@@ -145,6 +145,16 @@ describe("key stores in PKCS#12", () => {
     expect(read({ ...settings, "ssl.truststore.location": jks ?? "" }).authorities).toBe(root.certificate);
     expect(() => read({ ...settings, "ssl.truststore.password": "wrong" })).toThrow("the password is wrong");
   });
+
+  test.skipIf(!hasKeytool)("a key store with trusted entries does not trust the issuers of its key", () => {
+    const store = file(pkcs12({ key: rsa.key, chain: rsa.chain + rsaRoot.certificate }, "secret"));
+    const trust = () => read({ "ssl.truststore.location": store, "ssl.truststore.password": "secret" });
+    expect([subjects(trust().authorities ?? ""), trust().trustsKeyIssuers]).toEqual([["CN=rsa", "CN=RSA root"], true]);
+    const entry = ["-importcert", "-noprompt", "-alias", "clients", "-file", file(root.certificate)];
+    execFileSync("keytool", [...entry, "-keystore", store, "-storepass", "secret"], { stdio: "ignore" });
+    expect(subjects(trust().authorities ?? "").sort()).toEqual(["CN=Root", "CN=rsa"]);
+    expect(trust().trustsKeyIssuers).toBeUndefined();
+  });
 });
 
 describe("JKS stores made by keytool", () => {

@@ -17,7 +17,7 @@ import { checkCertificates } from "../../../src/tools/takeover/settings/certific
 import { checkNetwork } from "../../../src/tools/takeover/settings/network-checks.js";
 import { oldClientNotes } from "../../../src/tools/takeover/settings/old-clients.js";
 import type { Findings, TakeoverReport, TakeoverSetup } from "../../../src/tools/takeover/types.js";
-import { Authority, type Identity } from "../../protocol/security/certificates.js";
+import { Authority, type Identity, pkcs12 } from "../../protocol/security/certificates.js";
 
 const root = mkdtempSync(join(tmpdir(), "kontiki-takeover-")).replaceAll("\\", "/");
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -442,8 +442,18 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
       ).source,
     );
 
+  const rsaRoot = Authority.create("RSA root", { key: "rsa" });
+  const shared = rsaRoot.issue({ key: "rsa" });
+  writeFileSync(`${root}/shared.p12`, pkcs12({ key: shared.key, chain: shared.chain + rsaRoot.certificate }, "secret"));
+
   test.each([
     ["valid", authority.issue(), "", /^$/],
+    [
+      "the only one that Kafka trusted in its key store",
+      shared,
+      `ssl.truststore.certificates=\nssl.truststore.location=${root}/shared.p12\nssl.truststore.password=secret`,
+      /every certificate from its CA/,
+    ],
     [
       "trusted by its intermediate",
       intermediate.issue(),

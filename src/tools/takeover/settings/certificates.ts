@@ -46,6 +46,10 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
       );
     const isForClients = config.listeners.some((listener) => listener.name === name);
     const checksPeers = (check.hasPeers && (isServer || isClient)) || (isForClients && tls.clients !== "none");
+    if (checksPeers && tls.current().trustsKeyIssuers === true)
+      refuse(
+        "the trust store is a key store. Kafka trusts only the key's own certificate, but a node would accept every certificate from its CA. Set ssl.truststore.location to a PEM file with exactly the certificates to trust",
+      );
     for (const subject of checksPeers && !config.settings.of(name).has(PARTIAL_CHAINS)
       ? withoutIssuer(tls.current())
       : [])
