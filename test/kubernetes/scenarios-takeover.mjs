@@ -100,6 +100,8 @@ async function takeOverAndFinish(cluster, save) {
   const withValue = [
     "--set-file",
     `takeover.settings=${save("server.properties", await k("exec", FIRST, "--", "/bin/cat", POD_FILE))}`,
+    "--set",
+    "takeover.acceptLoss={retention:scratch,retention:audit.log}",
   ];
 
   cluster.more = withValue;
