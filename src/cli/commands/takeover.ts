@@ -47,6 +47,11 @@ export function takeoverCommands(program: Command): void {
       "Give this node's folders back to Kafka, with all nodes stopped. What was written since the takeover is lost: the command shows it, and asks. Run it on every node.",
     )
     .option("--dry-run", "Only show what would be lost")
+    .option(
+      "--accept-loss <name>",
+      "With invalid settings, unverified:cluster confirms that all nodes are stopped",
+      repeatable,
+    )
     .option("--yes", "Do not ask for confirmation")
     .json()
     .examples("kontiki takeover undo --config server.properties")

@@ -86,6 +86,15 @@ describe("undo", () => {
       expect(await undo(3)).toMatchObject({ changed: true });
     }));
 
+  test("needs consent if invalid settings prevent the check for running nodes", () =>
+    onStage(THREE, async (stage) => {
+      const undo: typeof undoTakeover = (world, source, options) =>
+        undoTakeover(world, source, { ...options, config: undefined });
+      await stage.takeOver();
+      expect((await run(stage, undo)).result).toEqual(["not-verified"]);
+      expect((await run(stage, undo, { acceptLoss: ["unverified:cluster"] })).result).toMatchObject({ changed: true });
+    }));
+
   test("restores the log start offsets that a failed start of Kafka has erased", () =>
     onStage(ONE, async (stage) => {
       const [path, starts] = [`${FIRST}/log-start-offset-checkpoint`, "0\n1\norders 0 1\n"];

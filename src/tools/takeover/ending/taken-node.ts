@@ -24,7 +24,7 @@ export interface EndingOptions {
   readonly onProgress?: OnProgress;
   /** Absent if the node's settings are invalid. The controllers cannot be asked then. */
   readonly config?: Pick<NodeConfig, "voters" | "roles" | "settings"> | undefined;
-  /** Names of losses that do not stop `finish`. */
+  /** Names of losses that do not stop the command. */
   readonly acceptLoss?: readonly string[] | undefined;
 }
 

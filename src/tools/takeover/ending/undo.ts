@@ -35,6 +35,8 @@ export interface Undone {
   readonly changed: boolean;
 }
 
+const UNVERIFIED = "unverified:cluster";
+
 /** @throws TakeoverRefused, SettingsError */
 export async function undoTakeover(world: World, source: Source, options: EndingOptions): Promise<Undone> {
   const { disk } = world;
@@ -67,7 +69,13 @@ export async function undoTakeover(world: World, source: Source, options: Ending
 }
 
 /** A running cluster counts on this node's replicas, and would not take it back. Another node may have finished, too. */
-async function checkClusterStopped(world: World, record: TakenOver, { config }: EndingOptions): Promise<void> {
+async function checkClusterStopped(world: World, record: TakenOver, options: EndingOptions): Promise<void> {
+  const { config, acceptLoss = [] } = options;
+  if (config === undefined && record.state === "done" && record.isAlone !== true && !acceptLoss.includes(UNVERIFIED))
+    refuse(
+      "not-verified",
+      `without valid settings it cannot be checked that the cluster is stopped, and this node may have the only copy of some records. Correct the settings, or stop all nodes and add --accept-loss ${UNVERIFIED}. Nothing was changed`,
+    );
   const voters = config?.voters.filter(({ id }) => id !== record.nodeId) ?? [];
   const lookout = new Lookout(world, voters);
   await lookout.look();
