@@ -15,9 +15,9 @@ const ERRORS = `constructor-super for-direction getter-return no-async-promise-e
 const readonly = (names) => Object.fromEntries(names.map((name) => [name, "readonly"]));
 
 export default tseslint.config(
-  { ignores: ["dist/", "data/", "release/", "coverage/", ".installing/", "test/runners/**/*.ts"] },
+  { ignores: ["dist/", "data/", "release/", "coverage/", ".installing/", "test/harness/runners/**/*.ts"] },
   {
-    files: ["**/*.{js,mjs,cjs,mts}", "test/released/check-data"],
+    files: ["**/*.{js,mjs,cjs,mts}", "test/harness/released/check-data"],
     languageOptions: { globals: readonly(Object.getOwnPropertyNames(globalThis)) }, // those of Node
     linterOptions: { reportUnusedDisableDirectives: "error" },
     rules: {
@@ -27,11 +27,11 @@ export default tseslint.config(
     },
   },
   {
-    files: ["**/*.cjs", "test/released/check-data", "test/runners/{jest-*,mocha}/*.js"],
+    files: ["**/*.cjs", "test/harness/released/check-data", "test/harness/runners/{jest-*,mocha}/*.js"],
     languageOptions: { sourceType: "commonjs", globals: readonly(["__dirname", "__filename"]) },
   },
   {
-    files: ["test/runners/{jest-*,mocha,deno}/*.{js,mjs}"],
+    files: ["test/harness/runners/{jest-*,mocha,deno}/*.{js,mjs}"],
     languageOptions: { globals: readonly(["describe", "it", "test", "beforeEach", "afterEach", "jest", "Deno"]) },
   },
   {

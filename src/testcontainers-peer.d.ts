@@ -1,6 +1,6 @@
 /**
  * What testcontainers.ts uses of its optional peer, which has 170 packages that no build should have to install. This file is not published: users see the real
- * declarations, and test/foreign/testcontainers.sh checks ours against them.
+ * declarations, and test/harness/foreign/testcontainers.sh checks ours against them.
  */
 declare module "testcontainers" {
   export interface StopOptions {

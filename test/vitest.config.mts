@@ -1,6 +1,6 @@
 /**
  * A file's suffix says what it starts, and so when it runs. `npm test` runs the projects whose names begin with
- * "quick", and `npm run test:all` runs all. test/architecture/suffixes.ts has the rule.
+ * "quick", and `npm run test:all` runs all. test/project/architecture/suffixes.ts has the rule.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, sep } from "node:path";

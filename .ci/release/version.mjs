@@ -9,9 +9,11 @@ const CHANGELOG = "docs/reference/changelog.md";
 export function checkVersion(source) {
   const read = (path) => (existsSync(join(source, path)) ? readFileSync(join(source, path), "utf8") : "");
   const { version } = JSON.parse(read("package.json"));
-  const builds = readdirSync(join(source, "test/released"), { withFileTypes: true }).filter((one) => one.isDirectory());
+  const builds = readdirSync(join(source, "test/harness/released"), { withFileTypes: true }).filter((one) =>
+    one.isDirectory(),
+  );
   for (const { name: commit } of builds) {
-    const file = `test/released/${commit}/version`;
+    const file = `test/harness/released/${commit}/version`;
     const released = read(file).trim();
     if (released === "") throw new Refusal(`write the version of build ${commit} to ${file}, and commit it`);
     if (released === version)

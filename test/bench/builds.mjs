@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { builtClone } from "../released/build.mjs";
+import { builtClone } from "../harness/released/build.mjs";
 import { DIST } from "./processes.mjs";
 import { short, table } from "./table.mjs";
 

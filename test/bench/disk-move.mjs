@@ -9,7 +9,7 @@ import { loadavg, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import "./arguments.mjs";
-import { Nodes, pause, until } from "../foreign/nodes.mjs";
+import { Nodes, pause, until } from "../harness/foreign/nodes.mjs";
 
 const MAIN = resolve(import.meta.dirname, "../../dist/main.js");
 const [mib = "1024", ...parents] = process.argv.slice(2);

@@ -4,7 +4,7 @@
  *
  *   node test/bench/tls.mjs [--mb 500] [--warm 800] [--only TLS]
  *
- * Kafka's jars are those that test/foreign or the benchmark beside Kafka has fetched, or in the folder that KONTIKI_KAFKA_JARS names.
+ * Kafka's jars are those that test/harness/foreign or the benchmark beside Kafka has fetched, or in the folder that KONTIKI_KAFKA_JARS names.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -48,7 +48,7 @@ function findJars() {
     ...below("kontiki-foreign", "jars-").map((one) => join(cache, "kontiki-foreign", one)),
   ];
   const found = places.find((one) => one !== "" && readdirSync(one).some((file) => file.startsWith("kafka-tools-")));
-  if (found === undefined) throw new Error("there are no jars of Apache Kafka: run test/foreign/java.sh once");
+  if (found === undefined) throw new Error("there are no jars of Apache Kafka: run test/harness/foreign/java.sh once");
   return join(found, "*");
 }
 

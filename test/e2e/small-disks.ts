@@ -13,7 +13,7 @@ import { errorName } from "../../src/protocol/wire/errors.js";
 import { ProduceRequest, ProduceResponse } from "../../src/protocol/wire/messages/00-produce.js";
 import { buildBatch } from "../../src/protocol/records/builder.js";
 import { withClient } from "../broker/server/client.js";
-import { Disk, type FileSystem } from "../chaos/disk.js";
+import { Disk, type FileSystem } from "../harness/chaos/disk.js";
 import { ProcessCluster, until } from "./cluster.js";
 
 export const MIB = 2 ** 20;

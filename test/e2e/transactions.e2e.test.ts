@@ -134,7 +134,7 @@ describe.each(COORDINATORS)("coordinated by %s", (coordination) => {
     let job: ChildProcess | null = null;
     const start = () => {
       if (stopped) return;
-      job = spawn(process.execPath, [join(__dirname, "../foreign/copy/kafkajs.mjs")], {
+      job = spawn(process.execPath, [join(__dirname, "../harness/foreign/copy/kafkajs.mjs")], {
         env,
         stdio: ["ignore", "pipe", "ignore"],
       });

@@ -16,7 +16,7 @@ const ITS_OWN = "app.kubernetes.io/part-of=kafka";
 /** Of this machine's JDK, and the jars that the tests with real Kafka have fetched. */
 export async function loadKafkaImage() {
   const jars = join(CACHE, `jars-${KAFKA_VERSION}`);
-  if (!existsSync(jars)) throw new Error(`there is no ${jars}: test/foreign/run.sh takeover fetches it`);
+  if (!existsSync(jars)) throw new Error(`there is no ${jars}: test/harness/foreign/run.sh takeover fetches it`);
   const folder = mkdtempSync(join(tmpdir(), "kontiki-image-"));
   try {
     const modules = "java.se,jdk.unsupported,jdk.management,jdk.crypto.ec";

@@ -53,7 +53,7 @@ async function inFolder(work) {
   }
 }
 
-/** Of a released build, by its commit; test/released/run.sh has fetched it. */
+/** Of a released build, by its commit; test/harness/released/run.sh has fetched it. */
 export const loadReleased = (root, tag) =>
   inFolder(async (folder) => lab(["load", await nodeImage(root, tag, folder)], { forMs: 180_000 }));
 

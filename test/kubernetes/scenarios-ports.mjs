@@ -87,7 +87,7 @@ export const PORT_SCENARIOS = {
     what: "a release of 0.3.0 with SASL is upgraded, and its open ports are closed while a client writes",
     async play({ cluster }) {
       const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${RELEASED}`;
-      assert(existsSync(`${root}/dist/main.js`), "there is no released build: test/released/run.sh makes it");
+      assert(existsSync(`${root}/dist/main.js`), "there is no released build: test/harness/released/run.sh makes it");
       await loadReleased(root, RELEASED);
       const certificate = await createSecrets();
       Object.assign(cluster.values, VALUES, { "image.tag": RELEASED });

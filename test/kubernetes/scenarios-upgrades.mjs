@@ -46,7 +46,7 @@ export const UPGRADES = {
     async play({ cluster }) {
       const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${RELEASED}`;
       if (!existsSync(`${root}/dist/main.js`))
-        throw new Error("there is no released build: test/released/run.sh makes it");
+        throw new Error("there is no released build: test/harness/released/run.sh makes it");
       await loadReleased(root, RELEASED);
       Object.assign(cluster, { chart: `${root}/deploy/chart` });
       Object.assign(cluster.values, LAYOUTS.three.values, { "image.tag": RELEASED });

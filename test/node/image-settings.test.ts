@@ -1,4 +1,4 @@
-/** The settings of the image's default command. test/foreign/image.sh runs it. */
+/** The settings of the image's default command. test/harness/foreign/image.sh runs it. */
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -142,7 +142,7 @@ test("tools refuse what they do not do, and show no password", () => {
   expect(() => readScramUser("SCRAM-SHA-256=[name=a,password=hid,den]")).toThrow(/^(?!.*hid)/);
 });
 
-const COMPOSE = "test/foreign/image/compose";
+const COMPOSE = "test/harness/foreign/image/compose";
 const files = readdirSync(join(ROOT, COMPOSE)).filter((file) => file.endsWith(".yaml"));
 type Service = { image: string; ports?: unknown; environment?: string[] | Record<string, unknown> };
 

@@ -8,7 +8,7 @@ import { LogPipe } from "../../../src/platform/host/logging/log-pipe.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { createPartitionFolder } from "../../../src/broker/log/directory/partition-folder.js";
 import { startQuorum } from "../../../src/controller/raft/driver.js";
-import { command, sleep, within } from "../../chaos/commands.js";
+import { command, sleep, within } from "../../harness/chaos/commands.js";
 import { hostMaking } from "../../platform/host/making.js";
 import { TextMachine } from "../../controller/raft/nodes.js";
 import { append, headersOf, NOW, openLog, readAll, TOPIC_ID } from "./world.js";

@@ -1,4 +1,4 @@
-/** Which host a connection is told. test/foreign/image.sh has the same behind real address translation. */
+/** Which host a connection is told. test/harness/foreign/image.sh has the same behind real address translation. */
 import { expect, test } from "vitest";
 import { dialledHost } from "../../../src/broker/server/dialled-address.js";
 import { gatewaysIn, originIn, type Surroundings } from "../../../src/platform/host/network/connection-origin.js";

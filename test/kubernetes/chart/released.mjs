@@ -11,7 +11,9 @@ const git = (repository, ...words) =>
 /** @returns texts of different files, by commit and path; none where this clone does not hold those commits */
 function valuesFiles(repository) {
   const files = new Map();
-  for (const commit of readdirSync(join(repository, "test/released")).filter((name) => /^[0-9a-f]{7,}$/.test(name))) {
+  for (const commit of readdirSync(join(repository, "test/harness/released")).filter((name) =>
+    /^[0-9a-f]{7,}$/.test(name),
+  )) {
     let paths = "";
     try {
       paths = git(repository, "ls-tree", "-r", "--name-only", commit, "deploy/chart");

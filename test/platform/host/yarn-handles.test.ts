@@ -1,4 +1,4 @@
-/** Yarn's Plug'n'Play has its own file handles. Only the full run of test/runners installs the real Yarn. */
+/** Yarn's Plug'n'Play has its own file handles. Only the full run of test/harness/runners installs the real Yarn. */
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -54,7 +54,7 @@ test.each([
 ])(
   "the plan of the mutants of %s passes without them, and gets where it should",
   async (name, points) => {
-    const plan = readPlan(readFileSync(join(__dirname, `../../mutants/plans/${name}.json`), "utf8"));
+    const plan = readPlan(readFileSync(join(__dirname, `../../harness/mutants/plans/${name}.json`), "utf8"));
     const { violations, sometimes } = await runPlan(plan, PARTS);
     expect(violations).toEqual([]);
     expect(Object.keys(sometimes)).toEqual(expect.arrayContaining(points));

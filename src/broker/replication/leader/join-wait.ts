@@ -1,7 +1,7 @@
 /**
  * Decides when the high watermark waits for a follower outside the ISR. To join, a follower must have every committed
  * record. Under continuous writes, one that is slower than the ISR is always a fetch behind, so it can join only if
- * commits pause for it. Kafka's rule is `shouldWaitForReplicaToJoinIsr`; test/models/isr-join.pml models ours.
+ * commits pause for it. Kafka's rule is `shouldWaitForReplicaToJoinIsr`; test/harness/models/isr-join.pml models ours.
  *
  * The wait delays producers, so it needs evidence from this leader epoch, and it lasts a few fetches rather than
  * replica.lag.time.max.ms. It only ever holds the high watermark back, so safety does not depend on it.

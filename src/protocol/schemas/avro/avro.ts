@@ -1,6 +1,6 @@
 /**
  * Avro for the registry and the tools. Confluent's registry calls Apache Avro for Java, so that library decides what
- * is valid, how it is printed and what is compatible: test/foreign/avro.sh compares the two.
+ * is valid, how it is printed and what is compatible: test/harness/foreign/avro.sh compares the two.
  *
  *   text ─ parse ─▶ types ─┬─ print ─────────▶ stored or normalized text
  *                          ├─ compatibility ─▶ reasons

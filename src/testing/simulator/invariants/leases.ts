@@ -1,4 +1,4 @@
-/** The handover of the right to renew brokers' leases (raft/core/renewal.ts, test/models/lease.pml). */
+/** The handover of the right to renew brokers' leases (raft/core/renewal.ts, test/harness/models/lease.pml). */
 import type { Quorum } from "../../../controller/raft/quorum.js";
 import type { Run } from "../run.js";
 import type { Invariant } from "./invariant.js";

@@ -9,7 +9,7 @@ import type { Counts } from "../run.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Versions } from "./requests.js";
 
-/** Where clients are: a simulated cluster, or one of real processes (test/chaos). */
+/** Where clients are: a simulated cluster, or one of real processes (test/harness/chaos). */
 export interface Site {
   /** Bootstrap servers: every node, by id - 1. */
   readonly bootstrap: readonly { readonly host: string; readonly port: number }[];

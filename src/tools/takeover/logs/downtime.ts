@@ -5,7 +5,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import type { DiskNeeds } from "./room.js";
 import type { FoundLog } from "./survey-log.js";
 
-/** These are rounded up from test/foreign/takeover/measure.mjs. */
+/** These are rounded up from test/harness/foreign/takeover/measure.mjs. */
 const START_MS = 3_000;
 const FILE_MS = 1;
 /** The baseline of a common cloud volume. The dry run's own speed would mostly be that of the page cache. */

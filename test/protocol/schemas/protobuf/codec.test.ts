@@ -1,4 +1,4 @@
-/** Records. test/foreign/buf.sh compares random ones with those of @bufbuild/protobuf. */
+/** Records. test/harness/foreign/buf.sh compares random ones with those of @bufbuild/protobuf. */
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/format.js";

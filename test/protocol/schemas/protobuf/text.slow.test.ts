@@ -1,4 +1,4 @@
-/** Reading and printing. That the descriptors are right is judged by `buf`, in test/foreign/buf.sh. */
+/** Reading and printing. That the descriptors are right is judged by `buf`, in test/harness/foreign/buf.sh. */
 import protobufjs from "protobufjs";
 import { describe, expect, test } from "vitest";
 import { SCHEMA_LIMITS, SchemaError } from "../../../../src/protocol/schemas/format.js";

@@ -23,7 +23,7 @@ const othersThan = (id: number) => IDS.filter((one) => one !== id);
 test.each(["raft", "zookeeper"] as const)(
   "%s: six clients register while each node is cut off, killed and without power: no id twice, none lost",
   async (coordination) => {
-    const plan = readPlan(readFileSync(join(__dirname, "../../../mutants/plans/schemas.json"), "utf8"));
+    const plan = readPlan(readFileSync(join(__dirname, "../../../harness/mutants/plans/schemas.json"), "utf8"));
     const { violations, requests } = await runPlan({ ...plan, coordination }, PARTS);
     expect(violations).toEqual([]);
     expect(requests.ok).toBeGreaterThan(500);

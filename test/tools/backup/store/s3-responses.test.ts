@@ -1,4 +1,4 @@
-/** Responses that a healthy server does not give, from a scripted one on loopback. test/foreign/s3 has real servers. */
+/** Responses that a healthy server does not give, from a scripted one on loopback. test/harness/foreign/s3 has real servers. */
 import { once } from "node:events";
 import * as fs from "node:fs";
 import * as http from "node:http";

@@ -1,9 +1,0 @@
-import { defineConfig } from "vitest/config";
-
-export default defineConfig({
-  test: {
-    include: ["test/ci/failing/nodes.sample.ts"],
-    setupFiles: ["test/keep-logs.mts"],
-    testTimeout: 150_000,
-  },
-});

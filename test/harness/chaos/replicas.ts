@@ -1,0 +1,85 @@
+/**
+ * What no client can see: whether all replicas of a partition hold the same. Read from the disks themselves, after the nodes were stopped when all was well;
+ * so also what only one replica has, and what a client has never been served from. The nodes are killed, so the newest bytes of a segment may be only in the journal.
+ */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { JOURNAL_HALVES } from "../../../src/broker/log/files/file-names.js";
+import { decodeJournal, type Redo } from "../../../src/broker/log/journal/journal-format.js";
+import { isIntact, readBatchHeader, splitBatches } from "../../../src/protocol/records/batch.js";
+
+/** Batches of one replica: base offset → what it is, in one line. */
+type Batches = ReadonlyMap<number, string>;
+
+function readJournal(directory: string): readonly Redo[] {
+  const halves = JOURNAL_HALVES.map((name) => join(directory, name)).filter((path) => existsSync(path));
+  return halves.flatMap((path) => decodeJournal(readFileSync(path)).redos);
+}
+
+/** With what the journal has beyond the file's end. It mends nothing before that. */
+function completed(file: Buffer, redos: readonly Redo[]): Buffer {
+  const whole = Buffer.alloc(redos.reduce((most, one) => Math.max(most, one.position + one.bytes.length), file.length));
+  for (const { position, bytes } of redos) whole.set(bytes, position);
+  whole.set(file);
+  return whole;
+}
+
+function readReplica(
+  directory: string,
+  partition: string,
+  journal: readonly Redo[],
+): { readonly batches: Batches; readonly damage: string | null } {
+  const folder = join(directory, partition);
+  const batches = new Map<number, string>();
+  for (const name of readdirSync(folder)
+    .filter((one) => one.endsWith(".log"))
+    .sort()) {
+    const redos = journal.filter(({ path }) => path === `${partition}/${name}`);
+    const bytes = completed(readFileSync(join(folder, name)), redos);
+    const { spans } = splitBatches(bytes);
+    for (const { position, bytes: size } of spans) {
+      const { baseOffset, lastOffset, leaderEpoch, crc } = readBatchHeader(bytes, position);
+      if (!isIntact(bytes, position, size))
+        return { batches, damage: `${name}: the checksum of the batch at offset ${baseOffset} does not hold` };
+      batches.set(
+        baseOffset,
+        `offsets ${baseOffset}-${lastOffset}, epoch ${leaderEpoch}, checksum ${crc.toString(16)}`,
+      );
+    }
+  }
+  return { batches, damage: null };
+}
+
+/** @param disks data directories by node id @returns a line for each partition whose replicas differ, and how many were compared */
+export function compareReplicas(
+  disks: ReadonlyMap<number, string>,
+  partitions: readonly string[],
+): { readonly compared: number; readonly differences: readonly string[] } {
+  const differences: string[] = [];
+  const journals = new Map([...disks].map(([id, path]) => [id, readJournal(path)]));
+  let compared = 0;
+  for (const partition of partitions) {
+    const replicas = [...disks]
+      .filter(([, path]) => existsSync(join(path, partition)))
+      .map(([id, path]) => ({ id, ...readReplica(path, partition, journals.get(id) ?? []) }));
+    compared += replicas.length;
+    for (const { id, damage } of replicas)
+      if (damage !== null) differences.push(`${partition} of node ${id}: ${damage}`);
+    const [first, ...others] = replicas;
+    if (first === undefined) continue;
+    for (const other of others) {
+      const difference = differ(first.batches, other.batches);
+      if (difference !== null)
+        differences.push(`${partition}: node ${first.id} has ${difference[0]}, node ${other.id} has ${difference[1]}`);
+    }
+  }
+  return { compared, differences };
+}
+
+function differ(one: Batches, other: Batches): readonly [string, string] | null {
+  for (const offset of [...new Set([...one.keys(), ...other.keys()])].sort((a, b) => a - b)) {
+    if (one.get(offset) !== other.get(offset))
+      return [one.get(offset) ?? `no batch at ${offset}`, other.get(offset) ?? `no batch at ${offset}`];
+  }
+  return null;
+}

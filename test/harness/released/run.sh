@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# What a released build promised, against the build in dist/: each folder here is named for the commit of a release and holds its version, what it stored
+# and what programs could rely on. Three checks a release: its data opens whole, nothing of its surface is gone, and a running cluster goes
+# from it to this build, back, and here again for good while a client writes. A folder may hold the surface alone: what that build stores is then seen by the last check.
+#
+#   test/harness/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
+#                                       `newest` names the release with the highest version
+#   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrades
+#   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
+set -u
+cd "$(dirname "$0")/../../.."
+here=test/harness/released
+[ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
+only=
+case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac
+newest=$(cd $here && grep . */version | sort -t : -k 2 -V | tail -n 1 | cut -d / -f 1)
+releases=("${@/#newest/$newest}")
+[ ${#releases[@]} -eq 0 ] && for folder in "$here"/*/; do releases+=("$(basename "$folder")"); done
+
+passed=0 failed=0 skipped=0
+check() { # seconds, command...
+  local most="$1"; shift
+  if timeout -k 5 "$most" "$@"; then passed=$((passed + 1)); else failed=$((failed + 1)); echo "FAILED: ${*#"$here"/}"; fi
+}
+# Each upgrade builds its release first. These lie between releases whose upgrades run each time, and 2cf57af goes through all their feature levels.
+by_name=" df7b8f1 208ab39 ebd229b1 "
+surfaces=()
+for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
+[ "$only" = --upgrades ] || check 300 "$here/check-surface.mjs" --against "${surfaces[@]}"
+for release in "${releases[@]}"; do
+  [ "$only" != --upgrades ] && [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
+  if [[ $only == --data || $by_name == *" $release "* && $# -eq 0 ]]; then
+    continue
+  elif git cat-file -e "$release^{commit}" 2>/dev/null; then
+    forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
+    [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups
+    check 300 "$here/check-upgrade.mjs" "$release" --back "${forgood[@]}"
+  else
+    skipped=$((skipped + 1)); echo "skipped: check-upgrade $release: this clone does not hold that commit (git fetch --unshallow)"
+  fi
+done
+echo "released builds: $passed checks passed, $failed failed, $skipped skipped, in $SECONDS s"
+[ -n "${KONTIKI_CI_COUNTS:-}" ] && echo "$passed $failed $skipped" >>"$KONTIKI_CI_COUNTS"
+[ "$failed" -eq 0 ]

@@ -1,0 +1,353 @@
+/** The shape of the source tree, read from the source itself; then that each rule can fail. */
+import * as fs from "node:fs";
+import * as path from "node:path";
+import { describe, expect, test } from "vitest";
+import {
+  checkCycles,
+  checkDirections,
+  checkGlobals,
+  checkInstanceOf,
+  checkLengths,
+  checkMarkup,
+  checkModules,
+  checkModuleState,
+  checkOpaque,
+  checkPackages,
+  checkReach,
+  checkSilence,
+  checkSpeakers,
+  checkTimers,
+  FOLDERS,
+  INWARD,
+  silentSpeakers,
+  SIM_OUTSIDE,
+} from "./architecture/rules.js";
+import { source, type Source } from "./architecture/source.js";
+
+/** Where each outside package is imported: one file, or one for each folder that may not see the other. */
+const HOMES: { readonly [name: string]: readonly string[] } = {
+  "@grpc/grpc-js": ["src/platform/host/rpc/grpc.ts", "src/platform/host/rpc/grpc-port.ts"],
+  pino: ["src/platform/host/logging/logger.ts"],
+  "@node-rs/crc32": ["src/platform/base/crc32c.ts"],
+  koffi: ["src/platform/host/system-library.ts"],
+  commander: ["src/cli/command-line.ts"],
+  ajv: ["src/protocol/schemas/json/meta-schema.ts"],
+  msgpackr: [
+    "src/controller/metadata/records.ts",
+    "src/controller/metadata/snapshot.ts",
+    "src/controller/coordination/calls/envelope.ts",
+  ],
+  "node-forge": ["src/node/security/pkcs12.ts"],
+  preact: ["src/console/page/"], // every component is written in it
+  protobufjs: [
+    "src/controller/raft/wire.ts",
+    "src/broker/server/telemetry/otlp.ts",
+    "src/controller/coordination/calls/envelope.ts",
+  ],
+  testcontainers: ["src/testcontainers.ts"],
+  yaml: ["src/tools/cluster-file/yaml.ts"],
+  snappy: ["src/protocol/records/snappy.ts"],
+  snappyjs: ["src/protocol/records/snappy.ts"],
+  "lz4-napi": ["src/protocol/records/lz4.ts"],
+  "@toondepauw/node-zstd": ["src/protocol/records/zstd.ts"],
+  "@bokuweb/zstd-wasm": ["src/protocol/records/zstd.ts"],
+};
+
+const MOST_LINES = 400;
+/** Longer than they should be, and not to grow: shorten one and lower its number here. */
+const GROWN: { readonly [path: string]: number } = {};
+
+const root = path.resolve(__dirname, "../..");
+
+function readSources(folder: string): Source[] {
+  return fs.readdirSync(path.join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    const name = `${folder}/${entry.name}`;
+    if (entry.isDirectory()) return readSources(name);
+    return /\.tsx?$/.test(name) ? [source(name, fs.readFileSync(path.join(root, name), "utf8"))] : [];
+  });
+}
+
+describe("the source tree", () => {
+  const sources = readSources("src");
+
+  test("is there to be read", () => expect(sources.length).toBeGreaterThan(30));
+  test("has ten folders, of which none may import a later one", () => {
+    const folders = fs
+      .readdirSync(path.join(root, "src"), { withFileTypes: true })
+      .filter((entry) => entry.isDirectory());
+    expect(folders.map(({ name }) => name).sort()).toEqual(FOLDERS.toSorted());
+    const rank = (part: string) => FOLDERS.indexOf(part.split("/")[0] ?? "");
+    const outward = Object.entries(INWARD).flatMap(([from, all]) =>
+      all.filter((to) => rank(to) > rank(from)).map((to) => `${from} → ${to}`),
+    );
+    expect(outward).toEqual([]);
+  });
+  test("has tools that print nothing", () => expect(checkSilence(sources)).toEqual([]));
+  test("imports inward only", () => expect(checkDirections(sources)).toEqual([]));
+  test("knows Kafka's messages in broker/ and in clients only", () => {
+    expect(checkSpeakers(sources)).toEqual([]);
+    expect(silentSpeakers(sources)).toEqual([]);
+  });
+  test("has no cycles", () => expect(checkCycles(sources)).toEqual([]));
+  test("takes nothing of Node that reaches the world, outside host/", () => expect(checkModules(sources)).toEqual([]));
+  test("uses no global that reaches the world, outside host/", () => expect(checkGlobals(sources)).toEqual([]));
+  test("recognises built-in values of any context", () => expect(checkInstanceOf(sources)).toEqual([]));
+  test("takes no timer that a test may have faked", () => expect(checkTimers(sources)).toEqual([]));
+  test("makes no markup of text in the page", () => expect(checkMarkup(sources)).toEqual([]));
+  test("keeps no state at module level, outside host/", () => expect(checkModuleState(sources)).toEqual([]));
+  test("keeps each package behind one file", () => expect(checkPackages(sources, HOMES)).toEqual([]));
+  test("leaves the order of metadata positions and broker epochs to the coordinator that gave them out", () =>
+    expect(checkOpaque(sources)).toEqual([]));
+  test("starts a broker without our controllers and their quorum, which another coordinator may replace", () => {
+    expect(checkReach(sources, "src/node/broker-role.ts", ["controller/quorum", "controller/raft"])).toEqual([]);
+    const other = "test/controller/coordination/memory-controller.ts";
+    expect(
+      checkReach([...sources, ...readSources("test/controller/coordination")], other, [
+        "controller/quorum",
+        "controller/raft",
+      ]),
+    ).toEqual([]);
+  });
+  test("has files that one can read", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
+});
+
+describe("the rules themselves", () => {
+  const one = (text: string, where = "src/broker/log/sample.ts") => [source(where, text)];
+
+  test.each([
+    ["src/platform/base/a.ts", 'import { x } from "../world/clock.js";'],
+    ["src/controller/raft/core/a.ts", 'import type { x } from "../../metadata/image.js";'],
+    ["src/broker/log/a.ts", 'export { x } from "../replication/replicas.js";'],
+    ["src/broker/server/api/00-produce.ts", 'const x = await import("../../log/segment.js");'],
+    ["src/controller/metadata/a.ts", 'type X = import("../quorum/decide.js").X;'],
+    ["src/node/a.ts", 'import { main } from "../main.js";'],
+    ["src/console/server/a.ts", 'import { x } from "../../cli/options.js";'],
+    ["src/elsewhere/a.ts", 'import { x } from "../platform/base/assert.js";'],
+  ])("see an import that points outward: %s, %s", (where, text) =>
+    expect(checkDirections(one(text, where))).toHaveLength(1),
+  );
+
+  test.each([
+    [
+      "src/controller/raft/core/a.ts",
+      'import { x } from "../../../platform/base/assert.js"; import { y } from "./b.js";',
+    ],
+    ["src/main.ts", 'import { x } from "./node/node.js";'],
+    ["src/broker/server/a.ts", 'import { x } from "../../protocol/wire/frame.js";'],
+  ])("let an import that points inward pass: %s, %s", (where, text) =>
+    expect(checkDirections(one(text, where))).toEqual([]),
+  );
+
+  test.each([
+    ["src/broker/groups/a.ts", 1],
+    ["src/broker/replication/leader/a.ts", 1],
+    ["src/node/metrics/a.ts", 1],
+    ["src/broker/server/api/12-heartbeat.ts", 0],
+    ["src/broker/replication/follower/fetcher.ts", 1],
+    ["src/broker/replication/follower/fetch-messages.ts", 0],
+    ["src/tools/perf/a.ts", 0],
+    ["src/tools/backup/a.ts", 1],
+    ["src/cli/a.ts", 1],
+  ])("see who knows Kafka's messages: %s", (where, complaints) => {
+    const text = 'import type { HeartbeatRequest } from "../protocol/wire/messages/12-heartbeat.js";';
+    const path = "../".repeat(where.split("/").length - 2);
+    expect(checkSpeakers(one(text.replace("../", path), where))).toHaveLength(complaints);
+  });
+
+  test("see a cycle, through any number of files, and one of types too", () => {
+    const [a, b, c] = [
+      'import { b } from "./b.js";',
+      'import { c } from "../log/c.js";',
+      'import { a } from "./a.js";',
+    ];
+    const cycle = [
+      source("src/broker/log/a.ts", a ?? ""),
+      source("src/broker/log/b.ts", b ?? ""),
+      source("src/broker/log/c.ts", c ?? ""),
+    ];
+    expect(checkCycles(cycle)).toEqual([
+      "src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/c.ts → src/broker/log/a.ts",
+    ]);
+    expect(
+      checkCycles([
+        source("src/broker/log/a.ts", a ?? ""),
+        source("src/broker/log/b.ts", 'import type { A } from "./a.js"; import { type B } from "./a.js";'),
+      ]),
+    ).toContain("src/broker/log/a.ts → src/broker/log/b.ts → src/broker/log/a.ts");
+  });
+
+  test.each([
+    'import * as fs from "node:fs";',
+    'import { readFileSync } from "fs";',
+    'const net = require("node:net");',
+    'const tls = await import("node:tls");',
+    'import type { Worker } from "node:worker_threads";',
+    'import { randomBytes, createHash } from "node:crypto";',
+    'import * as crypto from "node:crypto"; crypto.createHash("md5"); crypto.randomUUID();',
+    'import { gzip, gunzipSync } from "node:zlib";',
+    'import zlib from "node:zlib"; zlib.inflate(x, y);',
+    'const name = "fs"; require(name);',
+    'import { setTimeout } from "node:timers/promises";',
+    'export * from "node:process";',
+  ])("see a module that reaches the world: %s", (text) => {
+    expect(checkModules(one(text))).toHaveLength(1);
+    expect(checkModules(one(text, "src/platform/host/sample.ts"))).toEqual([]);
+  });
+
+  test.each([
+    'import { createHash, timingSafeEqual } from "node:crypto";',
+    'import * as zlib from "node:zlib"; zlib.gunzipSync(x); zlib.constants.Z_BEST_SPEED;',
+    'import { gzipSync, constants } from "node:zlib";',
+  ])("let pure functions of Node pass: %s", (text) => expect(checkModules(one(text))).toEqual([]));
+
+  test.each([
+    "setTimeout(() => 1, 5);",
+    "const later = setImmediate;",
+    "const at = Date.now();",
+    "const today = new Date();",
+    "const text = Date();",
+    "const x = Math.random();",
+    "const { random } = Math;",
+    "const id = crypto.randomUUID();",
+    "if (process.env.HOME) f();",
+    "const t = performance.now();",
+    "console.log(1);",
+    "queueMicrotask(f);",
+    "globalThis.setTimeout(f);",
+    "const f = { handler: fetch };",
+    "new WeakRef(x);",
+    "names.sort((a, b) => a.localeCompare(b));",
+  ])("see a global that reaches the world: %s", (text) => {
+    expect(checkGlobals(one(text))).toHaveLength(1);
+    expect(checkGlobals(one(text, "src/platform/host/sample.ts"))).toEqual([]);
+  });
+
+  test("let one file of sim-host/ touch the real world, and no other of it", () => {
+    const text = 'import * as fs from "node:fs"; let count = Date.now();';
+    expect([
+      checkModules(one(text, SIM_OUTSIDE)),
+      checkGlobals(one(text, SIM_OUTSIDE)),
+      checkModuleState(one(text, SIM_OUTSIDE)),
+    ]).toEqual([[], [], []]);
+    for (const check of [checkModules, checkGlobals, checkModuleState])
+      expect(check(one(text, "src/testing/sim-host/disk.ts"))).toHaveLength(1);
+  });
+
+  test.each([
+    "Math.max(1, 2) + Math.floor(3.5);",
+    "new Date(wallMs).toISOString();",
+    "interface Fields { process: string; performance: number }",
+    "clock.setTimeout(f); image.process; const o = { process: 1, Date: 2 };",
+    "function f(process: number) { return process + 1; }",
+    "class A { console() { return this.fetch; } }",
+  ])("let what only looks like it pass: %s", (text) => expect(checkGlobals(one(text))).toEqual([]));
+
+  test.each([
+    "let count = 0;",
+    "var count = 0;",
+    "export let count = 0;",
+    "const seen = new Map<string, number>();",
+    "const seen: Set<string> = new Set();",
+    "const list: string[] = [];",
+    "const list = [1, 2];",
+    "const cache = {};",
+    "class A { static instances = 0; }",
+  ])("see state at module level: %s", (text) => {
+    expect(checkModuleState(one(text))).toHaveLength(1);
+    expect(checkModuleState(one(text, "src/platform/host/sample.ts"))).toEqual([]);
+  });
+
+  test.each([
+    "const NAMES: readonly string[] = [];",
+    "const NAMES = [1, 2] as const;",
+    "const TABLE: ReadonlyMap<string, number> = new Map();",
+    "const LIMITS = { most: 4 };",
+    "function f() { let x = 0; const seen = new Map(); }",
+    "declare const brand: unique symbol;",
+    "class A { static readonly most = 4; #own = 0; }",
+  ])("let constants pass: %s", (text) => expect(checkModuleState(one(text))).toEqual([]));
+
+  test.each(["Error", "RangeError", "Promise", "Uint8Array", "ArrayBuffer", "Map"])("see instanceof %s", (name) =>
+    expect(checkInstanceOf(one(`if (x instanceof ${name}) f();`))).toHaveLength(1),
+  );
+
+  test("let instanceof of our own classes pass", () =>
+    expect(checkInstanceOf(one('import { LogError } from "./a.js"; x instanceof LogError; y = Error;'))).toEqual([]));
+
+  test.each([
+    ["setTimeout(f, 1);", 1],
+    ['import { performance } from "node:perf_hooks"; performance.now();', 1],
+    ["process.nextTick(f);", 1],
+    ['import { setTimeout } from "node:timers/promises";', 1],
+    ['import { setTimeout } from "./real-timers.js"; setTimeout(f, 1); socket.setTimeout(1);', 0],
+  ])("see a timer that may be faked: %s", (text, complaints) =>
+    expect(checkTimers(one(text, "src/platform/host/sample.ts"))).toHaveLength(complaints),
+  );
+
+  test("let the page use its browser, but neither Node nor code from text", () => {
+    const inPage = (text: string) => checkGlobals(one(text, "src/console/page/sample.tsx"));
+    expect(inPage("setTimeout(() => fetch(Date.now().toLocaleString()));")).toEqual([]);
+    expect(inPage("eval(process.title); new Function(text);")).toHaveLength(3);
+  });
+
+  test.each(["cell.innerHTML = text;", "<p dangerouslySetInnerHTML={html} />;", 'h("p", { "innerHTML": text });'])(
+    "see text that becomes markup: %s",
+    (text) => expect(checkMarkup(one(text, "src/console/page/sample.tsx"))).toHaveLength(1),
+  );
+
+  test("see a cycle between components", () => {
+    const files = [
+      source("src/console/page/a.tsx", 'import "./b.js";'),
+      source("src/console/page/b.tsx", 'import "./a.js";'),
+    ];
+    expect(checkCycles(files)).toHaveLength(1);
+  });
+
+  test("see a package that is not behind its file", () => {
+    const homes = { pino: ["src/platform/host/logging/logger.ts"] };
+    expect(checkPackages(one('import pino from "pino";', "src/platform/host/logging/logger.ts"), homes)).toEqual([]);
+    expect(checkPackages(one('import pino from "pino";', "src/platform/host/other.ts"), homes)).toHaveLength(1);
+    expect(checkPackages(one('require("left/right");'), homes)).toHaveLength(1);
+    expect(
+      checkPackages(one('import { x } from "@scope/name/inner";'), { "@scope/name": ["src/broker/log/sample.ts"] }),
+    ).toEqual([]);
+  });
+
+  test.each(["a.brokerEpoch < b.brokerEpoch;", "if (image.position >= at) f();", "x > previousBrokerEpoch;"])(
+    "see an order of what is opaque: %s",
+    (text) => {
+      expect(checkOpaque(one(text))).toHaveLength(1);
+      expect(checkOpaque(one(text, "src/controller/quorum/sample.ts"))).toEqual([]);
+    },
+  );
+
+  test.each(["a.brokerEpoch === b.brokerEpoch;", "if (span.position >= at) f();", "view.epoch > 4;"])(
+    "let what is no such order pass: %s",
+    (text) => expect(checkOpaque(one(text))).toEqual([]),
+  );
+
+  test("see what a file loads through others", () => {
+    const files = [
+      source(
+        "src/node/a.ts",
+        'import { b } from "../broker/server/b.js"; import type { x } from "../controller/raft/x.js";',
+      ),
+      source("src/broker/server/b.ts", 'const c = await import("../../controller/quorum/c.js");'),
+    ];
+    expect(checkReach(files, "src/node/a.ts", ["controller/raft"])).toEqual([]);
+    expect(checkReach(files, "src/node/a.ts", ["controller/quorum"])).toHaveLength(1);
+  });
+
+  test("see a tool that prints", () => {
+    const text = 'import { environment, printError } from "../../platform/host/process/process.js";';
+    expect(checkSilence(one(text, "src/tools/backup/a.ts"))).toHaveLength(1);
+    expect(checkSilence(one(text, "src/cli/runs/a.ts"))).toEqual([]);
+  });
+
+  test("see a file that has grown", () => {
+    const text = "x;\n".repeat(10);
+    expect(checkLengths(one(text), 10, {})).toEqual([]);
+    expect(checkLengths(one(text), 9, {})).toHaveLength(1);
+    expect(checkLengths(one(text), 9, { "src/broker/log/sample.ts": 10 })).toEqual([]);
+  });
+});

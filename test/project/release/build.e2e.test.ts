@@ -1,0 +1,86 @@
+/** The build, on a project of a few files. */
+import { spawnSync } from "node:child_process";
+import * as fs from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+
+const REPOSITORY = resolve(__dirname, "../../..");
+const TOOLS = ["typescript", "@typescript", "@types", "rolldown", "preact", "@bokuweb"];
+const FILES = {
+  ".ci/released-modules.txt": "base/assert\n",
+  "src/platform/base/assert.ts": "export const answer = [42].map(String);\n",
+  "src/testing.ts": 'export { answer } from "./platform/base/assert.js";\n',
+  "src/queue.ts": "export const wrong: string = 1;\n",
+  "src/console/page/main.tsx": 'console.log("page");\n',
+  "src/console/page/icon.svg": "",
+  "src/console/page/index.html": "",
+};
+const MODULES = ["base/assert", "platform/base/assert", "queue", "testing"].flatMap((m) => [`${m}.d.ts`, `${m}.js`]);
+const PAGE = ["LICENSE.txt", "icon.svg", "index.html", "page.css", "page.js"].map((name) => `page/${name}`);
+
+function project(tools: readonly string[]) {
+  const root = fs.mkdtempSync(join(tmpdir(), "kontiki-small-"));
+  onTestFinished(() => fs.rmSync(root, { recursive: true }));
+  const at = (path: string) => join(root, path);
+  const write = (path: string, text: string) => {
+    fs.mkdirSync(dirname(at(path)), { recursive: true });
+    fs.writeFileSync(at(path), text);
+  };
+  const scripts = fs.readdirSync(join(REPOSITORY, ".ci")).filter((name) => name.endsWith(".mjs"));
+  const configs = ["package.json", "tsconfig.json", "tsconfig.build.json", "src/console/page/tsconfig.json"];
+  for (const path of [...configs, ...scripts.map((name) => `.ci/${name}`)]) fs.cpSync(join(REPOSITORY, path), at(path));
+  for (const [path, text] of Object.entries(FILES)) write(path, text);
+  fs.mkdirSync(at("node_modules"));
+  for (const name of tools) fs.symlinkSync(join(REPOSITORY, "node_modules", name), at(`node_modules/${name}`), "dir");
+  return {
+    at,
+    write,
+    read: (path: string) => fs.readFileSync(at(path), "utf8"),
+    build: () => spawnSync(process.execPath, [".ci/build.mjs"], { cwd: root, encoding: "utf8" }),
+    built: () =>
+      fs
+        .readdirSync(at("dist"), { recursive: true, encoding: "utf8" })
+        .filter((name) => fs.statSync(at(`dist/${name}`)).isFile())
+        .sort(),
+  };
+}
+
+test("dist/ follows the sources, and keeps nothing of an earlier build", () => {
+  const { at, write, read, build, built } = project(TOOLS);
+  const all = [...MODULES, ...PAGE, "zstd-wasm.js"].sort();
+  expect(build()).toMatchObject({ status: 0, stdout: "", stderr: "" });
+  expect(built()).toEqual(all);
+  expect(read("dist/platform/base/assert.d.ts")).toContain("answer: string[]");
+  expect(read("dist/testing.js")).toContain("[42]"); // the bundle
+
+  const stampedMs = () => fs.statSync(at("node_modules/.cache/build-stamp")).mtimeMs;
+  const before = stampedMs();
+  expect(build().status).toBe(0);
+  expect(stampedMs()).toBe(before);
+
+  for (const name of [".tsbuildinfo", "queue.js.map", "_virtual/runtime.js", "queue.js"]) write(`dist/${name}`, "old");
+  expect(build().status).toBe(0);
+  expect(built()).toEqual(all);
+  expect(fs.existsSync(at("dist/_virtual"))).toBe(false);
+  expect(read("dist/queue.js")).toContain("wrong");
+
+  fs.chmodSync(at("dist/queue.js"), 0o700);
+  write("src/queue.ts", "export const changed = 1;\n");
+  expect(build().status).toBe(0);
+  expect(read("dist/queue.js")).toContain("changed");
+  expect(fs.statSync(at("dist/queue.js")).mode & 0o777).toBe(0o700);
+
+  write("src/queue.ts", "export const = 1;\n");
+  expect(build()).toMatchObject({ status: 1, stdout: "", stderr: expect.stringContaining("src/queue.ts") as string });
+  expect(read("dist/queue.js")).toContain("changed");
+});
+
+test("a machine without binaries of the compiler and the bundler gets all modules, and is told what it lacks", () => {
+  const { read, build, built } = project(["typescript", "@types"]);
+  const { status, stderr } = build();
+  expect(stderr).toMatch(/version 6 runs[^]*the console has no page/);
+  expect(status).toBe(0);
+  expect(built()).toEqual(MODULES);
+  expect(read("dist/platform/base/assert.d.ts")).toContain("answer: string[]");
+});
