@@ -1,6 +1,6 @@
 /** The files that the tests of the manual read. All paths are relative to the repository. */
 import { readdirSync, readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join, posix, resolve } from "node:path";
 
 export const ROOT = resolve(__dirname, "../../..");
 
@@ -16,3 +16,12 @@ export function filesIn(folder: string): string[] {
 }
 
 export const PAGES = filesIn("docs").filter((path) => path.endsWith(".md"));
+
+export const prose = (page: string) => text(page).replaceAll(/^```[^]*?^```$/gm, "");
+export const found = (source: string, pattern: RegExp) => [...source.matchAll(pattern)].map(([, match = ""]) => match);
+
+export function linksOf(page: string): readonly string[] {
+  return found(prose(page), /\]\(([^)\s]+)\)/g)
+    .filter((link) => !/^(https?|mailto):/.test(link))
+    .map((link) => (link.startsWith("#") ? page + link : posix.join(posix.dirname(page), link)));
+}

@@ -2,14 +2,11 @@
 import { existsSync } from "node:fs";
 import { join, posix } from "node:path";
 import { expect, test } from "vitest";
-import { filesIn, PAGES, ROOT, text } from "./files.js";
+import { filesIn, found, linksOf, PAGES, prose, ROOT, text } from "./files.js";
 
 const CODE = ["src", "test", "deploy", ".ci"].flatMap(filesIn);
 const READMES = ["README.md", ...CODE.filter((path) => path.endsWith("/README.md"))];
-const MANUAL = [...READMES, ...PAGES];
-
-const prose = (page: string) => text(page).replaceAll(/^```[^]*?^```$/gm, "");
-const found = (source: string, pattern: RegExp) => [...source.matchAll(pattern)].map(([, match = ""]) => match);
+const MANUAL = [...READMES, ...PAGES, ".github/CONTRIBUTING.md", ".github/SECURITY.md"];
 
 /** Names the headings as GitHub does. Repeated headings are not numbered: a link to one would break unnoticed. */
 function anchorsOf(page: string): readonly string[] {
@@ -27,12 +24,6 @@ const anchors = new Map(MANUAL.map((page) => [page, anchorsOf(page)]));
 function exists(target: string): boolean {
   const [path = "", anchor] = target.split("#");
   return anchor === undefined ? existsSync(join(ROOT, path)) : anchors.get(path)?.includes(anchor) === true;
-}
-
-function linksOf(page: string): readonly string[] {
-  return found(prose(page), /\]\(([^)\s]+)\)/g)
-    .filter((link) => !/^(https?|mailto):/.test(link))
-    .map((link) => (link.startsWith("#") ? page + link : posix.join(posix.dirname(page), link)));
 }
 
 test.each(MANUAL)("every link of %s leads somewhere", (page) => {
