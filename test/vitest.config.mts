@@ -45,6 +45,12 @@ export default defineConfig({
     maxWorkers: 2,
     setupFiles: ["test/claim-ports.mts"],
     experimental: { fsModuleCache: true }, // or each project would transform the sources again
+    // Only `npm run coverage` enables this. The report is for finding untested code, so it has no threshold.
+    coverage: {
+      include: ["src/**/*.{ts,tsx}"],
+      reporter: ["text-summary", "html"],
+      reportOnFailure: true,
+    },
     projects: [
       ...sharing("quick", 60_000),
       withRealNodes(project("quick-smoke", ofKind("smoke"), 180_000)),
