@@ -28,7 +28,9 @@ import { collectLogsUntilExit, recordOutput } from "../node-logs.mjs";
 const REPOSITORY = resolve(import.meta.dirname, "../..");
 const WAIT_MS = 30_000;
 const INSTALL_MS = 240_000;
-const DOCS = readdirSync(join(REPOSITORY, "docs"), { recursive: true }).filter((name) => name.endsWith(".md"));
+const DOCS = readdirSync(join(REPOSITORY, "docs"), { recursive: true }).filter(
+  (name) => name.endsWith(".md") && !name.includes("node_modules"),
+);
 const PAGES = ["README.md", ...DOCS.map((name) => `docs/${name}`)];
 const {
   values: options,

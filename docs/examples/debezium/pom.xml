@@ -1,0 +1,46 @@
+<!-- Downloads Kafka Connect into ${output}/libs, and Debezium's PostgreSQL connector into ${output}/plugins. -->
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>example</groupId>
+  <artifactId>debezium</artifactId>
+  <version>1</version>
+  <packaging>pom</packaging>
+  <properties>
+    <output>${project.build.directory}</output>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-runtime</artifactId>
+      <version>4.3.1</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>1.7.36</version>
+    </dependency>
+  </dependencies>
+  <build>
+    <defaultGoal>dependency:copy-dependencies dependency:unpack</defaultGoal>
+    <plugins>
+      <plugin>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.8.1</version>
+        <configuration>
+          <outputDirectory>${output}/libs</outputDirectory>
+          <markersDirectory>${output}/markers</markersDirectory>
+          <artifactItems>
+            <artifactItem>
+              <groupId>io.debezium</groupId>
+              <artifactId>debezium-connector-postgres</artifactId>
+              <version>3.7.1.Final</version>
+              <classifier>plugin</classifier>
+              <type>tar.gz</type>
+              <outputDirectory>${output}/plugins</outputDirectory>
+            </artifactItem>
+          </artifactItems>
+        </configuration>
+      </plugin>
+    </plugins>
+  </build>
+</project>
