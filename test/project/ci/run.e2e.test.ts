@@ -30,7 +30,7 @@ type TestFile = ReturnType<typeof testFile>;
 /** @param scripts replaces stand-ins, by path; @param more test files of the slow tests' report */
 const run = (scripts: Scripts = {}, ...more: TestFile[]) => runWith([], scripts, more);
 
-function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly TestFile[] = []) {
+function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly TestFile[] = [], env = {}) {
   const root = mkdtempSync(join(tmpdir(), "ci-run-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const name of ["run", "summary.mjs", "skips.mjs", "full-only.txt", "../test/node-logs.mjs"])
@@ -42,13 +42,14 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
     "bin/promtool": "",
     ".ci/newest-node": "echo node",
     "test/harness/foreign/lib.sh": "have() { :; }",
+    ".ci/actionlint": NOTE_CALL,
     "test/harness/foreign/run.sh": `echo "foreign $*" >>"$CALLS"; ${ONE_CHECK}`,
     "test/harness/released/run.sh": `echo "released $*" >>"$CALLS"; ${ONE_CHECK}`,
     ...scripts,
   };
   for (const [path, text] of Object.entries(standIns)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+    writeFileSync(join(root, path), path.endsWith(".json") ? text : `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   }
   const reports = {
     "npm-test": Array.from({ length: 25 }, (_, i) => testFile(`quick-${i}.test.ts`, i)),
@@ -68,6 +69,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
       TMPDIR: root,
       CALLS: calls,
       KONTIKI_CI_REPORTS: kept,
+      ...env,
     },
   });
   const last = stdout.trimEnd().split("\n").at(-1);
@@ -187,4 +189,40 @@ test("the node logs of a killed step are kept with the reports, and their last l
   expect(kept).toContain("foreign-clients.logs/a/1.log");
   const directory = /node logs are kept in (.*)\n {2}1\.log:\n {4}last words\n/.exec(stdout)?.[1];
   expect(readFileSync(`${directory}/1.log`, "utf8")).toBe("last words\n");
+});
+
+test("the quick tests and the format check need neither mapfile nor GNU's realpath, which macOS lacks", () => {
+  const env = { "BASH_FUNC_mapfile%%": "() { exit 127; }" };
+  const { status, stderr, kept } = runWith(["install", "npm-test", "format"], { "bin/realpath": "exit 1" }, [], env);
+  expect([status, stderr, kept.includes("npm-test.json")]).toEqual([0, "", true]);
+});
+
+test.each([
+  ["v1.2.3", 0],
+  ["v1.2.30", 1],
+  ["", 1],
+])("the release of version 1.2.3 under the tag '%s' exits with %i", (tag, code) => {
+  const files = { "package.json": JSON.stringify({ version: "1.2.3", private: true }, null, 2) };
+  const { status, calls } = runWith(["release"], files, [], { KONTIKI_RELEASE_TAG: tag });
+  expect([status, calls.includes("npm run -s release")]).toEqual([code, code === 0]);
+});
+
+test("the soak keeps its failed plans with the reports", () => {
+  const npm = '[ "$3" = soak ] || exit 0; mkdir "$6"; touch "$6/plan.json"; exit 1';
+  const { status, kept } = runWith(["soak"], { "bin/npm": npm });
+  expect([status, kept.includes("soak-plans/plan.json")]).toEqual([1, true]);
+});
+
+test("the workflows call only steps that exist", () => {
+  const directory = join(__dirname, "../../../.github/workflows");
+  const text = readdirSync(directory).map((name) => readFileSync(join(directory, name), "utf8"));
+  const words =
+    text
+      .join("")
+      .match(/(?<=^[^#\n]*\.ci\/run )[^#\n]+/gm)
+      ?.flatMap((line) => line.trim().split(" ")) ?? [];
+  expect(words).toEqual(expect.arrayContaining(["npm-test", "kubernetes", "soak", "release"]));
+  // Arguments are checked in order, so --help is reached only if all steps are known.
+  expect(runWith([...words, "--help"])).toMatchObject({ status: 0, stderr: "" });
+  expect(runWith(["lnit", "--help"]).status).toBe(2);
 });

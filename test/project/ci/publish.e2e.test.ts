@@ -1,0 +1,58 @@
+/** `.ci/publish`, with stand-ins for npm, skopeo and Helm. */
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+
+const ROOT = join(__dirname, "../../..");
+const NPM = "http://127.0.0.1:1";
+
+/** @param cases branches of a shell `case` on "PROGRAM COMMAND"; @param before runs in the release directory */
+function publish({ version = "1.2.3", cases = "", before = ":" }) {
+  const cwd = mkdtempSync(join(tmpdir(), "ci-publish-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  for (const name of ["bin", "npm", "chart"]) mkdirSync(join(cwd, name));
+  cpSync(join(ROOT, "deploy/chart/values.yaml"), join(cwd, "kontiki/values.yaml"));
+  for (const name of ["npm", "skopeo", "helm"]) {
+    const standIn = `#!/bin/sh
+      echo "${name} $*" >>calls
+      case "${name} $1" in ${cases} "npm view") echo E404; exit 1;; "helm package") cat "$2/values.yaml";; esac`;
+    writeFileSync(join(cwd, "bin", name), standIn, { mode: 0o755 });
+  }
+  const script = `touch calls npm/kontiki-${version}.tgz; tar -czf chart/kontiki-${version}.tgz kontiki
+    sha256sum npm/* chart/* >SHA256SUMS; ${before}
+    PATH=$PWD/bin:$PATH bash "$0" . 127.0.0.1:1/Owner ${NPM}`;
+  const result = spawnSync("bash", ["-c", script, join(ROOT, ".ci/publish")], { cwd, encoding: "utf8" });
+  return { ...result, uploads: readFileSync(join(cwd, "calls"), "utf8").match(/^\w+ (copy|push|publish) .*/gm) ?? [] };
+}
+
+test.each([
+  ["1.2.3", "latest"],
+  ["1.2.3-rc.1", "next"],
+])("version %s is published as an image, a chart that uses it, and npm's %s package", (version, tag) => {
+  const { status, stdout, uploads } = publish({ version });
+  expect(status).toBe(0);
+  expect(stdout).toContain("image:\n  repository: 127.0.0.1:1/owner/kontiki\n");
+  expect(uploads).toEqual([
+    `skopeo copy --all --preserve-digests oci:image:${version} docker://127.0.0.1:1/owner/kontiki:${version}`,
+    expect.stringContaining(`/kontiki-${version}.tgz oci://127.0.0.1:1/owner/charts`),
+    `npm publish ./npm/kontiki-${version}.tgz --tag ${tag} --loglevel=warn --registry=${NPM}`,
+  ]);
+});
+
+test.each([
+  ["is not an intact release", { before: "echo >>npm/kontiki-1.2.3.tgz" }],
+  ["log in to", { cases: '"npm whoami") exit 1;;' }],
+  ["already has kontiki 1.2.3", { cases: '"npm view") echo 1.2.3;;' }],
+  ["cannot check whether", { cases: '"npm view") echo E503; exit 1;;' }],
+])("nothing is uploaded after the error '%s'", (message, options) => {
+  const { status, stderr, uploads } = publish(options);
+  expect([status, uploads]).toEqual([1, []]);
+  expect(stderr).toContain(message);
+});
+
+test("a failed upload leaves the npm version unused, so the release can be retried", () => {
+  const { status, uploads } = publish({ cases: '"helm push") exit 1;;' });
+  expect([status, uploads.map((call) => call.split(" ")[0])]).toEqual([1, ["skopeo", "helm"]]);
+});
