@@ -1,10 +1,12 @@
 /** A release with the objects, names, user and layout of Bitnami's Kafka chart, and real Apache Kafka in its pods. */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { existsSync } from "node:fs";
+import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { configured, POD_FILE } from "./bitnami.mjs";
-import { apply, k, NAMESPACE, RELEASE } from "./cluster.mjs";
-import { lab, run } from "./lab.mjs";
+import { apply, k, RELEASE } from "./cluster.mjs";
+import { loadImage } from "./images.mjs";
+import { run } from "./processes.mjs";
+import { NAMESPACE } from "./target.mjs";
 
 export const KAFKA_VERSION = "3.9.2";
 const IMAGE = `localhost/bitnami-kafka:${KAFKA_VERSION}`;
@@ -17,28 +19,18 @@ const ITS_OWN = "app.kubernetes.io/part-of=kafka";
 export async function loadKafkaImage() {
   const jars = join(CACHE, `jars-${KAFKA_VERSION}`);
   if (!existsSync(jars)) throw new Error(`there is no ${jars}: test/harness/foreign/run.sh takeover fetches it`);
-  const folder = mkdtempSync(join(tmpdir(), "kontiki-image-"));
-  try {
+  await loadImage(IMAGE, async (folder) => {
     const modules = "java.se,jdk.unsupported,jdk.management,jdk.crypto.ec";
     await run("jlink", ["--add-modules", modules, "--output", `${folder}/java`], { forMs: 180_000 });
-    const added = [
-      `${folder}/java:/opt/java`,
-      `${jars}:/opt/kafka`,
-      ...["bitnami.mjs", "bitnami-pod.mjs"].map((file) => `${import.meta.dirname}/${file}:/app/${file}`),
-    ];
-    await lab(
-      [
-        ...["image", "--name", IMAGE, "--out", `${folder}/kafka.tar`, "--node", "--user", "1001:1001"],
-        ...["--bin", `${folder}/java/lib/libzip.so`, "--bin", "/bin/cat"], // the first for the libraries that it needs
-        ...added.flatMap((pair) => ["--add", pair]),
-        ...["--entrypoint", '["/usr/bin/node","/app/bitnami-pod.mjs"]'],
-      ],
-      { forMs: 180_000 },
-    );
-    await lab(["load", `${folder}/kafka.tar`], { forMs: 180_000 });
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+    const scripts = ["bitnami.mjs", "bitnami-pod.mjs"].map((file) => [`/app/${file}`, join(import.meta.dirname, file)]);
+    return {
+      files: { "/opt/java": `${folder}/java`, "/opt/kafka": jars, ...Object.fromEntries(scripts) },
+      // libzip.so brings the system libraries that the JDK needs.
+      programs: { "/opt/java/lib/libzip.so": `${folder}/java/lib/libzip.so`, "/bin/cat": "/bin/cat" },
+      entrypoint: ["/usr/bin/node", "/app/bitnami-pod.mjs"],
+      user: "1001:1001",
+    };
+  });
 }
 
 function poolObjects(pool, replicas, text) {

@@ -1,107 +1,29 @@
 /** One release of the chart, a client beside it, and what a person would do with kubectl and helm. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { inLab, kubectl, lab, ROOT, run, until } from "./lab.mjs";
+import { readFileSync } from "node:fs";
+import { IMAGE, imageName } from "./images.mjs";
+import { ROOT, until } from "./processes.mjs";
+import { helm, kubectl, NAMESPACE } from "./target.mjs";
 
-export const NAMESPACE = "kontiki-test";
 export const RELEASE = "kontiki";
 export const CHART = `${ROOT}/deploy/chart`;
-export const IMAGE = { name: "localhost/kontiki", tag: "1" };
-export const CLIENT_IMAGE = "localhost/kontiki-client:1";
 const POD_SECURITY = {
   pod: { runAsNonRoot: true, runAsUser: 10_001, seccompProfile: { type: "RuntimeDefault" } },
   container: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: ["ALL"] } },
 };
 
-/** The same folders as deploy/Dockerfile has. @param root a checkout that is built */
-async function nodeImage(root, tag, folder) {
-  await run("node", [`${root}/deploy/image.mjs`, `${folder}/app-${tag}`], { forMs: 120_000 });
-  const out = join(folder, `kontiki-${tag}.tar`);
-  await lab(
-    [
-      "image",
-      "--name",
-      `${IMAGE.name}:${tag}`,
-      "--out",
-      out,
-      "--node",
-      "--add",
-      `${folder}/app-${tag}:/app`,
-      "--entrypoint",
-      '["/app/kontiki"]',
-      "--add",
-      `${import.meta.dirname}/slow-recovery.cjs:/test/slow-recovery.cjs`,
-      "--env",
-      "NODE_OPTIONS=--require=/test/slow-recovery.cjs",
-      "--env",
-      "PATH=/app:/usr/bin",
-      "--user",
-      "10001:10001",
-    ],
-    { forMs: 120_000 },
-  );
-  return out;
-}
-
-async function inFolder(work) {
-  const folder = mkdtempSync(join(tmpdir(), "kontiki-image-"));
-  try {
-    await work(folder);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
-}
-
-/** Of a released build, by its commit; test/harness/released/run.sh has fetched it. */
-export const loadReleased = (root, tag) =>
-  inFolder(async (folder) => lab(["load", await nodeImage(root, tag, folder)], { forMs: 180_000 }));
-
-/** This build, and a client of its own. */
-export const loadImages = () =>
-  inFolder(async (folder) => {
-    const app = await nodeImage(ROOT, IMAGE.tag, folder);
-    const client = join(folder, "client.tar");
-    await lab(
-      [
-        "image",
-        "--name",
-        CLIENT_IMAGE,
-        "--out",
-        client,
-        "--node",
-        "--add",
-        `${import.meta.dirname}/client.mjs:/app/client.mjs`,
-        "--add",
-        `${ROOT}/node_modules/kafkajs:/app/node_modules/kafkajs`,
-        "--entrypoint",
-        '["/usr/bin/node","/app/client.mjs"]',
-        "--user",
-        "10001:10001",
-      ],
-      { forMs: 120_000 },
-    );
-    await lab(["load", app, client], { forMs: 180_000 });
-  });
-
-/** With all that a run has left there. */
-export const removeNamespace = () =>
-  kubectl(["delete", "namespace", NAMESPACE, "--ignore-not-found", "--timeout=180s"], { forMs: 190_000 });
-
-export async function makeNamespace() {
-  await removeNamespace(); // of a run that was cut off
-  await kubectl(["create", "namespace", NAMESPACE]);
-  await kubectl(["label", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted"]);
-}
-
-export const k = (...args) => kubectl(["-n", NAMESPACE, ...args], { forMs: 700_000 });
+export const k = (...args) => kubectl(args, { forMs: 700_000 });
 
 export class Cluster {
   /** @param helm "helm3" or "helm4"; `values` as given on the command line */
   constructor(helm, values) {
     this.helm = helm;
     this.chart = CHART;
-    this.values = { "image.repository": IMAGE.name, "image.tag": IMAGE.tag, "image.pullPolicy": "Never", ...values };
+    this.values = {
+      "image.repository": IMAGE.repository,
+      "image.tag": IMAGE.tag,
+      "image.pullPolicy": IMAGE.pullPolicy,
+      ...values,
+    };
     /** Other options that give values, such as --set-file. */
     this.more = [];
   }
@@ -112,10 +34,9 @@ export class Cluster {
 
   async #helm(verb, rest, forMs) {
     const sets = verb === "install" || verb === "upgrade" ? this.options() : [];
-    return lab(
-      [this.helm, verb, RELEASE, "-n", NAMESPACE, ...sets, ...rest, "--timeout", `${Math.round(forMs / 1_000)}s`],
-      { forMs: forMs + 10_000 },
-    );
+    return helm([this.helm, verb, RELEASE, ...sets, ...rest, "--timeout", `${Math.round(forMs / 1_000)}s`], {
+      forMs: forMs + 10_000,
+    });
   }
 
   install(forMs = 300_000) {
@@ -147,7 +68,7 @@ export class Cluster {
   }
 
   test() {
-    return lab([this.helm, "test", RELEASE, "-n", NAMESPACE, "--logs"], { forMs: 180_000 });
+    return helm([this.helm, "test", RELEASE, "--logs"], { forMs: 180_000 });
   }
 
   uninstall() {
@@ -207,10 +128,25 @@ export async function secret(name, data) {
   await apply({ apiVersion: "v1", kind: "Secret", metadata: { name }, stringData: data });
 }
 
-export async function apply(object) {
-  const folder = mkdtempSync(join(tmpdir(), "kontiki-object-"));
-  writeFileSync(join(folder, "object.json"), JSON.stringify(object));
-  await k("apply", "-f", join(folder, "object.json")).finally(() => rmSync(folder, { recursive: true }));
+export const apply = (object) => kubectl(["apply", "-f", "-"], { input: JSON.stringify(object) });
+
+const CLIENT_FILES = [
+  { key: "client", path: "client.mjs" },
+  { key: "kafkajs", path: "node_modules/kafkajs/index.js" },
+];
+
+/** The client runs from a ConfigMap on the Node of Kontiki's image, so that a cluster needs no second image. */
+export async function uploadClient() {
+  const { build } = await import("rolldown");
+  const { output } = await build({
+    input: `${ROOT}/node_modules/kafkajs/index.js`,
+    platform: "node",
+    write: false,
+    output: { format: "cjs", comments: false },
+  });
+  const data = { client: readFileSync(`${import.meta.dirname}/client.mjs`, "utf8"), kafkajs: output[0].code };
+  const input = JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "client" }, data });
+  await kubectl(["create", "-f", "-"], { input }); // `apply` would copy it into an annotation, which is too small
 }
 
 let clients = 0;
@@ -247,39 +183,39 @@ export class Client {
         containers: [
           {
             name: "client",
-            image: CLIENT_IMAGE,
-            imagePullPolicy: "Never",
+            image: imageName(),
+            command: ["/usr/bin/node", "/client/client.mjs"],
+            imagePullPolicy: IMAGE.pullPolicy,
             securityContext: POD_SECURITY.container,
             env: Object.entries(env).map(([key, value]) => ({ name: key, value: String(value) })),
-            volumeMounts: login === null ? [] : [{ name: "login", mountPath: "/login", readOnly: true }],
+            volumeMounts: [
+              { name: "client", mountPath: "/client" },
+              ...(login === null ? [] : [{ name: "login", mountPath: "/login", readOnly: true }]),
+            ],
           },
         ],
-        volumes: login === null ? [] : [{ name: "login", secret: { secretName: login.secret } }],
+        volumes: [
+          { name: "client", configMap: { name: "client", items: CLIENT_FILES } },
+          ...(login === null ? [] : [{ name: "login", secret: { secretName: login.secret } }]),
+        ],
         ...spec,
       },
     };
     await apply(pod);
-    const ip = await until(
-      "the client runs",
-      120_000,
-      async () => (await k("get", "pod", name, "-o", "jsonpath={.status.podIP}")) || null,
-    );
-    const client = new Client(name, ip);
-    await until("the client answers", 60_000, () => client.status());
+    const client = new Client(name);
+    await until("the client answers", 180_000, () => client.status());
     return client;
   }
 
-  constructor(name, ip) {
+  constructor(name) {
     this.name = name;
-    this.ip = ip;
   }
 
+  /** Requests go through the API server, because pod addresses are usually unreachable from outside a cluster. */
   async #ask(method, path, forS) {
-    return JSON.parse(
-      await inLab(["curl", "-sS", "-m", String(forS), "-X", method, `http://${this.ip}:8081${path}`], {
-        forMs: (forS + 5) * 1_000,
-      }),
-    );
+    const url = `/api/v1/namespaces/${NAMESPACE}/pods/${this.name}:8081/proxy${path}`;
+    const verb = method === "GET" ? ["get"] : ["create", "-f", "-"];
+    return JSON.parse(await kubectl([...verb, "--raw", url], { forMs: (forS + 5) * 1_000 }));
   }
 
   status() {

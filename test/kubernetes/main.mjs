@@ -1,46 +1,63 @@
-/** `npm run test:kubernetes [-- NAMES]`: scenarios in a real Kubernetes on this machine, and one table. Without it, it says what is missing and ends with code 0. */
-import { parseArgs } from "node:util";
+/** `npm run test:kubernetes`: runs scenarios in the lab or on a named cluster, and prints a table. See README.md. */
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
-import { Cluster, k, loadImages, makeNamespace, removeNamespace } from "./cluster.mjs";
-import { lab, missingLab, ROOT } from "./lab.mjs";
-import { LAYOUTS, SCENARIOS as PLAIN } from "./scenarios.mjs";
-import { TEAMS } from "./scenarios-teams.mjs";
-import { NAMES } from "./scenarios-names.mjs";
-import { PORT_SCENARIOS } from "./scenarios-ports.mjs";
-import { RUNBOOKS } from "./scenarios-runbooks.mjs";
-import { SCHEMAS } from "./scenarios-schemas.mjs";
-import { TAKEOVERS } from "./scenarios-takeover.mjs";
-import { UPGRADES } from "./scenarios-upgrades.mjs";
-import { SECURE } from "./secure.mjs";
+import { Cluster, k, uploadClient } from "./cluster.mjs";
+import { IMAGE, imageName, loadKontiki } from "./images.mjs";
+import { planOf, USAGE } from "./plan.mjs";
+import { ROOT, stopChildren, until } from "./processes.mjs";
+import { fetchPrograms, HAS_PINNED_PROGRAMS, requireInstalled } from "./programs.mjs";
+import { LAYOUTS } from "./scenarios/common.mjs";
+import { SCENARIOS } from "./scenarios/index.mjs";
+import { kindClusterOf, kubectl, lab, loadIntoKind, NAMESPACE, useContext } from "./target.mjs";
 
-const SCENARIOS = {
-  ...PLAIN,
-  ...UPGRADES,
-  ...SECURE,
-  ...PORT_SCENARIOS,
-  ...TEAMS,
-  ...NAMES,
-  ...RUNBOOKS,
-  ...SCHEMAS,
-  ...TAKEOVERS,
-};
+const say = (text) => console.log(`${new Date().toISOString().slice(11, 19)} ${text}`);
 
-const { values: options, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    keep: { type: "boolean", default: false },
-    helm: { type: "string", default: "4" },
-    json: { type: "string" },
-    list: { type: "boolean", default: false },
-  },
-});
-const names = positionals.length > 0 ? positionals : Object.keys(SCENARIOS).filter((name) => !SCENARIOS[name].isByName);
-const unknown = names.filter((name) => SCENARIOS[name] === undefined);
-const say = (text) => process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
+/** Removes what this run has created: the whole lab, or else its namespace. Null until it has created either. */
+let cleanUp = null;
+let isEnding = false;
 
-function count(passed, failed, skipped) {
-  if (process.env.KONTIKI_CI_COUNTS !== undefined)
-    appendFileSync(process.env.KONTIKI_CI_COUNTS, `${passed} ${failed} ${skipped}\n`);
+async function startLab() {
+  const wasUp = await lab(["status"]).then(
+    () => true,
+    () => false,
+  );
+  if (wasUp) return;
+  if (existsSync("/run/netns/klab-fabric"))
+    throw new Error(
+      "another lab is starting, is broken or uses another cache: test/kubernetes/lab/lab down removes it",
+    );
+  say("starting the lab; the first run downloads Kubernetes");
+  cleanUp = () => lab(["down"], { forMs: 300_000 });
+  await lab(["up"], { forMs: 3_600_000 });
+}
+
+async function connect({ context, kubeconfig, helm }) {
+  useContext(context, kubeconfig);
+  if (kindClusterOf(context) !== undefined) requireInstalled("kind");
+  if (HAS_PINNED_PROGRAMS) fetchPrograms(["kubectl", `helm${helm}`]);
+  else requireInstalled("kubectl", "helm");
+  const contexts = (await kubectl(["config", "get-contexts", "-o", "name"])).split("\n").filter(Boolean);
+  if (!contexts.includes(context))
+    throw new Error(`the kubeconfig has no context ${context}, only [${contexts.join(", ")}]: pass --kubeconfig FILE`);
+  const { items } = JSON.parse(await kubectl(["get", "storageclasses", "-o", "json"]));
+  const annotation = "storageclass.kubernetes.io/is-default-class";
+  if (!items.some(({ metadata }) => metadata.annotations?.[annotation] === "true"))
+    throw new Error(`${context} has no default StorageClass: annotate one with ${annotation}=true`);
+}
+
+async function prepare(plan) {
+  if (plan.image === undefined && !existsSync(`${ROOT}/dist/main.js`))
+    throw new Error("there is no build: npm run build");
+  await (plan.context === undefined ? startLab() : connect(plan));
+  Object.assign(IMAGE, plan.image);
+  if (plan.image === undefined) await loadKontiki();
+  else if (kindClusterOf(plan.context) !== undefined) await loadIntoKind("docker-image", imageName());
+  if (isEnding) return;
+  await k("create", "namespace", NAMESPACE);
+  cleanUp ??= () => k("delete", "namespace", NAMESPACE, "--timeout=300s");
+  say(`context ${plan.context ?? "lab"}, namespace ${NAMESPACE}, image ${imageName()}`);
+  await k("label", "--overwrite", "namespace", NAMESPACE, "pod-security.kubernetes.io/enforce=restricted");
+  await until("the namespace has its ServiceAccount", 60_000, () => k("get", "serviceaccount", "default"));
+  await uploadClient();
 }
 
 async function bring(cluster, layout) {
@@ -52,74 +69,43 @@ async function bring(cluster, layout) {
   cluster.layout = layout;
 }
 
-async function main() {
-  if (options.list || unknown.length > 0) {
-    if (unknown.length > 0) say(`there is no scenario ${unknown.join(", ")}`);
-    for (const [name, { what }] of Object.entries(SCENARIOS)) process.stdout.write(`  ${name.padEnd(14)} ${what}\n`);
-    return unknown.length > 0 ? 2 : 0;
-  }
-  const missing = missingLab();
-  if (missing !== null) {
-    say(`no Kubernetes here, nothing was tried: ${missing}`);
-    count(0, 0, names.length);
-    return 0;
-  }
-  if (!existsSync(`${ROOT}/dist/main.js`)) {
-    say("there is no build: npm run build");
-    return 1;
-  }
+async function runScenarios({ names, helm, keep }) {
   const rows = [];
-  const wasUp = await lab(["status"])
-    .then((text) => /node1/.test(text))
-    .catch(() => false);
-  if (!wasUp) {
-    const trouble = await lab(["down"], { forMs: 120_000 }) // of a run that was cut off
-      .then(() => lab(["up"], { forMs: 180_000 }))
-      .then(
-        () => null,
-        (error) => error.message,
-      );
-    if (trouble !== null) {
-      say(`Kubernetes does not come up here, nothing was tried: ${trouble}`);
-      count(0, 0, names.length);
-      return 0;
+  const cluster = Object.assign(new Cluster(`helm${helm}`, {}), { layout: "none" });
+  for (const name of names) {
+    if (isEnding) break;
+    const { what, layout, play } = SCENARIOS[name];
+    const fromMs = Date.now();
+    try {
+      await bring(cluster, layout);
+      const figures = await play({ cluster });
+      if (name === "fresh") cluster.layout = "three";
+      rows.push({ name, what, ok: true, figures });
+      say(`ok    ${name} (${Math.round((Date.now() - fromMs) / 1_000)} s): ${figures}`);
+    } catch (error) {
+      if (isEnding) break;
+      rows.push({ name, what, ok: false, figures: error.message });
+      say(`FAIL  ${name}: ${error.message}`);
+      await tellWhy();
+      if (keep) break;
+      await cluster.remove().catch((problem) => say(problem.message));
+      cluster.layout = "none";
     }
   }
-  try {
-    say("Kubernetes is up");
-    await loadImages();
-    await makeNamespace();
-    say("images are loaded");
-    const cluster = Object.assign(new Cluster(`helm${options.helm}`, {}), { layout: "none" });
-    for (const name of names) {
-      const { what, layout, play } = SCENARIOS[name];
-      const fromMs = Date.now();
-      try {
-        await bring(cluster, layout);
-        const figures = await play({ cluster });
-        if (name === "fresh") cluster.layout = "three";
-        rows.push({ name, what, ok: true, figures });
-        say(`ok    ${name} (${Math.round((Date.now() - fromMs) / 1_000)} s): ${figures}`);
-      } catch (error) {
-        rows.push({ name, what, ok: false, figures: error.message });
-        say(`FAIL  ${name}: ${error.message}`);
-        await tellWhy();
-        if (options.keep) break;
-        await cluster.remove().catch((problem) => say(problem.message));
-        cluster.layout = "none";
-      }
-    }
-  } finally {
-    if (!options.keep)
-      await (wasUp ? removeNamespace() : lab(["down"], { forMs: 120_000 })).catch((error) => say(error.message));
-  }
+  return rows;
+}
+
+/** @returns the exit code */
+function report(rows, { json, omitted }) {
   const width = Math.max(...rows.map((row) => row.what.length));
   process.stdout.write(
     `\n${rows.map((row) => `${row.ok ? "ok  " : "FAIL"}  ${row.what.padEnd(width)}  ${row.figures.split("\n")[0]}`).join("\n")}\n`,
   );
-  if (options.json !== undefined) writeFileSync(options.json, JSON.stringify(rows, null, 2));
+  if (omitted.length > 0) console.log(`Not run, because they need the lab: ${omitted.join(", ")}`);
+  if (json !== undefined) writeFileSync(json, JSON.stringify(rows, null, 2));
   const failed = rows.filter((row) => !row.ok).length;
-  count(rows.length - failed, failed, 0);
+  if (process.env.KONTIKI_CI_COUNTS !== undefined)
+    appendFileSync(process.env.KONTIKI_CI_COUNTS, `${rows.length - failed} ${failed} 0\n`);
   return failed === 0 ? 0 : 1;
 }
 
@@ -140,10 +126,41 @@ async function tellWhy() {
     say(`${pod}\n${await k("logs", pod, "--tail=15", "--all-containers").catch((error) => error.message)}`);
 }
 
-main().then(
-  (code) => process.exit(code),
-  (error) => {
-    say(error.stack);
-    process.exit(1);
-  },
-);
+const interrupted = () =>
+  new Promise((_, reject) => {
+    for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => reject(new Error(`stopped by ${signal}`)));
+  });
+
+function fail(error) {
+  console.error(`FAILED: ${error.message}`);
+  process.exitCode = 1;
+}
+
+async function main() {
+  const host = { isRoot: process.getuid?.() === 0, isLinux: process.platform === "linux" };
+  const plan = planOf(process.argv.slice(2), process.env, host);
+  if (plan.help) return console.log(USAGE);
+  if (plan.list) {
+    for (const [name, { needs = "-", what }] of [
+      ["SCENARIO", { needs: "NEEDS", what: "" }],
+      ...Object.entries(SCENARIOS),
+    ])
+      console.log(`${name.padEnd(16)} ${needs.padEnd(7)} ${what}`);
+    return;
+  }
+  try {
+    process.exitCode = report(await Promise.race([interrupted(), prepare(plan).then(() => runScenarios(plan))]), plan);
+  } catch (error) {
+    fail(error);
+  }
+  isEnding = true;
+  stopChildren();
+  if (!plan.keep) await cleanUp?.();
+  stopChildren(); // an interrupted scenario may have started more
+  process.exit();
+}
+
+main().catch((error) => {
+  fail(error);
+  process.exit();
+});

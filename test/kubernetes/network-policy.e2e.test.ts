@@ -3,7 +3,6 @@
  * one node, and others, each with the labels of its pod, try every port that the node listens on.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -42,7 +41,7 @@ interface Pod {
 interface Tools {
   readonly helm: (major: string, ...words: readonly string[]) => Promise<string>;
   readonly fromCache: NodeJS.Require;
-  readonly modules: string;
+  readonly install: () => void;
 }
 
 const CHART = join(__dirname, "../../deploy/chart");
@@ -56,11 +55,11 @@ let why = lacksMachines();
 let tools: Tools;
 beforeAll(async () => {
   tools = (await import(TOOLS)) as Tools;
-  if (!existsSync(tools.modules)) why ??= "Helm is not here: npm run test:chart brings it";
   if (spawnSync("nft", ["--version"]).error !== undefined) why ??= "nft is not installed";
   if (why !== null) return console.warn(`the network policy is not tried: ${why}`);
+  tools.install();
   machines = await Machines.start(ROLES);
-});
+}, 300_000);
 afterAll(() => machines?.end());
 
 const fits = ({ matchLabels = {}, ...more }: Selector, labels: Labels): boolean => {

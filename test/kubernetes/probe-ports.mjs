@@ -1,10 +1,6 @@
-/**
- * Finds out which ports of a test node serve a client that has no password. It is also a program, so that it can run
- * in the lab's network: `node probe-ports.mjs` reads the argument of `openPorts` as JSON, and prints the result.
- */
+/** Finds out which ports of a test node serve a client that has no password. Pods run this file, so it is standalone. */
 import { once } from "node:events";
 import { connect } from "node:net";
-import { json } from "node:stream/consumers";
 import { connect as connectTls } from "node:tls";
 
 const TIMEOUT_MS = 30_000;
@@ -58,5 +54,3 @@ export async function openPorts({ host, ports, actual = {}, certificate = {} }) 
   }
   return open;
 }
-
-if (process.argv[1] === import.meta.filename) console.log(JSON.stringify(await openPorts(await json(process.stdin))));

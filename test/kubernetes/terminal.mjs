@@ -1,9 +1,9 @@
 /** A user's shell in a folder of its own, into which commands are pasted from the pages and from Helm's notes. Only the namespace differs. */
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NAMESPACE } from "./cluster.mjs";
-import { LAB, ROOT, run, startInLab } from "./lab.mjs";
+import { ROOT, run } from "./processes.mjs";
+import { commandOf, NAMESPACE, startLocally } from "./target.mjs";
 
 /** The blocks of code in deploy/README.md between this heading and the next. */
 export function blocksOf(heading) {
@@ -33,13 +33,19 @@ export function commandsAfter(notes, words) {
   return paragraphs[at + 1];
 }
 
+const quoted = (word) => `'${word.replaceAll("'", "'\\''")}'`;
+
 export class Terminal {
   #folder = mkdtempSync(join(tmpdir(), "kontiki-terminal-"));
-  #helm;
 
   /** @param helm "helm3" or "helm4" */
   constructor(helm) {
-    this.#helm = helm;
+    // Scripts in PATH, unlike shell functions, also apply to commands that xargs or another shell starts.
+    mkdirSync(join(this.#folder, "bin"));
+    for (const [name, program] of Object.entries({ kubectl: "kubectl", helm })) {
+      const command = `PATH=${quoted(process.env.PATH)} exec ${commandOf(program).map(quoted).join(" ")} "$@"`;
+      writeFileSync(join(this.#folder, "bin", name), `#!/bin/sh\n${command}\n`, { mode: 0o755 });
+    }
     symlinkSync(`${ROOT}/deploy`, join(this.#folder, "deploy"));
   }
 
@@ -49,9 +55,8 @@ export class Terminal {
   }
 
   #words(commands) {
-    const programs = `kubectl() { "${LAB}" kubectl "$@"; }; helm() { "${LAB}" ${this.#helm} "$@"; }`;
     const script = commands.replace(/-n kontiki(?![\w-])/g, `-n ${NAMESPACE}`);
-    return ["-e", "-o", "pipefail", "-c", `cd "${this.#folder}"; ${programs}\n${script}`];
+    return ["-e", "-o", "pipefail", "-c", `cd "${this.#folder}"; PATH="$PWD/bin:$PATH"\n${script}`];
   }
 
   /** @returns standard output. @throws at the first command that fails */
@@ -62,7 +67,7 @@ export class Terminal {
 
   /** For commands that keep running. */
   start(commands) {
-    return startInLab(["bash", ...this.#words(commands)]);
+    return startLocally(["bash", ...this.#words(commands)]);
   }
 
   close() {

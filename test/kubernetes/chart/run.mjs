@@ -66,11 +66,12 @@ function end() {
   process.exit(counts.failed === 0 ? 0 : 1);
 }
 
-const missing = install();
-if (missing !== null) {
-  counts.skipped++;
-  console.log(`skipped: Helm and Kubernetes' types come from the npm registry, which did not give them: ${missing}`);
-  end();
+try {
+  if (!existsSync(join(repository, "dist/main.js"))) throw new Error("there is no build: npm run build");
+  install();
+} catch (error) {
+  console.log(`FAILED: the chart cannot be tested: ${error.message}`);
+  process.exit(1);
 }
 const { parseAllDocuments } = await import(pathToFileURL(fromCache.resolve("yaml")));
 
@@ -487,11 +488,6 @@ if (released.count === 0) {
 
 // ---- as a node sees it
 
-if (!existsSync(join(repository, "dist/main.js"))) {
-  counts.skipped++;
-  console.log("skipped: its settings were given to no node, since there is no build: npm run build");
-  end();
-}
 await check("a node reads the settings of every pod without a warning", () =>
   [...rendered].flatMap(([use, objects]) => readSettingsOf(objects).map((wrong) => `${use}: ${wrong}`)),
 );

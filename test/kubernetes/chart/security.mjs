@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ADMINISTRATOR, authority, saveSecrets } from "../certificates.mjs";
-import { ROOT, run, until } from "../lab.mjs";
+import { ROOT, run, until } from "../processes.mjs";
 import { openPorts } from "../probe-ports.mjs";
 import { apiServer } from "./api.mjs";
 import { renderMatrix } from "./security-matrix.mjs";

@@ -1,7 +1,8 @@
 /** What becomes of a cluster where names cannot be asked for, or only sometimes. */
-import { Client, k, NAMESPACE } from "./cluster.mjs";
-import { kubectl, lab, sleep, until } from "./lab.mjs";
-import { clientText, seconds } from "./scenarios.mjs";
+import { Client, k } from "../cluster.mjs";
+import { sleep, until } from "../processes.mjs";
+import { fault, kubectl, NAMESPACE } from "../target.mjs";
+import { clientText, seconds } from "./common.mjs";
 
 /** The client waits so long for an answer of the broker that is lost, before it asks who leads now; it may ask the lost one first. */
 const ANSWER_MS = 1_000;
@@ -42,6 +43,7 @@ async function brokersByHostsFile(pods, machine) {
 export const NAMES = {
   "dns-machine": {
     layout: "three",
+    needs: "faults",
     what: "power cut of a machine with a broker and one of two DNS servers",
     async play({ cluster }) {
       const pods = await cluster.ready(3);
@@ -55,15 +57,14 @@ export const NAMES = {
       });
       await client.flows();
       await client.mark();
-      await lab(["fault", "cut", lost]); // a machine without power says no goodbye, and the kernel would say one for its processes
-      await lab(["fault", "off", lost]);
+      await fault("off", lost);
       let gapMs = 0;
       try {
         await sleep(WATCHED_MS);
         const { longestGapMs, silentMs } = await client.status();
         gapMs = Math.max(longestGapMs, silentMs);
       } finally {
-        await lab(["fault", "boot", lost], { forMs: 120_000 });
+        await fault("boot", lost);
       }
       await until("the machine is back", 180_000, async () =>
         /True/.test(await k("get", "node", lost, "-o", 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')),

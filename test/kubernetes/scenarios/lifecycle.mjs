@@ -2,57 +2,12 @@
  * What happens to a cluster in its life, each with a client that writes all the while and checks afterwards that nothing acknowledged is lost. A scenario returns what its
  * row of the table shows; it begins with the cluster that `layout` names, and leaves it whole.
  */
-import { Client, k, NAMESPACE } from "./cluster.mjs";
-import { lab, ROOT, run, sleep, until } from "./lab.mjs";
-
-export const seconds = (ms) => `${(ms / 1_000).toFixed(1)} s`;
-export const clientText = ({ acked, longestGapMs, failed }) =>
-  `${acked} records, longest gap ${seconds(longestGapMs)}, ${failed} errors`;
-export const SMALL = {
-  "controller.storage.size": "2Gi",
-  "broker.storage.size": "2Gi",
-  "controller.resources.requests.cpu": "50m",
-  "broker.resources.requests.cpu": "50m",
-};
-
-export const LAYOUTS = {
-  /** The chart's default: three nodes with both roles. */
-  three: { pods: 3, values: { ...SMALL } },
-  one: { pods: 1, values: { ...SMALL, "controller.replicas": 1 } },
-  /** Little memory, and a limit that the kernel holds. */
-  small: {
-    pods: 3,
-    values: {
-      ...SMALL,
-      "controller.storage.size": "12Gi", // of a minute at full speed
-      "controller.resources.limits.memory": "256Mi",
-      "controller.resources.requests.memory": "256Mi",
-    },
-  },
-  /** One controller and three brokers, as production has them apart. */
-  apart: {
-    pods: 4,
-    values: { ...SMALL, "controller.combined": false, "controller.replicas": 1, "broker.replicas": 3 },
-  },
-  none: { pods: 0, values: {} },
-};
+import { Client, k } from "../cluster.mjs";
+import { ROOT, run, sleep, until } from "../processes.mjs";
+import { fault, helm, NAMESPACE } from "../target.mjs";
+import { clientText, identities, LAYOUTS, same, seconds, timed } from "./common.mjs";
 
 const RECOVERY_S = Number(process.env.KONTIKI_TEST_RECOVERY_S ?? 600);
-
-const fault = (...args) =>
-  lab(["fault", ...args, ...(/^(kill9|freeze|thaw|fill|unfill)$/.test(args[0]) ? ["-n", NAMESPACE] : [])], {
-    forMs: 120_000,
-  });
-export const timed = async (work) => {
-  const fromMs = Date.now();
-  await work();
-  return Date.now() - fromMs;
-};
-export const identities = async (cluster, pool) =>
-  (await cluster.pods(pool)).map(({ name, uid, restarts }) => `${name} ${uid} ${restarts}`).join("\n");
-export const same = (what, before, after) => {
-  if (before !== after) throw new Error(`${what} were restarted:\n${before}\n---\n${after}`);
-};
 
 /** A planned roll: a new pod template, one pod after the other. */
 async function roll(cluster, client) {
@@ -97,7 +52,7 @@ const wiped = async (cluster, ordinal) => {
   return `votes again after ${seconds(ms)}, the cluster is the same; ${clientText(await client.finish())}`;
 };
 
-export const SCENARIOS = {
+export const LIFECYCLE = {
   fresh: {
     layout: "none",
     what: "install three nodes, first acknowledged record",
@@ -123,6 +78,7 @@ export const SCENARIOS = {
   },
   "roll-dead-pod": {
     layout: "three",
+    needs: "faults",
     what: "roll while pod 0 is dead for 40 s",
     async play({ cluster }) {
       const client = await Client.start();
@@ -146,13 +102,14 @@ export const SCENARIOS = {
   },
   "kill-all": {
     layout: "three",
+    needs: "faults",
     what: "kill -9 of all three nodes at once",
     async play({ cluster }) {
       const client = await Client.start();
       await client.flows();
       await client.mark();
       const fromMs = Date.now();
-      await Promise.all((await cluster.pods()).map((pod) => fault("kill9", pod.name)));
+      await Promise.all((await cluster.pods()).map((pod) => fault("kill9", NAMESPACE, pod.name)));
       await sleep(1_000);
       await client.flows();
       const backMs = Date.now() - fromMs;
@@ -164,6 +121,7 @@ export const SCENARIOS = {
   "wiped-zero": { layout: "three", what: "the disk of node 0 is lost", play: ({ cluster }) => wiped(cluster, 0) },
   dns: {
     layout: "three",
+    needs: "faults",
     what: "no DNS for 60 s",
     async play({ cluster }) {
       const client = await Client.start();
@@ -182,6 +140,7 @@ export const SCENARIOS = {
   },
   "full-disk": {
     layout: "three",
+    needs: "faults",
     what: "the disk of one node is full for 20 s",
     async play({ cluster }) {
       const client = await Client.start();
@@ -197,10 +156,10 @@ export const SCENARIOS = {
         )
       ).trim();
       const before = await identities(cluster);
-      await fault("fill", `pvc/${claim}`);
+      await fault("fill", NAMESPACE, claim);
       await sleep(20_000);
       await client.flows();
-      await fault("unfill", `pvc/${claim}`);
+      await fault("unfill", NAMESPACE, claim);
       const status = () => k("exec", "kontiki-controller-0", "--", "kontiki", "status"); // fails unless healthy
       const ms = await timed(() => until("the cluster is healthy", 120_000, status));
       same("pods", before, await identities(cluster));
@@ -209,6 +168,7 @@ export const SCENARIOS = {
   },
   recovery: {
     layout: "three",
+    needs: "faults",
     what: "a node recovers for ten minutes, with all probes on",
     async play({ cluster }) {
       const pod = "kontiki-controller-2";
@@ -223,7 +183,7 @@ export const SCENARIOS = {
         `require("fs").writeFileSync("/data/slow-recovery", "${RECOVERY_S}")`,
       );
       await client.mark();
-      await fault("kill9", pod);
+      await fault("kill9", NAMESPACE, pod);
       const ms = await timed(async () => {
         await sleep(RECOVERY_S * 1_000 - 10_000);
         if ((await cluster.pods("controller-2"))[0].ready) throw new Error("it was ready before its logs were read");
@@ -314,6 +274,7 @@ export const SCENARIOS = {
   },
   ipv6: {
     layout: "none",
+    needs: "lab",
     what: "three nodes on machines without IPv4 (namespaces beside Kubernetes, which has IPv4 here)",
     async play() {
       const ms = await timed(() =>
@@ -391,9 +352,7 @@ export const SCENARIOS = {
     async play({ cluster }) {
       const client = await Client.start({ partitions: 12 });
       await client.flows();
-      const revision = Number(
-        (await lab([cluster.helm, "list", "-n", NAMESPACE, "-o", "json"]).then(JSON.parse))[0].revision,
-      );
+      const revision = Number((await helm([cluster.helm, "list", "-o", "json"]).then(JSON.parse))[0].revision);
       await cluster.upgrade({ "broker.replicas": 6, "scaling.rebalanceOnScaleUp": true });
       await client.mark();
       const ms = await timed(() => cluster.rollback(revision));

@@ -1,25 +1,22 @@
-/** The Kubernetes that scenarios run in, by its own command line. Every call has an end. */
+/** Runs programs and waits for conditions, always with a timeout. */
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../..");
-export const LAB = process.env.KUBE_LAB ?? resolve(ROOT, "../shared/kubernetes-lab/lab");
-const CACHE = process.env.KUBE_LAB_CACHE ?? `${process.env.HOME}/.cache/kube-lab`;
 
-/** @returns why there is none here; null: it can be brought up */
-export function missingLab() {
-  if (process.getuid() !== 0) return "it needs root";
-  if (!existsSync(LAB)) return `there is no ${LAB}: name it in KUBE_LAB`;
-  if (!existsSync(`${CACHE}/bin/kubelet`) || !existsSync(`${CACHE}/bin/coredns`))
-    return `it is not built yet: ${LAB} build`;
-  return null;
+/** Each running child process has a function here that stops it. */
+const running = new Set();
+function track(child, stop) {
+  running.add(stop);
+  child.on("close", () => running.delete(stop));
 }
+export const stopChildren = () => running.forEach((stop) => stop());
 
 /** @returns standard output. @throws with what it said on either */
 export function run(command, args, { forMs = 60_000, input = "", env = {} } = {}) {
   return new Promise((done, fail) => {
     const child = spawn(command, args, { stdio: ["pipe", "pipe", "pipe"], env: { ...process.env, ...env } });
+    track(child, () => child.kill());
     let [out, err] = ["", ""];
     child.stdout.on("data", (bytes) => (out += bytes));
     child.stderr.on("data", (bytes) => (err += bytes));
@@ -39,25 +36,23 @@ export function run(command, args, { forMs = 60_000, input = "", env = {} } = {}
   });
 }
 
-export const lab = (args, options) => run(LAB, args, options);
-export const kubectl = (args, options) => lab(["kubectl", ...args], options);
-export const inLab = (args, options) => lab(["net", "--", ...args], options);
-
-/** A program that runs beside the scenario, within the lab's network. */
-export function startInLab(args, env) {
-  const child = spawn(LAB, ["net", "--", ...args], {
+/** Starts a program that runs concurrently with the scenario. */
+export function start([command, ...args], env) {
+  const child = spawn(command, args, {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, ...env },
     detached: true, // so that all of its processes can be ended at once
   });
   const closed = new Promise((done) => child.on("close", done));
+  const stop = () => child.exitCode === null && child.signalCode === null && process.kill(-child.pid, "SIGTERM");
+  track(child, stop);
   let said = "";
   child.stdout.on("data", (bytes) => (said += bytes));
   return {
     said: () => said,
-    says: (text) => until(`${args[1]} says ${text}`, 20_000, () => said.includes(text), 100),
+    says: (text) => until(`a background command prints ${text}`, 20_000, () => said.includes(text), 100),
     end: () => {
-      if (child.exitCode === null) process.kill(-child.pid, "SIGTERM");
+      stop();
       return closed;
     },
   };

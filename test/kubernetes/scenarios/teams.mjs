@@ -2,16 +2,17 @@
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { authority } from "./certificates.mjs";
-import { apply, CHART, Client, CLIENT_IMAGE, IMAGE, k, NAMESPACE, RELEASE } from "./cluster.mjs";
-import { kubectl, lab, startInLab, until } from "./lab.mjs";
-import { clientText, identities, same, seconds, timed } from "./scenarios.mjs";
+import { authority } from "../certificates.mjs";
+import { apply, CHART, Client, k, RELEASE } from "../cluster.mjs";
+import { IMAGE, imageName } from "../images.mjs";
+import { until } from "../processes.mjs";
+import { helm, kubectl, NAMESPACE, startLocally } from "../target.mjs";
+import { clientText, identities, same, seconds, timed } from "./common.mjs";
 
 const PLATFORM = "platform";
 /** The machine of the API server, where `lab net` runs programs, and a port there. */
 const CONTROL = "172.31.250.10";
 const PORT = 8443;
-const image = { repository: IMAGE.name, tag: IMAGE.tag, pullPolicy: "Never" };
 const storage = { size: "2Gi" };
 
 /** Has admission.mjs change all pods that are made in the namespace from now on. @returns how to end that */
@@ -19,7 +20,7 @@ async function changePods() {
   const signer = authority();
   const certificate = signer.sign(PLATFORM, [CONTROL]);
   signer.remove();
-  const program = startInLab(["node", `${import.meta.dirname}/admission.mjs`, CLIENT_IMAGE, String(PORT)], {
+  const program = startLocally(["node", `${import.meta.dirname}/../admission.mjs`, imageName(), String(PORT)], {
     CERTIFICATE: JSON.stringify(certificate),
   });
   const webhook = {
@@ -60,22 +61,23 @@ const uids = async () =>
   );
 
 /** What `helm template | kubectl apply` does, and what it said. */
-async function applyRendered(folder, values, ...more) {
+async function applyRendered(cluster, folder, values, ...more) {
   writeFileSync(join(folder, "values.json"), JSON.stringify(values));
-  const options = ["-n", NAMESPACE, "--values", join(folder, "values.json"), "--skip-tests", ...more];
-  writeFileSync(join(folder, "all.yaml"), await lab(["helm4", "template", RELEASE, CHART, ...options]));
+  const options = ["--values", join(folder, "values.json"), "--skip-tests", ...more];
+  writeFileSync(join(folder, "all.yaml"), await helm([cluster.helm, "template", RELEASE, CHART, ...options]));
   return k("apply", "-f", join(folder, "all.yaml"));
 }
 
 export const TEAMS = {
   platform: {
     layout: "none",
+    needs: "lab",
     what: "an umbrella chart under a quota, on a platform that chooses users and adds a proxy to each pod",
     async play({ cluster }) {
       const folder = mkdtempSync(join(tmpdir(), "kontiki-umbrella-"));
       const values = {
         enabled: true,
-        image,
+        image: IMAGE,
         podLabels: { proxy: "yes" },
         controller: { storage, resources: { requests: { cpu: "50m", memory: "256Mi" }, limits: { memory: "512Mi" } } },
         scaling: { sidecarQuitUrl: "http://localhost:15020/quitquitquit" },
@@ -90,7 +92,7 @@ export const TEAMS = {
         cluster.chart = folder;
         const installMs = await timed(() => cluster.install());
         await client.flows();
-        await lab([cluster.helm, "test", RELEASE, "-n", NAMESPACE], { forMs: 180_000 }); // no logs: Helm asks for them of pods with one container only
+        await helm([cluster.helm, "test", RELEASE, "-n", NAMESPACE], { forMs: 180_000 }); // no logs: Helm asks for them of pods with one container only
         const users = new Set(await uids());
         if ([...users].join() !== "1000660000") throw new Error(`nodes run as ${[...users].join()}`);
         await client.mark();
@@ -118,27 +120,27 @@ export const TEAMS = {
       const folder = mkdtempSync(join(tmpdir(), "kontiki-gitops-"));
       const resources = { requests: { cpu: "50m" } };
       const values = (replicas, size = "2Gi") => ({
-        image,
+        image: IMAGE,
         controller: { combined: false, replicas: 1, storage, resources },
         broker: { replicas, storage: { size }, resources },
       });
       try {
-        await applyRendered(folder, values(6));
+        await applyRendered(cluster, folder, values(6));
         await cluster.ready(7);
         const client = await Client.start({ partitions: 12 });
         await client.flows();
         const before = await identities(cluster, "");
-        const again = await applyRendered(folder, values(6));
+        const again = await applyRendered(cluster, folder, values(6));
         if (/created/.test(again)) throw new Error(`the same applied again makes something new:\n${again}`);
 
         await k("delete", "statefulset", `${RELEASE}-broker`, "--cascade=orphan");
-        await applyRendered(folder, values(6, "3Gi"));
+        await applyRendered(cluster, folder, values(6, "3Gi"));
         await cluster.ready(7);
         same("pods of a set with larger disks", before, await identities(cluster, ""));
 
         await client.mark();
         const downMs = await timed(async () => {
-          await applyRendered(folder, values(3, "3Gi"));
+          await applyRendered(cluster, folder, values(3, "3Gi"));
           await until("three brokers are left", 300_000, async () => (await cluster.pods("broker")).length === 3);
         });
         await client.flows();

@@ -2,11 +2,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { installKafka, KAFKA_VERSION, loadKafkaImage, uninstallKafka } from "./bitnami-release.mjs";
-import { CLUSTER_ID, PASSWORDS, POD_FILE, USER_PASSWORDS } from "./bitnami.mjs";
-import { CHART, Client, k, NAMESPACE, RELEASE, secret } from "./cluster.mjs";
-import { lab, until } from "./lab.mjs";
-import { clientText, seconds, SMALL } from "./scenarios.mjs";
+import { installKafka, KAFKA_VERSION, loadKafkaImage, uninstallKafka } from "../bitnami-release.mjs";
+import { CLUSTER_ID, PASSWORDS, POD_FILE, USER_PASSWORDS } from "../bitnami.mjs";
+import { CHART, Client, k, RELEASE, secret } from "../cluster.mjs";
+import { until } from "../processes.mjs";
+import { helm, NAMESPACE } from "../target.mjs";
+import { clientText, seconds, SMALL } from "./common.mjs";
 
 const CONFIG = ["--config", "/etc/kontiki/node.properties", "--config", "/etc/kontiki-members/members.properties"];
 const FIRST = `${RELEASE}-controller-0`;
@@ -30,7 +31,7 @@ async function startClient(pod, replicas) {
 }
 
 const LOGIN = `const [broker, options] = JSON.parse(process.argv[1]);
-const kafka = new (require("/app/node_modules/kafkajs").Kafka)({ brokers: [broker], logLevel: 0, retry: { retries: 0 }, ...options });
+const kafka = new (require("/client/node_modules/kafkajs").Kafka)({ brokers: [broker], logLevel: 0, retry: { retries: 0 }, ...options });
 const admin = kafka.admin();
 admin.connect().then(() => admin.listTopics()).then(() => "in", () => "refused").then((end) => { console.log(end); process.exit(); });`;
 
@@ -61,8 +62,8 @@ async function checkLogins(client, pod) {
 
 /** A release of its own with a Job on each claim. @returns their logs, and how many have failed */
 async function runJobs(cluster, run, count) {
-  const helm = (...words) => lab([cluster.helm, ...words, "-n", NAMESPACE], { forMs: 120_000 });
-  await helm("install", "look", CHART, ...cluster.options(), "--set", `takeover.run=${run}`);
+  const runHelm = (...words) => helm([cluster.helm, ...words], { forMs: 120_000 });
+  await runHelm("install", "look", CHART, ...cluster.options(), "--set", `takeover.run=${run}`);
   const its = ["-l", "app.kubernetes.io/instance=look"];
   const ends = await until(`the Jobs of ${run} end`, 180_000, async () => {
     const { items } = JSON.parse(await k("get", "pods", ...its, "-o", "json"));
@@ -70,7 +71,7 @@ async function runJobs(cluster, run, count) {
     return phases.length === count && phases;
   });
   const logs = await k("logs", ...its, "--tail=-1", "--prefix");
-  await helm("uninstall", "look", "--cascade", "foreground", "--wait");
+  await runHelm("uninstall", "look", "--cascade", "foreground", "--wait");
   return { logs, failed: ends.filter((phase) => phase === "Failed").length };
 }
 
@@ -181,7 +182,7 @@ async function takeOverAndUndo(cluster, save) {
   await installKafka(shape);
   await cluster.ready(3);
   const reader = await startClient(broker, 2);
-  const ends = `const admin = new (require("/app/node_modules/kafkajs").Kafka)({ brokers: ["${RELEASE}:9092"], logLevel: 0, sasl: { mechanism: "plain", username: "shop", password: process.argv[1] } }).admin();
+  const ends = `const admin = new (require("/client/node_modules/kafkajs").Kafka)({ brokers: ["${RELEASE}:9092"], logLevel: 0, sasl: { mechanism: "plain", username: "shop", password: process.argv[1] } }).admin();
 admin.connect().then(() => admin.fetchTopicOffsets("${client.name}")).then((all) => { console.log(all.reduce((sum, { high }) => sum + Number(high), 0)); process.exit(); });`;
   const back = Number(await k("exec", reader.name, "--", "/usr/bin/node", "-e", ends, PASSWORDS.shop));
   // Each of the three partitions may have a record whose acknowledgement did not arrive.
@@ -196,12 +197,14 @@ admin.connect().then(() => admin.fetchTopicOffsets("${client.name}")).then((all)
 export const TAKEOVERS = {
   takeover: {
     layout: "none",
+    needs: "images",
     isByName: true,
     what: "Bitnami's release is refused without the value, taken over with it, rolled, scaled and finished",
     play: withFiles(takeOverAndFinish),
   },
   "takeover-undo": {
     layout: "none",
+    needs: "images",
     isByName: true,
     what: "one with separate brokers and ACLs is taken over, and given back to Kafka",
     play: withFiles(takeOverAndUndo),

@@ -1,11 +1,11 @@
 /** A cluster with authentication has no open port: after a first install, and after closing those of an older release. */
 import assert from "node:assert/strict";
-import { existsSync } from "node:fs";
-import { homedir } from "node:os";
-import { ADMINISTRATOR, authority } from "./certificates.mjs";
-import { CHART, Client, IMAGE, loadReleased, k, NAMESPACE, RELEASE, secret } from "./cluster.mjs";
-import { inLab, lab } from "./lab.mjs";
-import { clientText, identities, same, seconds, SMALL, timed } from "./scenarios.mjs";
+import { readFileSync } from "node:fs";
+import { ADMINISTRATOR, authority } from "../certificates.mjs";
+import { CHART, Client, k, RELEASE, secret } from "../cluster.mjs";
+import { IMAGE, loadReleased } from "../images.mjs";
+import { helm, kubectl, NAMESPACE } from "../target.mjs";
+import { clientText, identities, same, seconds, SMALL, timed } from "./common.mjs";
 
 /** The last release whose chart left ports open by default. */
 const RELEASED = "f12a120e";
@@ -44,19 +44,23 @@ async function startWriter(cluster) {
   return client;
 }
 
-/** The lab does not enforce network policies, so this shows what the nodes themselves accept. */
+const PROBE = `${readFileSync(`${import.meta.dirname}/../probe-ports.mjs`, "utf8")}
+console.log(JSON.stringify(await openPorts(JSON.parse(process.argv[2]))));`;
+
+/** Probes each node from the pod of the next, which the NetworkPolicy admits, to see what the node itself accepts. */
 async function expectOpen(cluster, expected, { ports = PORTS, certificate } = {}) {
-  for (const { name, ip } of await cluster.ready(3)) {
-    const input = JSON.stringify({ host: ip, ports, certificate });
-    const open = JSON.parse(await inLab(["node", `${import.meta.dirname}/probe-ports.mjs`], { input }));
+  const pods = await cluster.ready(3);
+  for (const [i, { name, ip }] of pods.entries()) {
+    const node = ["/usr/bin/node", "--input-type=module", "-", JSON.stringify({ host: ip, ports, certificate })];
+    const open = JSON.parse(await kubectl(["exec", "-i", pods[(i + 1) % 3].name, "--", ...node], { input: PROBE }));
     assert.deepEqual({ name, open }, { name, open: expected });
   }
 }
 
 /** As deploy/README.md does it: only the changed values are given. @returns the notes */
-function upgrade({ helm }, values, reuse = "--reset-then-reuse-values") {
-  const options = ["-n", NAMESPACE, reuse, "--set", values, "--wait", "--timeout", "15m"];
-  return lab([helm, "upgrade", RELEASE, CHART, ...options], { forMs: 910_000 });
+function upgrade(cluster, values, reuse = "--reset-then-reuse-values") {
+  const options = [reuse, "--set", values, "--wait", "--timeout", "15m"];
+  return helm([cluster.helm, "upgrade", RELEASE, CHART, ...options], { forMs: 910_000 });
 }
 
 export const PORT_SCENARIOS = {
@@ -84,11 +88,10 @@ export const PORT_SCENARIOS = {
   },
   "close-ports": {
     layout: "none",
+    needs: "images",
     what: "a release of 0.3.0 with SASL is upgraded, and its open ports are closed while a client writes",
     async play({ cluster }) {
-      const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${RELEASED}`;
-      assert(existsSync(`${root}/dist/main.js`), "there is no released build: test/harness/released/run.sh makes it");
-      await loadReleased(root, RELEASED);
+      const root = await loadReleased(RELEASED);
       const certificate = await createSecrets();
       Object.assign(cluster.values, VALUES, { "image.tag": RELEASED });
       cluster.chart = `${root}/deploy/chart`;

@@ -1,8 +1,9 @@
 /** TLS, logins and rights in a real Kubernetes: a closed cluster from the start, and an open one that is closed while it is in use. Secrets are made as a user makes them. */
-import { ADMINISTRATOR, authority } from "./certificates.mjs";
-import { Client, NAMESPACE, secret } from "./cluster.mjs";
-import { inLab, until } from "./lab.mjs";
-import { clientText, identities, same, seconds, SMALL, timed } from "./scenarios.mjs";
+import { ADMINISTRATOR, authority } from "../certificates.mjs";
+import { Client, secret } from "../cluster.mjs";
+import { until } from "../processes.mjs";
+import { kubectl, NAMESPACE } from "../target.mjs";
+import { clientText, identities, same, seconds, SMALL, timed } from "./common.mjs";
 
 const NAMES = ["kontiki", "kontiki-nodes", "*.kontiki-nodes"].map((name) => `${name}.${NAMESPACE}.svc.cluster.local`);
 const SHOP = { username: "shop", password: "s3cret of the shop" };
@@ -12,10 +13,10 @@ const PORTS = { clients: 9092, replication: 9091, controllers: 9093 };
 const SHOWN_MS = 240_000;
 
 /** The serial number of the certificate that is served there. */
-async function served(ip, port) {
+async function served({ name, ip }, port) {
   const look = `const s = require("tls").connect({ host: "${ip}", port: ${port}, rejectUnauthorized: false }, () => {
     console.log(s.getPeerX509Certificate().serialNumber); process.exit(); }); s.on("error", (e) => { console.error(e.message); process.exit(1); });`;
-  return (await inLab(["node", "-e", look], { forMs: 10_000 })).trim();
+  return (await kubectl(["exec", name, "--", "/usr/bin/node", "-e", look])).trim();
 }
 
 /** Every port of every node serves this certificate. @returns how long that took */
@@ -29,7 +30,7 @@ const takenUp = (cluster, ports, { "tls.crt": certificate }) =>
         await until(
           `${pod.name} serves the new certificate at ${port}`,
           SHOWN_MS,
-          async () => (await served(pod.ip, port)) === serialNumber,
+          async () => (await served(pod, port)) === serialNumber,
           2_000,
         );
   });

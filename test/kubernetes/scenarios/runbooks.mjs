@@ -1,12 +1,13 @@
 /** What deploy/README.md and Helm's notes tell a user to do, by their own commands: values that a hook applies, backup and restore, and a change of volumes. */
-import { apply, Client, IMAGE, k, NAMESPACE, secret } from "./cluster.mjs";
-import { inLab, lab, startInLab, until } from "./lab.mjs";
-import { refusal, says } from "./scenarios-upgrades.mjs";
-import { clientText, identities, same, seconds, timed } from "./scenarios.mjs";
-import { blocksOf, commandsAfter, splitAt, Terminal } from "./terminal.mjs";
+import { apply, Client, k, secret } from "../cluster.mjs";
+import { IMAGE } from "../images.mjs";
+import { start, until } from "../processes.mjs";
+import { commandOf, fault, NAMESPACE, runLocally } from "../target.mjs";
+import { blocksOf, commandsAfter, splitAt, Terminal } from "../terminal.mjs";
+import { clientText, identities, refusal, same, says, seconds, timed } from "./common.mjs";
 
 const pool = { storage: { size: "2Gi" }, resources: { requests: { cpu: "50m" } } };
-const COMBINED = { image: { repository: IMAGE.name, tag: IMAGE.tag, pullPolicy: "Never" }, controller: pool };
+const COMBINED = { image: IMAGE, controller: pool };
 const APART = { ...COMBINED, controller: { ...pool, combined: false, replicas: 1 }, broker: { ...pool, replicas: 3 } };
 const INSTALL = "helm install kontiki deploy/chart -n kontiki -f values.yaml --wait --timeout 10m";
 const UPGRADE = "helm upgrade kontiki deploy/chart -n kontiki --reset-then-reuse-values";
@@ -69,7 +70,7 @@ async function applied(cluster, terminal) {
     const forward = terminal.start(command);
     try {
       await forward.says("Forwarding from");
-      says(await inLab(["curl", "-sS", "-m", "30", "http://localhost:8081"]), /<html/);
+      says(await runLocally(["curl", "-sS", "-m", "30", "http://localhost:8081"]), /<html/);
     } finally {
       await forward.end();
     }
@@ -153,8 +154,9 @@ async function oneAtATime(cluster, work) {
   const names = (await cluster.pods()).map(({ name }) => name);
   const ready = '{.object.status.conditions[?(@.type=="Ready")].status}';
   const line = `{.object.metadata.name} {.type} ${ready} {.object.metadata.deletionTimestamp}{"\\n"}`;
-  const watch = startInLab([
-    ...["kubectl", "-n", NAMESPACE, "get", "pods", "-l", "kontiki/member=true", "--watch", "--output-watch-events"],
+  const watch = start([
+    ...commandOf("kubectl"),
+    ...["get", "pods", "-l", "kontiki/member=true", "--watch", "--output-watch-events"],
     `--output=jsonpath=${line}`,
   ]);
   let ms;
@@ -203,7 +205,7 @@ async function volumes(cluster, terminal) {
   await until("an old pod has the new settings", 180_000, async () =>
     (await k("exec", old, "--", "node", "-e", settings)).includes("/data-b"),
   );
-  await lab(["fault", "kill9", old, "-n", NAMESPACE]);
+  await fault("kill9", NAMESPACE, old);
   await until("its container restarts", 180_000, async () => (await cluster.pods("broker-2"))[0].restarts > 0);
   await cluster.ready(4);
   await healthy(cluster);
@@ -267,6 +269,9 @@ export const RUNBOOKS = {
     { ...COMBINED, backup: { enabled: true, existingClaim: "backups", schedule: "* * * * *", suspend: true, keep: 1 } },
     backup,
   ),
-  volumes: scenario("a volume is added while an old pod's container restarts, and removed again", APART, volumes),
+  volumes: {
+    needs: "faults",
+    ...scenario("a volume is added while an old pod's container restarts, and removed again", APART, volumes),
+  },
   "volumes-evicted": scenario("a pod is evicted while a volume is being added, and the way back", APART, evicted),
 };

@@ -1,8 +1,9 @@
 /** The schema registry behind its Service: switched on by one value, in an open cluster and in a closed one. */
-import { ADMINISTRATOR, authority } from "./certificates.mjs";
-import { k, NAMESPACE, secret } from "./cluster.mjs";
-import { until } from "./lab.mjs";
-import { SMALL } from "./scenarios.mjs";
+import { ADMINISTRATOR, authority } from "../certificates.mjs";
+import { k, secret } from "../cluster.mjs";
+import { until } from "../processes.mjs";
+import { NAMESPACE } from "../target.mjs";
+import { SMALL } from "./common.mjs";
 
 const NAMES = ["kontiki-schemas", "kontiki", "kontiki-nodes", "*.kontiki-nodes"].map(
   (name) => `${name}.${NAMESPACE}.svc.cluster.local`,

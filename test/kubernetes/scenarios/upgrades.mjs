@@ -1,12 +1,11 @@
 /** Upgrades that went wrong, and the next one that mends them; what an upgrade leaves alone; who is waited for, and for how long. */
-import { existsSync } from "node:fs";
-import { homedir } from "node:os";
-import { CHART, Client, k, loadReleased, NAMESPACE } from "./cluster.mjs";
-import { lab, until } from "./lab.mjs";
-import { clientText, identities, LAYOUTS, same, seconds, SMALL, timed } from "./scenarios.mjs";
+import { CHART, Client, k } from "../cluster.mjs";
+import { IMAGE, loadReleased } from "../images.mjs";
+import { until } from "../processes.mjs";
+import { fault, NAMESPACE } from "../target.mjs";
+import { clientText, identities, LAYOUTS, refusal, same, says, seconds, SMALL, timed } from "./common.mjs";
 
 const MISSING_IMAGE = { "image.tag": "none" };
-const IMAGE = { "image.tag": "1" };
 const SET = "statefulset/kontiki-controller";
 const RELEASED = "c5d42e7";
 
@@ -16,16 +15,6 @@ const broken = (cluster, count) =>
     const pods = await cluster.pods();
     return pods.length === count && pods.every((pod) => !pod.ready && pod.ip !== undefined);
   });
-
-/** @returns what a command that has to fail said */
-export const refusal = (work) =>
-  work.then(
-    () => Promise.reject(new Error("it was taken")),
-    (error) => error.message,
-  );
-export const says = (text, pattern) => {
-  if (!pattern.test(text)) throw new Error(`nothing of ${pattern} in:\n${text}`);
-};
 
 /** Its volume ties the pod to a machine that takes none: it stays away, as when the machine is lost. */
 async function without(cluster, pod, work) {
@@ -42,12 +31,10 @@ async function without(cluster, pod, work) {
 export const UPGRADES = {
   released: {
     layout: "none",
+    needs: "images",
     what: "from a released build and its chart to these, by one upgrade",
     async play({ cluster }) {
-      const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${RELEASED}`;
-      if (!existsSync(`${root}/dist/main.js`))
-        throw new Error("there is no released build: test/harness/released/run.sh makes it");
-      await loadReleased(root, RELEASED);
+      const root = await loadReleased(RELEASED);
       Object.assign(cluster, { chart: `${root}/deploy/chart` });
       Object.assign(cluster.values, LAYOUTS.three.values, { "image.tag": RELEASED });
       await cluster.install();
@@ -55,7 +42,7 @@ export const UPGRADES = {
       await client.flows();
       await client.mark();
       cluster.chart = CHART;
-      const ms = await timed(() => cluster.upgrade(IMAGE));
+      const ms = await timed(() => cluster.upgrade({ "image.tag": IMAGE.tag }));
       await client.flows();
       const result = await client.finish();
       await cluster.remove();
@@ -69,7 +56,7 @@ export const UPGRADES = {
       Object.assign(cluster.values, LAYOUTS.apart.values, { "controller.replicas": 3 });
       await cluster.apply("install", MISSING_IMAGE);
       await broken(cluster, 6);
-      const ms = await timed(() => cluster.upgrade(IMAGE, 400_000));
+      const ms = await timed(() => cluster.upgrade({ "image.tag": IMAGE.tag }, 400_000));
       const tested = await cluster.test();
       says(tested, /ready|passed|ok/i);
       await cluster.remove();
@@ -86,13 +73,14 @@ export const UPGRADES = {
       await until("all pods are gone", 180_000, async () => (await cluster.pods()).length === 0);
       await cluster.apply("install", MISSING_IMAGE); // over the kept disks
       await broken(cluster, 3);
-      const ms = await timed(() => cluster.upgrade(IMAGE, 400_000));
+      const ms = await timed(() => cluster.upgrade({ "image.tag": IMAGE.tag }, 400_000));
       await client.flows();
       return `whole ${seconds(ms)} after helm upgrade; ${clientText(await client.finish())}`;
     },
   },
   unrelated: {
     layout: "three",
+    needs: "faults",
     what: "while a machine is lost: a change that leaves the nodes alone, and one that does not",
     async play({ cluster }) {
       await cluster.upgrade({ "scaling.wait": "10s" });
@@ -138,13 +126,14 @@ export const UPGRADES = {
   },
   hung: {
     layout: "three",
+    needs: "faults",
     what: "a node hangs",
     async play({ cluster }) {
       const pod = "kontiki-controller-1";
       const client = await Client.start({ answerMs: 1_000 });
       await client.flows();
       await client.mark();
-      await lab(["fault", "freeze", pod, "-n", NAMESPACE]);
+      await fault("freeze", NAMESPACE, pod);
       const ms = await timed(async () => {
         await until("it is started again", 300_000, async () => (await cluster.pods("controller-1"))[0].restarts > 0);
         await cluster.ready(3);

@@ -1,0 +1,36 @@
+/**
+ * All scenarios by name, in the order in which they run. Each has these fields:
+ *
+ *   what       its description
+ *   layout     the release that it starts with, from LAYOUTS
+ *   needs      a key of NEEDS, unless it runs on any cluster and stays inside its namespace
+ *   isByName   true if it only runs when it is named
+ *   play       runs it, and returns its figures
+ */
+import { LIFECYCLE } from "./lifecycle.mjs";
+import { NAMES } from "./names.mjs";
+import { PORT_SCENARIOS } from "./ports.mjs";
+import { RUNBOOKS } from "./runbooks.mjs";
+import { SCHEMAS } from "./schemas.mjs";
+import { SECURE } from "./secure.mjs";
+import { TAKEOVERS } from "./takeover.mjs";
+import { TEAMS } from "./teams.mjs";
+import { UPGRADES } from "./upgrades.mjs";
+
+export const NEEDS = {
+  faults: "injects machine faults",
+  lab: "uses the lab's host or changes cluster-wide objects",
+  images: "loads images that are built here, which needs the lab, or kind without --image",
+};
+
+export const SCENARIOS = {
+  ...LIFECYCLE,
+  ...UPGRADES,
+  ...SECURE,
+  ...PORT_SCENARIOS,
+  ...TEAMS,
+  ...NAMES,
+  ...RUNBOOKS,
+  ...SCHEMAS,
+  ...TAKEOVERS,
+};
