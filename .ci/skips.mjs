@@ -39,7 +39,6 @@ const BY_MACHINE = [
   { in: "installed.e2e.test.ts", name: /the repository/, most: 1, when: !existsSync(join(root, ".git")), why: "this folder is no repository" },
   { in: "released-upgrades", name: /this clone does not hold that commit/, most: 9, when: lacksHistory, why: "the clone is shallow" },
   { in: "chart", name: /this clone does not hold their commits/, most: 1, when: lacksHistory, why: "the clone is shallow" },
-  { in: "kubernetes", name: /no Kubernetes here, nothing was tried/, most: 3, why: "its lab is not built on this machine" },
 ];
 
 /** These need root, and a kernel that lets it mount file systems and make namespaces. */
