@@ -43,7 +43,8 @@ cpSync(source, project, { recursive: true, filter: (path) => relative(source, pa
 const { dependencies, scripts } = JSON.parse(readFileSync(join(project, "package.json"), "utf8"));
 if (dependencies) {
   console.log(`installing ${Object.keys(dependencies).join(", ")}`);
-  await run("npm ci --ignore-scripts --prefer-offline --no-audit --no-fund --loglevel=error", [], { shell: true });
+  const flags = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error"];
+  await run("npm", ["ci", ...flags], { shell: process.platform === "win32" });
 }
 mkdirSync(join(project, "node_modules"), { recursive: true });
 symlinkSync(kontiki, join(project, "node_modules/kontiki"), "junction");

@@ -1,13 +1,10 @@
-<!-- Downloads Kafka Connect into ${output}/libs, and Debezium's PostgreSQL connector into ${output}/plugins. -->
+<!-- "mvn -Doutput=DIR" downloads Kafka Connect into DIR/libs, and the Debezium connector into DIR/plugins. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example</groupId>
   <artifactId>debezium</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
-  <properties>
-    <output>${project.build.directory}</output>
-  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

@@ -16,6 +16,7 @@ chmodSync(directory, 0o711); // PostgreSQL may run as another user.
 const running = new Set();
 const stop = new AbortController();
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => stop.abort(new Error("interrupted")));
+process.on("exit", () => stop.abort()); // The servers must also stop after an uncaught exception.
 
 /** Runs a program to its end, and returns its output. */
 export async function run(command, args, options) {
