@@ -16,6 +16,11 @@ if (process.argv.slice(2).some((one) => one === "--help" || one === "-h")) {
   process.exit(0);
 }
 
+export function fail(message) {
+  console.error(message);
+  process.exit(2);
+}
+
 /** @param {import("node:util").ParseArgsConfig} config */
 export function parseArgs(config) {
   try {

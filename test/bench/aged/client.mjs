@@ -1,8 +1,8 @@
 /** The requests of the aged benchmark, in versions that Kontiki and Apache Kafka both support. */
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { DIST, sleep } from "../processes.mjs";
-import { RawClient } from "../raw-client.mjs";
+import { DIST, sleep } from "../lib/processes.mjs";
+import { RawClient } from "../lib/raw-client.mjs";
 
 export const built = (file) => createRequire(import.meta.url)(join(DIST, file));
 export const range = (count) => Array.from({ length: count }, (_, i) => i);

@@ -5,8 +5,8 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { nodeSettings, writeSettings } from "../../node-files.mjs";
-import { javaCommand } from "../kafka-processes.mjs";
-import { Nodes } from "../processes.mjs";
+import { javaCommand } from "../lib/kafka-processes.mjs";
+import { Nodes } from "../lib/processes.mjs";
 import { Cgroup } from "./cgroups.mjs";
 import { built, checked, Client, MIB, until } from "./client.mjs";
 

@@ -1,6 +1,6 @@
 /** Clients that strain a broker's memory. */
-import { sleep } from "../processes.mjs";
-import { endOf } from "../raw-client.mjs";
+import { sleep } from "../lib/processes.mjs";
+import { endOf } from "../lib/raw-client.mjs";
 import { built, Client, MIB, range, sum, until } from "./client.mjs";
 import { BATCH_BYTES } from "./logs.mjs";
 

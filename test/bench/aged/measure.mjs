@@ -1,7 +1,7 @@
 /** Measures the nodes from outside while a situation runs. */
 import { readFileSync } from "node:fs";
 import { loadavg } from "node:os";
-import { sleep } from "../processes.mjs";
+import { sleep } from "../lib/processes.mjs";
 import { checked, Client, MIB, sum, until } from "./client.mjs";
 
 const SAMPLE_MS = 50;

@@ -1,5 +1,5 @@
 /** Compares the aged benchmark's results with its goals, and formats them. */
-import { short, table } from "../table.mjs";
+import { short } from "../report/table.mjs";
 import { STRETCH_GOAL_MS } from "./measure.mjs";
 
 /** A value that could not be measured misses its goal. */
@@ -35,13 +35,8 @@ const COLUMNS = {
   Fencings: (result) => result.fencings,
   Elections: (result) => result.elections,
   "Latency, ms": ({ steady }) => steady && Math.max(steady.produceMs, steady.endToEndMs),
+  "Missed goals": ({ goals }) => goals.filter(({ isMet }) => !isMet).length,
 };
 
-export function resultTable(results) {
-  const row = (result) => [
-    result.name,
-    ...Object.values(COLUMNS).map((read) => short(read(result))),
-    result.goals.every(({ isMet }) => isMet) ? "met" : "missed",
-  ];
-  return table([["Situation", ...Object.keys(COLUMNS), "Goals"], ...results.map(row)]);
-}
+export const metricsOf = (result) =>
+  Object.fromEntries(Object.entries(COLUMNS).map(([name, read]) => [name, read(result)]));

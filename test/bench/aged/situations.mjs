@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { sleep } from "../processes.mjs";
+import { sleep } from "../lib/processes.mjs";
 import { checked, MIB, range, sum, until } from "./client.mjs";
 import {
   abandonGroups,

@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { sleep } from "../processes.mjs";
+import { sleep } from "../lib/processes.mjs";
 import { built, checked, Client, range, sum, until } from "./client.mjs";
 
 const { buildBatch } = built("protocol/records/builder.js");

@@ -1,6 +1,6 @@
 /** Single requests, which nothing retries, so that every error is seen. */
 import { errorName } from "../../../dist/protocol/wire/errors.js";
-import { RawClient } from "../../bench/raw-client.mjs";
+import { RawClient } from "../../bench/lib/raw-client.mjs";
 
 /** As long as Kafka's Java client waits. */
 const TIMEOUT_MS = 30_000;

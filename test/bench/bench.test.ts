@@ -1,0 +1,82 @@
+/** The published figures match the committed raw results, and the comparison rejects plans that it cannot run. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { expect, test } from "vitest";
+
+type Scenarios = Map<string, object>;
+
+interface Bench {
+  byScenario(runs: object[]): Scenarios;
+  committedResults(): Scenarios;
+  generatedFiles(scenarios: Scenarios): Record<string, string | null>;
+  whyUnpublishable(results: object): string | null;
+  planOf(options: object, names: string[]): object;
+}
+
+async function load(): Promise<Bench> {
+  const files = ["report/results.mjs", "report/pages.mjs", "comparison/plan.mjs"];
+  const modules = await Promise.all(files.map((file) => import(pathToFileURL(join(__dirname, file)).href)));
+  return Object.assign({}, ...modules) as Bench;
+}
+
+const CONDITIONS = { date: "2000-01-01", commit: "abc", hardware: { cores: 2, cpu: "x", memoryGiB: 1 }, versions: {} };
+const CASE = { scenario: "footprint", case: "idle, 1 partition", metric: "memory", unit: "MB", round: 1 };
+
+const run = (kontiki: number, kafka: number, conditions = {}) => ({
+  conditions: { ...CONDITIONS, ...conditions },
+  complete: true,
+  rows: [
+    { ...CASE, system: "kafka", value: 1e6, warmUp: true },
+    { ...CASE, system: "kafka", value: kafka },
+    { ...CASE, system: "kontiki", value: kontiki },
+  ],
+});
+
+test("the README, the manual and the plot show the committed results", async () => {
+  const bench = await load();
+  const scenarios = bench.committedResults();
+  for (const results of scenarios.values()) expect(bench.whyUnpublishable(results)).toBeNull();
+  for (const [path, content] of Object.entries(bench.generatedFiles(scenarios))) {
+    const file = join(__dirname, "../..", path);
+    expect(existsSync(file) ? readFileSync(file, "utf8") : null, `${path}: run npm run bench -- publish`).toBe(content);
+  }
+});
+
+test("runs combine into rounds, ratios are per round, and the warm-up does not count", async () => {
+  const bench = await load();
+  const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
+  expect(files["README.md"]).toMatch(/memory when idle \| 0.45 \(0.10 to 0.50\) \|\n\nMemory: medians of 3 rounds/);
+  expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.45/);
+  expect(files["docs/images/performance.svg"]).toBeNull();
+  expect(() => bench.byScenario([run(1, 1), run(1, 1, { commit: "def" })])).toThrow("cannot combine");
+});
+
+test.each([
+  ["not warm", run(1, 1, { quick: true })],
+  ["not committed", run(1, 1, { modified: true })],
+  ["only some cases", run(1, 1, { only: "idle" })],
+  ["existing clusters", run(1, 1, { existing: { replicas: 3 } })],
+  ["interrupted", { ...run(1, 1), complete: false }],
+  ["a case failed", { ...run(1, 1), rows: [{ failed: true }] }],
+  ["does not compare", { ...run(1, 1), rows: [{ system: "kontiki" }] }],
+])("results are not published: %s", async (reason, results) => {
+  expect((await load()).whyUnpublishable(results)).toContain(reason);
+});
+
+const cluster = ["a=127.0.0.1:1"];
+
+test.each([
+  ["needs brokers that the benchmark starts", { cluster }, ["failover"]],
+  ["takes NAME=HOST:PORT", { cluster: ["a="] }, []],
+  ["must be HOST:PORT", { cluster: ["a=:9092"] }, []],
+  ["no --cluster does", { cluster, "client-config": ["b=file"] }, []],
+  ["need --cluster", { "client-config": ["a=file"] }, []],
+  ["cannot be combined", { cluster, systems: "kafka" }, []],
+  ["only the scenario steady", { systems: "floor" }, ["wire"]],
+  ["positive integer", { rounds: "0" }, []],
+  ["unknown scenario", {}, ["constructor"]],
+])("a plan is rejected: %s", async (message, options, names) => {
+  const bench = await load();
+  expect(() => bench.planOf(options, names)).toThrow(message);
+});

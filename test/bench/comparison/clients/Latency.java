@@ -1,0 +1,107 @@
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+
+/**
+ * Measures end-to-end latency at a fixed rate. To avoid coordinated omission, latency counts from the time at which a
+ * record was due, which is stored in the first 8 bytes of its value.
+ *
+ * <p>Events: start, end-to-end (percentiles in ms), end.
+ */
+public final class Latency {
+  private final Options options;
+  private final String topic;
+  private final long intervalNanos;
+  private final long warmupNanos;
+  private final long measureNanos;
+  private final int recordBytes;
+  private final Histogram endToEnd = new Histogram(); // touched by the consumer thread only
+  private volatile long measuredFrom = Long.MAX_VALUE;
+  private volatile boolean subscribed;
+  private volatile boolean sent;
+  private volatile long expected = Long.MAX_VALUE;
+  private volatile long failed;
+  private volatile String error = "";
+
+  private Latency(Options options) {
+    this.options = options;
+    topic = options.text("topic");
+    intervalNanos = 1_000_000_000L / options.number("rate", 500);
+    warmupNanos = options.number("warmup-ms", 10_000) * 1_000_000;
+    measureNanos = options.number("measure-ms", 30_000) * 1_000_000;
+    recordBytes = (int) options.number("record-bytes", 1024);
+  }
+
+  public static void main(String[] args) throws Exception {
+    new Latency(new Options(args)).run();
+  }
+
+  private void run() throws Exception {
+    Thread reader = new Thread(this::read);
+    reader.start();
+    while (!subscribed) Thread.sleep(10);
+    send();
+    sent = true;
+    reader.join(20_000);
+    Events.emit("end-to-end", endToEnd.fields());
+    Events.emit("end", "failed", failed, "error", error, "missing", expected - endToEnd.count());
+    System.exit(0);
+  }
+
+  private void send() {
+    try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(Settings.producer(options))) {
+      producer.partitionsFor(topic);
+      byte[][] ring = Payload.ring(recordBytes);
+      long begin = System.nanoTime();
+      long from = begin + warmupNanos;
+      long until = from + measureNanos;
+      long measured = 0;
+      measuredFrom = from;
+      boolean started = false;
+      for (long due = begin, i = 0; due < until; due += intervalNanos, i++) {
+        if (!started && due >= from) {
+          Events.emit("start");
+          started = true;
+        }
+        for (long now; (now = System.nanoTime()) < due; ) LockSupport.parkNanos(due - now);
+        if (due >= from) measured++;
+        byte[] value = ring[(int) (i & 1023)].clone();
+        ByteBuffer.wrap(value).putLong(due);
+        producer.send(new ProducerRecord<>(topic, value), (metadata, failure) -> onAck(failure));
+      }
+      producer.flush();
+      expected = measured;
+    }
+  }
+
+  private void onAck(Exception failure) {
+    if (failure != null) {
+      failed++;
+      error = failure.toString();
+    }
+  }
+
+  private void read() {
+    try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(Settings.consumer(options))) {
+      List<TopicPartition> all = consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList();
+      consumer.assign(all);
+      consumer.seekToEnd(all);
+      all.forEach(consumer::position);
+      subscribed = true;
+      long deadline = Long.MAX_VALUE;
+      while (endToEnd.count() < expected && System.nanoTime() < deadline) {
+        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
+          long intended = ByteBuffer.wrap(record.value()).getLong();
+          if (intended >= measuredFrom) endToEnd.record(System.nanoTime() - intended);
+        }
+        if (sent && deadline == Long.MAX_VALUE) deadline = System.nanoTime() + 15_000_000_000L;
+      }
+    }
+  }
+}

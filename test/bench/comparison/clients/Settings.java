@@ -1,0 +1,57 @@
+import java.io.FileInputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Properties;
+
+/** Client settings. These override the properties file, which overrides the client's defaults. */
+final class Settings {
+  private Settings() {}
+
+  static Properties producer(Options options) {
+    Properties p = common(options);
+    p.put("key.serializer", "org.apache.kafka.common.serialization.ByteArraySerializer");
+    p.put("value.serializer", "org.apache.kafka.common.serialization.ByteArraySerializer");
+    p.put("acks", options.text("acks", "all"));
+    p.put("compression.type", options.text("compression", "none"));
+    p.put("batch.size", options.text("batch-bytes", "65536"));
+    p.put("linger.ms", options.text("linger-ms", "5"));
+    return p;
+  }
+
+  /** A consumer without a group: it is assigned its partitions and commits nothing. */
+  static Properties consumer(Options options) {
+    Properties p = common(options);
+    p.put("key.deserializer", "org.apache.kafka.common.serialization.ByteArrayDeserializer");
+    p.put("value.deserializer", "org.apache.kafka.common.serialization.ByteArrayDeserializer");
+    p.put("enable.auto.commit", "false");
+    p.put("allow.auto.create.topics", "false");
+    p.put("auto.offset.reset", "earliest");
+    return p;
+  }
+
+  /** Local clusters get short backoffs, so that failover times do not include the client's waiting. */
+  static Properties admin(Options options) {
+    return options.text("local", "").isEmpty() ? common(options) : shortBackoffs(common(options));
+  }
+
+  /** Sets all backoffs to 20 ms, instead of 50 ms to 1 s. */
+  static Properties shortBackoffs(Properties p) {
+    for (String name : new String[] {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.ms", "retry.backoff.max.ms"}) {
+      p.put(name, "20");
+    }
+    return p;
+  }
+
+  private static Properties common(Options options) {
+    Properties p = new Properties();
+    if (!options.text("config", "").isEmpty()) {
+      try (FileInputStream file = new FileInputStream(options.text("config"))) {
+        p.load(file);
+      } catch (IOException failure) {
+        throw new UncheckedIOException(failure);
+      }
+    }
+    p.put("bootstrap.servers", options.text("bootstrap"));
+    return p;
+  }
+}

@@ -1,0 +1,151 @@
+/** A cluster under test, with the benchmark's clients and topics. `nodes` is null for an existing cluster. */
+import { randomBytes } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { writeSettings } from "../../node-files.mjs";
+import { KafkaNodes } from "../lib/kafka-processes.mjs";
+import { Nodes, sleep } from "../lib/processes.mjs";
+import { Client, javaArguments } from "./client.mjs";
+
+class FloorNodes extends Nodes {
+  async launch(id) {
+    const directory = join(this.data, `node-${id}`);
+    mkdirSync(directory);
+    const ports = this.ports.map((port, i) => `${port}:${this.controllerPorts[i]}`);
+    const args = [join(import.meta.dirname, "floor/node.mjs"), id, directory, ...ports];
+    this.spawn(id, process.execPath, args, { stdio: ["ignore", "ignore", "inherit"] });
+  }
+}
+
+const LAUNCHERS = { kontiki: Nodes, kafka: KafkaNodes, floor: FloorNodes };
+/** Deleted topics must free their disk space and page cache before the next case. */
+const SETTINGS = { "log.segment.delete.delay.ms": 1000 };
+
+export class Cluster {
+  nodes = null;
+  #plan;
+  #system;
+  #onCrash;
+  #connection;
+  #control;
+  #clients = [];
+  /** The topics that this object has created, or may have created. No other topic is ever deleted. */
+  #topics = new Set();
+  #isClosed = false;
+
+  constructor(plan, system, onCrash) {
+    this.#plan = plan;
+    this.#system = system;
+    this.#onCrash = onCrash;
+    this.#connection = { bootstrap: system.bootstrap, config: system.config };
+  }
+
+  /**
+   * @param configure receives the local nodes before they are formatted, and returns `{ broker(id), client }`:
+   *   additional settings for each broker and for all Java clients
+   */
+  async prepare({ count = 3, configure }) {
+    const { kind, dist } = this.#system;
+    if (kind !== undefined) {
+      const nodes = (this.nodes = await LAUNCHERS[kind].make(count, dist));
+      const { broker, client = {} } = (await configure?.(nodes)) ?? {};
+      for (const id of nodes.ids) nodes.overrides.set(id, { ...SETTINGS, ...broker?.(id) });
+      this.#connection = {
+        bootstrap: nodes.brokers.join(),
+        config: join(nodes.data, "client.properties"),
+        local: true,
+      };
+      writeSettings(this.#connection.config, client);
+      await Promise.all(nodes.ids.map((id) => nodes.format(id)));
+    }
+    this.#assertOpen();
+    // The admin client is detached, so that it survives Ctrl-C and can delete the topics. It exits when stdin closes.
+    this.#control = new Client("java", javaArguments(this.#plan.classPath, "Control", this.#connection), {
+      detached: true,
+    });
+  }
+
+  async start() {
+    if (this.nodes === null) return void (await this.ask("ready 1 20000"));
+    await this.launch();
+    await this.ask(`ready ${this.nodes.count} 180000`);
+  }
+
+  async launch(ids = this.nodes.ids) {
+    const launchNode = async (id) => {
+      await this.nodes.launch(id);
+      const child = this.nodes.children.get(id);
+      child.once("exit", (code, signal) => {
+        if (!child.killed)
+          this.#onCrash(new Error(`node ${id} exited with ${code ?? signal}\n${this.nodes.logTail?.(id) ?? ""}`));
+      });
+    };
+    await Promise.all(ids.map(launchNode));
+  }
+
+  /** Sends a command to the admin client; Control.java lists them. */
+  async ask(command) {
+    this.#assertOpen();
+    return this.#control.ask(command);
+  }
+
+  java(name, options) {
+    return this.client("java", javaArguments(this.#plan.classPath, name, { ...options, ...this.#connection }));
+  }
+
+  client(command, args) {
+    this.#assertOpen();
+    this.#clients.push(new Client(command, args));
+    return this.#clients.at(-1);
+  }
+
+  /** Creates a topic with a unique name, and waits until all replicas are in sync and all leaders respond. */
+  async createTopic({ partitions = 12, replicas = this.#plan.replicas, settings = [] } = {}) {
+    this.#assertOpen();
+    const topic = `kontiki-bench-${randomBytes(8).toString("hex")}`;
+    this.#topics.add(topic);
+    await this.ask(["create", topic, partitions, replicas, ...settings].join(" ")).catch((error) => {
+      if (error.isRejection) this.#topics.delete(topic);
+      throw error;
+    });
+    await this.ask(`in-sync ${topic} ${replicas} 120000`);
+    await this.ask(`records ${topic}`);
+    return topic;
+  }
+
+  async withTopic(options, work) {
+    const topic = await this.createTopic(options);
+    try {
+      return await work(topic);
+    } finally {
+      await this.#stopClients();
+      await this.ask(`delete ${topic}`);
+      this.#topics.delete(topic);
+      await sleep(this.#plan.quick ? 1000 : 2500); // The brokers remove the files in the background.
+    }
+  }
+
+  /** Clients stop before a topic is deleted, because their metadata requests could recreate it. */
+  async #stopClients() {
+    await Promise.all(this.#clients.map((client) => client.kill()));
+    this.#clients = [];
+  }
+
+  #assertOpen() {
+    if (this.#isClosed) throw new Error("the cluster is closed");
+  }
+
+  async close() {
+    this.#isClosed = true;
+    await this.#stopClients();
+    const topics = [...this.#topics].join(" ");
+    try {
+      if (this.nodes === null && topics !== "") await this.#control.ask(`delete ${topics}`);
+    } catch (error) {
+      throw new Error(`delete these topics from ${this.#system.name} yourself: ${topics} (${error.message})`);
+    } finally {
+      await this.#control?.kill();
+      await this.nodes?.end();
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The measured part of docs/concepts/raft-or-zookeeper.md, from the results of a comparison:
+ *
+ *     kontiki compare --zookeeper auto --full --out results.json
+ *     node test/bench/report/compared.mjs results.json | node test/bench/report/into-page.mjs docs/concepts/raft-or-zookeeper.md measured
+ */
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { table } from "./table.mjs";
+
+const require = createRequire(import.meta.url);
+const { wrapped } = require("../../../dist/platform/base/wrapped.js");
+const { measuredDurationText: durationText } = require("../../../dist/platform/format/durations.js");
+const { listed } = require("../../../dist/platform/format/lists.js");
+const { readResults } = require("../../../dist/testing/lab/compare/report/read-results.js");
+const { DECIDING_ROUNDS, summarize } = require("../../../dist/testing/lab/compare/summary.js");
+const { outcomeNotes } = require("../../../dist/testing/lab/compare/table.js");
+const { verdictOf } = require("../../../dist/testing/lab/compare/summary/verdict.js");
+const { faultArms } = require("../../../dist/testing/lab/compare/summary/worst-outcome.js");
+const {
+  ARM_NAMES,
+  caseText,
+  digits,
+  rangeText,
+  valueText,
+  versusText,
+} = require("../../../dist/testing/lab/compare/summary/words.js");
+
+const [file] = process.argv.slice(2);
+const results = readResults(readFileSync(file, "utf8"));
+if ("wrong" in results) throw new Error(`${file} ${results.wrong}`);
+const { conditions, faults } = results;
+const summary = summarize(results);
+const { arms, compared, rows } = summary;
+
+const names = arms.map((arm) => ARM_NAMES[arm]);
+
+const figure = (row, arm) => {
+  const one = row.figures.find((each) => each.arm === arm);
+  if (one === undefined) return "-";
+  const range = rangeText(one, row.metric.unit);
+  return `${valueText(one.median, row.metric.unit)}${range === "" ? "" : ` (${range})`}`;
+};
+const versus = (row, arm) => {
+  const one = row.versus.find((each) => each.arm === arm);
+  return one === undefined ? "-" : versusText(one);
+};
+const metrics = table([
+  ["", ...names, ...compared.map((arm) => `${ARM_NAMES[arm]} is`)],
+  ...rows.map((row) => [
+    [row.metric.title, caseText(row)].filter((one) => one !== "").join(", "),
+    ...arms.map((arm) => figure(row, arm)),
+    ...compared.map((arm) => versus(row, arm)),
+  ]),
+]);
+const outcomes = [
+  ["Fault", ...faultArms(faults).map((arm) => ARM_NAMES[arm])],
+  ...[...new Set(faults.map(({ fault }) => fault))].map((fault) => [
+    fault,
+    ...faultArms(faults).map((arm) => outcomeNotes(faults, fault, arm).join(", ")),
+  ]),
+];
+
+const { machine, disk, versions, leases, othersCores, rounds } = conditions;
+const day = new Date(conditions.startedAt).toLocaleDateString("en-GB", {
+  ...{ day: "numeric", month: "long", year: "numeric", timeZone: "UTC" },
+});
+const software = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
+const waits = [...new Set(leases.map(({ negotiatedMs }) => durationText(negotiatedMs)))];
+const paragraphs = [
+  `Measured on ${day} with \`kontiki compare --full\`, on a machine of ${machine.cores} cores whose disk takes ${durationText(disk.p50Ms)} for a synced write, while other programs used ${digits(othersCores)} cores: ${listed(software)}. The lease is ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is the same coordinator on our own ZooKeeper server.` : ""}`,
+  `Medians of up to ${rounds} rounds, with the least and the most in parentheses. An experiment is repeated until its medians are steady. Ranges that overlap can be a tie; those that do not decide from ${DECIDING_ROUNDS} rounds on.`,
+  metrics,
+  verdictOf(results, summary).join(" "),
+  "The longest time without an acknowledged record, under each fault, and what else went wrong:",
+  table(outcomes, false),
+  '"Ends with the fault" means that some partition took no records again before the fault was over.',
+];
+const WIDTH = 115;
+const laidOut = paragraphs.map((one) => (one.startsWith("|") ? one : wrapped(one, WIDTH).join("\n")));
+process.stdout.write(`${laidOut.join("\n\n")}\n`);
