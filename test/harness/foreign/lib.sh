@@ -15,19 +15,16 @@ have() {
   command -v "$command" >/dev/null
 }
 
-# find_jars [PROFILE]: sets $jars to the class path of Apache Kafka's clients, tools and servers, and of what a profile of pom.xml adds. The benchmark's
-# copy serves when it is there; else Maven fetches them. Fails with $why.
+# find_jars [PROFILE]: sets $jars to the class path of Apache Kafka's clients, tools and servers, and of what a profile of pom.xml adds.
+# Maven fetches them unless they are cached. Fails with $why.
 find_jars() {
   why=
   have javac openjdk-17-jdk-headless || { why="there is no JDK and none can be installed"; return 1; }
-  local version folder places=()
+  local version folder
   version=$(sed -n 's/.*<kafka>\(.*\)<\/kafka>.*/\1/p' pom.xml)
-  [ -z "${1:-}" ] && places=("${XDG_CACHE_HOME:-$HOME/.cache}"/kontiki-bench/lib-*)
-  for folder in "${places[@]}" "$KONTIKI_FOREIGN_CACHE/jars-$version${1:+-$1}"; do
-    if [ -f "$folder/kafka-clients-$version.jar" ] && [ -f "$folder/kafka-tools-$version.jar" ]; then jars="$folder/*"; return 0; fi
-  done
-  have mvn maven || { why="there is no Maven and none can be installed"; return 1; }
   folder="$KONTIKI_FOREIGN_CACHE/jars-$version${1:+-$1}"
+  if [ -f "$folder/kafka-clients-$version.jar" ] && [ -f "$folder/kafka-tools-$version.jar" ]; then jars="$folder/*"; return 0; fi
+  have mvn maven || { why="there is no Maven and none can be installed"; return 1; }
   rm -rf "$folder" "$folder.new"
   mvn -q -B -f pom.xml ${1:+-P "$1"} dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$folder.new" >&2 && mv "$folder.new" "$folder" || { why="Maven cannot fetch Kafka's jars"; return 1; }
   jars="$folder/*"
