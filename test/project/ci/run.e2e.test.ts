@@ -82,7 +82,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
       .split("\n")
       .slice(0, -1)
       .map((call) => call.replace(/ --reporter.*/, "").trim()),
-    kept: readdirSync(kept, { recursive: true }),
+    kept: readdirSync(kept, { recursive: true, encoding: "utf8" }),
   };
 }
 
