@@ -1,6 +1,7 @@
 /** The roles of one process: the broker on the main thread, the controller on its own thread, the HTTP server for metrics and health, the console, and the schema registry's listener. */
 import { MOVE_MS } from "../controller/coordination/shutdown/controlled-shutdown.js";
 import type { HttpServer } from "../platform/host/http/http.js";
+import { isInContainer } from "../platform/host/network/connection-origin.js";
 import { openLog, type LogLevel } from "../platform/host/logging/logger.js";
 import {
   pathBeside,
@@ -213,7 +214,9 @@ export async function joinRoles(roles: Roles): Promise<void> {
       sendToParent({ ready: true, ms: Math.round(uptimeMs()), registryPort: running.registry?.port });
       if (world !== null)
         world.own(
-          import("./self-check.js").then(({ checkSelf }) => checkSelf(world, config.nodeId, broker, config.listeners)),
+          import("./self-check.js").then(({ checkSelf }) =>
+            checkSelf(world, config.nodeId, broker, config.listeners, isInContainer()),
+          ),
           "checking its advertised listeners",
         );
     });

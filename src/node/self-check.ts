@@ -35,8 +35,16 @@ const WARN_AFTER_MS = 35_000;
 const GIVE_UP_MS = 600_000;
 
 /** To be called once the node serves. */
-export function checkSelf(world: World, nodeId: number, broker: Serving, listeners: readonly Secured[] = []): void {
+export function checkSelf(
+  world: World,
+  nodeId: number,
+  broker: Serving,
+  listeners: readonly Secured[] = [],
+  inContainer = false,
+): void {
   for (const one of broker.addresses) {
+    // In a container, localhost usually names a port that is published on the host, which the node cannot reach.
+    if (inContainer && isLoopback(one.host)) continue;
     const security = listeners.find(({ name }) => name === one.name)?.security;
     const checked = checkListener(world, nodeId, broker, one, security).catch((cause: unknown) =>
       world.logger.warn({ listener: one.name, cause }, "advertised listener could not be checked"),

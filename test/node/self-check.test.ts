@@ -63,6 +63,7 @@ async function said(
   host: string,
   seconds: number,
   prepare: (here: World, sim: Simulation) => Promise<void>,
+  inContainer = false,
 ): Promise<readonly Line[]> {
   const sim = new Simulation({ guarded: false, seed: 1 });
   const lines: Line[] = [];
@@ -90,6 +91,8 @@ async function said(
         } as unknown as World,
         1,
         { clusterId: "c", addresses: [{ name: "EXTERNAL", host, port: 9094 }] },
+        [],
+        inContainer,
       );
       await world.clock.sleep(seconds * 1_000);
     });
@@ -101,6 +104,14 @@ async function said(
 
 test("a node that reaches itself says nothing", async () => {
   expect(await said("n1", 900, (here) => serve(here, 9094, { id: 1, clusterId: "c" }))).toEqual([]);
+});
+
+test("a node in a container does not warn about a port that is published on localhost", async () => {
+  const levels = async (host: string, inContainer: boolean) =>
+    (await said(host, 100, () => Promise.resolve(), inContainer)).map((one) => one.level);
+  expect(await levels("localhost", true)).toEqual([]);
+  expect(await levels("localhost", false)).toEqual(["warn"]);
+  expect(await levels("n1", true)).toEqual(["warn"]);
 });
 
 test("nobody is told while names and load balancers come, one warning follows, and a line when it is fine after all", async () => {

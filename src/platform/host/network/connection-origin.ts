@@ -55,6 +55,11 @@ function surroundings(): Surroundings {
   }
 }
 
+/** Whether this process runs under Docker or Podman, outside of Kubernetes. */
+export function isInContainer(): boolean {
+  return ["container", "desktop"].includes(placeOf());
+}
+
 function placeOf(): Surroundings["place"] {
   if (environment()["KUBERNETES_SERVICE_HOST"] !== undefined) return "pod";
   if (!existsSync("/.dockerenv") && !existsSync("/run/.containerenv")) return "machine";
