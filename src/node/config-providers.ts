@@ -37,6 +37,7 @@ const KNOWN: Readonly<
 };
 /** Values are not resolved again, so that a password may contain anything. */
 const REFERENCE = /\$\{([^}:$]+):([^}]*)\}/g;
+const DRIVE = /^[a-z]:[/\\]/i;
 
 /** Does it configure the providers themselves? The environment may do that too. */
 export function isProviderSetting(name: string): boolean {
@@ -121,7 +122,11 @@ function directoryProvider(limit: string | null): Provider | Wrong {
   });
 }
 
-/** @param limit the allowed paths. @param missing the message without a second part. The path ends at the first colon, as in Kafka */
+/**
+ * The path ends at the first colon, as in Kafka, unless that colon follows a drive letter on Windows.
+ *
+ * @param limit the allowed paths. @param missing the message without a second part
+ */
 function pathProvider(
   limit: string | null,
   missing: string,
@@ -130,8 +135,10 @@ function pathProvider(
   const isAllowed = allowedPaths(limit);
   if (typeof isAllowed !== "function") return isAllowed;
   return (reference) => {
-    const [, path, rest] = /^([^:]*):([^]*)$/.exec(reference) ?? [];
-    if (path === undefined || rest === undefined) return { wrong: missing };
+    const hasDrive = DRIVE.test(reference) && DRIVE.test(absolutePath(reference));
+    const colon = reference.indexOf(":", hasDrive ? 2 : 0);
+    if (colon === -1) return { wrong: missing };
+    const [path, rest] = [reference.slice(0, colon), reference.slice(colon + 1)];
     return isAllowed(path) ? read(path, rest) : { wrong: `${path} is outside allowed.paths` };
   };
 }

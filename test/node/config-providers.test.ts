@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { loadClientSettings, loadSettings } from "../../src/node/load-settings.js";
 
-const folder = mkdtempSync(join(tmpdir(), "kontiki-providers-"));
+/** The path has forward slashes even on Windows, because a backslash starts an escape in a properties file. */
+const folder = mkdtempSync(join(tmpdir(), "kontiki-providers-")).replaceAll("\\", "/");
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const PACKAGE = "org.apache.kafka.common.config.provider";
@@ -17,7 +18,7 @@ config.providers.env.class=${PACKAGE}.EnvVarConfigProvider
 const NODE = "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\nlog.dirs=/data\n";
 
 const save = (name: string, content: string | Buffer): string => {
-  const file = join(folder, name);
+  const file = `${folder}/${name}`;
   writeFileSync(file, content);
   return file;
 };
@@ -56,7 +57,7 @@ describe("a value is found", () => {
     expect(found(`"\${dir:${folder}:saved}"`)).toBe('"größe"');
   });
 
-  test("as a mounted Secret has it, behind two links", () => {
+  test.skipIf(process.platform === "win32")("as a mounted Secret has it, behind two links", () => {
     mkdirSync(join(folder, "..2026"));
     save("..2026/password", "s3cret");
     symlinkSync("..2026", join(folder, "..data"));
@@ -99,7 +100,7 @@ describe("a start is refused", () => {
     const reference = given.replace("FOLDER", folder);
     const said = refusal(() => found(reference));
     expect(said).toContain(`broker.rack: ${reference}: `);
-    expect(said).toContain(reason.replace("FOLDER", folder));
+    expect(said.replaceAll("\\", "/")).toContain(reason.replace("FOLDER", folder));
     expect(said).toMatch(/\(line \d+ of .*node\.properties\)$/);
     expect(said).not.toContain("s3cret");
   });
@@ -151,7 +152,9 @@ test("a client's file: all that is missing, a line each", () => {
   expect(refusal(() => loadClientSettings(join(folder, "nobody"), {}))).toContain("there is no file");
 });
 
-test.skipIf(process.getuid?.() === 0)("a file that this user may not read is named", () => {
+const ignoresFileModes = process.platform === "win32" || process.getuid?.() === 0;
+
+test.skipIf(ignoresFileModes)("a file that this user may not read is named", () => {
   chmodSync(save("locked", "s3cret"), 0);
   expect(refusal(() => found(`\${dir:${folder}:locked}`))).toContain("is not readable for this user");
 });
