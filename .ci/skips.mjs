@@ -14,6 +14,7 @@ const root = join(import.meta.dirname, "..");
 const output = (line) => spawnSync("sh", ["-c", line], { cwd: root, encoding: "utf8" }).stdout?.trim() ?? "";
 const lacks = (program) => output(`command -v ${program}`) === "";
 const isRoot = process.getuid?.() === 0;
+const [isLinux, isMac, isWindows] = ["linux", "darwin", "win32"].map((name) => process.platform === name);
 const lacksHistory = output("git rev-parse --is-shallow-repository") !== "false";
 const lacksIpv6 = !Object.values(networkInterfaces()).some((all) => all.some(({ address }) => address === "::1"));
 
@@ -41,6 +42,21 @@ const BY_MACHINE = [
   { in: "chart", name: /this clone does not hold their commits/, most: 1, when: lacksHistory, why: "the clone is shallow" },
 ];
 
+/** Only the quick tests run on macOS and Windows. */
+// prettier-ignore
+const BY_SYSTEM = [
+  { in: "image-settings.test.ts", name: /a folder that cannot be entered/, most: 1, when: !isLinux, why: "the image runs on Linux" },
+  { in: "lab/probe.test.ts", name: /known by both of its ports/, most: 1, when: !isLinux, why: "it reads /proc" },
+  { in: "host/known-first.test.ts", name: /^(a node|a stream|streams) /, most: 5, when: isMac, why: "loopback has only one IPv4 address" },
+  { in: "host/network.test.ts", name: /the last descriptors|give way to a client/, most: 2, when: isWindows, why: "sockets do not use file descriptors" },
+  { in: "host/other-systems.test.ts", name: /takes the place of a socket/, most: 1, when: isWindows, why: "Node has no socket files" },
+  { in: "host/unacknowledged.test.ts", name: /a single large write/, most: 2, when: isWindows, why: "a write reports no progress" },
+  { in: "config-providers.test.ts", name: /a file that this user may not read/, most: 1, when: isWindows, why: "chmod cannot deny reading" },
+  { in: "kafka-beside.test.ts", name: /on a real volume/, most: 1, when: isWindows, why: "volumes are Unix mount points" },
+  { in: "config-providers.test.ts", name: /a mounted Secret/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
+  { in: "cluster-file/documents.test.ts", name: /a mounted ConfigMap/, most: 1, when: isWindows, why: "symbolic links need a privilege" },
+];
+
 /** These need root, and a kernel that lets it mount file systems and make namespaces. */
 // prettier-ignore
 const PRIVILEGED = [
@@ -54,4 +70,4 @@ const PRIVILEGED = [
   { in: "foreign-clients", name: /image: it needs root, and namespaces/, most: 1, needs: "namespaces" },
 ].map((entry) => ({ ...entry, why: `this machine does not allow the ${entry.needs} that they need` }));
 
-export const SKIPS = [...BY_DESIGN, ...BY_MACHINE, ...PRIVILEGED].filter(({ when = true }) => when);
+export const SKIPS = [...BY_DESIGN, ...BY_MACHINE, ...BY_SYSTEM, ...PRIVILEGED].filter(({ when = true }) => when);

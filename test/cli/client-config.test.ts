@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
 import { readClientConfig } from "../../src/cli/connect/client-config.js";
 
@@ -53,11 +54,7 @@ test("a token, and a file that may have a new one at each login", () => {
   expect(tokenOf(read(...head, `${BEARER} token="a.b.c";`))).toBe("a.b.c");
   const kept = join(folder, "the token.jwt");
   writeFileSync(kept, "d.e.f\n");
-  const login = read(
-    ...head,
-    `${BEARER};`,
-    `sasl.oauthbearer.token.endpoint.url=file://${kept.replaceAll(" ", "%20")}`,
-  );
+  const login = read(...head, `${BEARER};`, `sasl.oauthbearer.token.endpoint.url=${pathToFileURL(kept).href}`);
   expect(tokenOf(login)).toBe("d.e.f");
   writeFileSync(kept, "g.h.i\n");
   expect(tokenOf(login)).toBe("g.h.i");

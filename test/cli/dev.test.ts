@@ -7,6 +7,7 @@ import { afterAll, expect, test } from "vitest";
 import type { Coordinator } from "../../src/node/coordinator-settings.js";
 import { readyText, runDev } from "../../src/cli/dev/dev.js";
 import { httpPorts } from "../../src/cli/dev/ports.js";
+import { exportLine } from "../../src/platform/host/process/process.js";
 import { bootstrapOption } from "../../src/cli/command-line.js";
 import { lockFile } from "../../src/platform/host/disk/lock.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
@@ -37,7 +38,7 @@ test("each line to paste names all nodes, so that it works while one of them is 
       { data, zookeeper: null },
     );
   const all = "127.0.0.1:19092,127.0.0.1:19093,127.0.0.1:19094";
-  expect(text(19_092)).toContain(`export KONTIKI_BOOTSTRAP=${all} `);
+  expect(text(19_092)).toContain(`${exportLine("KONTIKI_BOOTSTRAP", all)} `);
   expect(text(19_092)).toContain(`kcat -b ${all} -L`);
   expect(text(19_092)).toContain(`--bootstrap-server ${all} `);
 

@@ -204,10 +204,7 @@ export class ProcessCluster {
 
   async close(): Promise<void> {
     const all = [...this.nodes.values(), ...(this.zookeeper === null ? [] : [this.zookeeper])];
-    for (const node of all) {
-      node.process?.kill("SIGCONT");
-      node.process?.kill("SIGKILL");
-    }
+    for (const node of all) node.process?.kill("SIGKILL");
     await until(10_000, "all nodes are gone", () => all.every((node) => node.process === null));
     rmSync(this.folder, { recursive: true, force: true });
   }

@@ -58,7 +58,7 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
   test.each([
     `${OPTION}=${jaas} -Dbobs.password="b o b"`,
     `-Xmx1g "${OPTION}=${jaas}" '-Dbobs.password=b o b'`,
-    `"${OPTION}==file://${jaas}" -Dbobs.password="b o b"`,
+    `"${OPTION}==file://${jaas.replace(/^\/?/, "/")}" -Dbobs.password="b o b"`,
   ])("names the users of PLAIN: %s", (options) => {
     expect(sasl("CLIENTS", { KAFKA_OPTS: options })).toEqual({ users: ALL, warnings: [] });
   });
@@ -124,7 +124,7 @@ describe("keystores as the images of Apache and Confluent have them", () => {
     const report = withImageStores(settings, environment, folder);
     return { found: report.settings.given().filter(([name]) => !settings.has(name)), warnings: report.warnings };
   };
-  const at = join(folder, "kafka.p12");
+  const at = `${folder}/kafka.p12`;
 
   test("are found in their folder, and their passwords beside them", () => {
     expect(stores("SSL", { ...KEYS, ...TRUSTED }, { "ssl.client.auth": "required" })).toEqual({

@@ -1,7 +1,7 @@
 /** The settings of the image's default command. test/harness/foreign/image.sh runs it. */
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
@@ -29,7 +29,7 @@ test("without variables it is a single node whose controller only its container 
   expect(warnings).toEqual([]);
   expect(processConfig(settings)).toMatchObject({
     nodeId: 1,
-    dataDirectory: "/data",
+    dataDirectory: resolve("/data"),
     controllerListener: { host: "127.0.0.1", port: 9093 },
     listeners: [{ bind: { host: "", port: 9092 }, isDialled: true }],
   });
@@ -55,9 +55,9 @@ test("a node that may be one of several gets neither a quorum of its own nor few
 });
 
 test("records go to the volume, and two volumes are not guessed between", () => {
-  expect(given({}, ["/", "/bitnami"])["log.dirs"]).toBe("/bitnami/kafka/data");
+  expect(given({}, ["/", "/bitnami"])["log.dirs"]).toBe(resolve("/bitnami/kafka/data"));
   expect(() => load({}, ["/data", "/var/lib/kafka/data"])).toThrow("add KAFKA_LOG_DIRS");
-  expect(given({ KAFKA_LOG_DIRS: "/data" }, ["/data", "/kafka"])["log.dirs"]).toBe("/data");
+  expect(given({ KAFKA_LOG_DIRS: "/data" }, ["/data", "/kafka"])["log.dirs"]).toBe(resolve("/data"));
 });
 
 test("topics to create", () => {
@@ -228,9 +228,9 @@ test.each([
 
 test("an unwritable data directory is reported with the user and the remedy, unless it is only one disk of several", () => {
   const obstacle = (path: string) =>
-    path.startsWith("/data") ? { path: "/data", owner: "0:0", user: "10001:10001" } : null;
+    path.startsWith(resolve("/data")) ? { path: resolve("/data"), owner: "0:0", user: "10001:10001" } : null;
   const start = (directories: string) => () =>
     checkWritable(processConfig(load({ KAFKA_LOG_DIRS: directories }).settings), obstacle);
-  expect(start("/data")).toThrow("chown -R 10001:10001 /data");
+  expect(start("/data")).toThrow(`chown -R 10001:10001 ${resolve("/data")}`);
   expect(start("/first,/data")).not.toThrow();
 });

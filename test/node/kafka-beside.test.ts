@@ -65,7 +65,8 @@ test.each(["/data/node", "/data/node/quorum"])("a node with data in %s starts, w
   });
 });
 
-test("on a real volume, the advised setting and a takeover each end the refusal", () => {
+test("on a real volume, the advised setting and a takeover each end the refusal", ({ skip }) => {
+  skip(process.platform === "win32", "volumes are Unix mount points");
   const volume = fs.mkdtempSync(join(tmpdir(), "kontiki-volume-"));
   onTestFinished(() => fs.rmSync(volume, { recursive: true }));
   fs.mkdirSync(`${volume}/data`);

@@ -52,7 +52,7 @@ describe("a file as it was saved", () => {
   ])("%s", (_, bytes) => {
     expect(node(bytes)).toMatchObject({
       nodeId: 1,
-      dataDirectory: "/srv/größe",
+      dataDirectory: resolve("/srv/größe"),
       controllerListener: { host: "localhost", port: 9093 },
     });
   });
@@ -67,7 +67,7 @@ describe("files for Apache Kafka", () => {
   test("the one that Kafka 4 ships founds a quorum of one", () => {
     expect(node(KAFKA_4)).toMatchObject({
       voters: [{ id: 1, host: "localhost", port: 9093 }],
-      dataDirectory: "/tmp/kraft-combined-logs",
+      dataDirectory: resolve("/tmp/kraft-combined-logs"),
     });
   });
 
@@ -140,7 +140,7 @@ describe("slips that would cost data", () => {
 
   test("folders are compared as they are written, whichever is relative", () => {
     const file = FILE.replace("/srv/größe", "data");
-    for (const cordoned of ["data", resolve("data"), "*"])
+    for (const cordoned of ["data", resolve("data").replaceAll("\\", "/"), "*"])
       expect(node(`${file}cordoned.log.dirs=${cordoned}\n`).dataDirectory).toBe(resolve("data"));
     expect(() => node(`${file}cordoned.log.dirs=date\n`)).toThrow("is not in log.dirs");
   });

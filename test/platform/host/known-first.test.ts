@@ -30,6 +30,8 @@ function stopLongTimers(): void {
 
 const at = (address: string): LookupAddress => ({ address, family: 4 });
 const [OLD, NEW] = [at("127.0.0.2"), at("127.0.0.3")];
+/** The loopback interface of macOS has only 127.0.0.1. */
+const testWithPods = test.skipIf(process.platform === "darwin");
 const METHOD = "t.T/Who";
 
 /** What a name server says of every name; null: nothing, for ever. */
@@ -82,7 +84,7 @@ async function dialler(): Promise<(port: number) => Promise<string>> {
     });
 }
 
-test("a node that was found once is dialled within moments while no name server answers", async () => {
+testWithPods("a node that was found once is dialled within moments while no name server answers", async () => {
   const { port } = await pod(OLD);
   const { network } = await making.world();
   const who = await dialler();
@@ -100,7 +102,7 @@ test("a node that was found once is dialled within moments while no name server 
   expect(anew).toMatchObject({ code: "timed-out" });
 });
 
-test("a node that was never dialled is found, too, if its name was prepared", async () => {
+testWithPods("a node that was never dialled is found, too, if its name was prepared", async () => {
   const { port } = await pod(OLD);
   const { network } = await making.world();
   network.prepare(["pod", "127.0.0.1", ""]);
@@ -110,28 +112,31 @@ test("a node that was never dialled is found, too, if its name was prepared", as
   expect(await (await dialler())(port)).toBe(OLD.address);
 });
 
-test("a node that has moved is found where its name leads now, though its old address refuses, or another node answers there", async () => {
-  const { port } = await pod(NEW);
-  const { network } = await making.world();
-  const who = await dialler();
-  await names.resolve("pod");
-  says = [NEW];
-  const connection = await network.connect({ host: "pod", port, timeoutMs: 1_000 });
-  expect(connection.remote.host).toBe(NEW.address);
-  connection.destroy();
+testWithPods(
+  "a node that has moved is found where its name leads now, though its old address refuses, or another node answers there",
+  async () => {
+    const { port } = await pod(NEW);
+    const { network } = await making.world();
+    const who = await dialler();
+    await names.resolve("pod");
+    says = [NEW];
+    const connection = await network.connect({ host: "pod", port, timeoutMs: 1_000 });
+    expect(connection.remote.host).toBe(NEW.address);
+    connection.destroy();
 
-  says = [OLD];
-  await names.resolve("pod");
-  expect(await who(port)).toBe("refused");
-  says = [NEW];
-  await expect.poll(() => who(port)).toBe(NEW.address);
+    says = [OLD];
+    await names.resolve("pod");
+    expect(await who(port)).toBe("refused");
+    says = [NEW];
+    await expect.poll(() => who(port)).toBe(NEW.address);
 
-  await pod(OLD, port);
-  says = [OLD];
-  await expect.poll(() => who(port)).toBe(OLD.address); // on the channel that is open to the new one
-});
+    await pod(OLD, port);
+    says = [OLD];
+    await expect.poll(() => who(port)).toBe(OLD.address); // on the channel that is open to the new one
+  },
+);
 
-test("a stream that is open stays so when its name leads elsewhere", async () => {
+testWithPods("a stream that is open stays so when its name leads elsewhere", async () => {
   const { port } = await pod(OLD);
   await pod(NEW, port);
   const hub = await RpcHub.start({ listen: null, names });
@@ -162,7 +167,7 @@ test("a stream that is open stays so when its name leads elsewhere", async () =>
   expect(heard.filter((one) => !one.startsWith("127."))).toEqual([]);
 });
 
-test("streams do not wait for an address that is silent once the name leads elsewhere", async () => {
+testWithPods("streams do not wait for an address that is silent once the name leads elsewhere", async () => {
   const { port } = await pod(NEW);
   const silent = net.createServer(() => undefined).listen(port, OLD.address);
   ends.push(() => silent.close());

@@ -13,7 +13,10 @@ const names = new NameResolver((name) =>
 
 describeNetwork("Node", () => hostMaking({ network: { names } }));
 
-test("the last descriptors are not for clients, who are refused, and people are told once", async () => {
+/** On Windows, sockets do not use file descriptors. */
+const testOnUnix = test.skipIf(process.platform === "win32");
+
+testOnUnix("the last descriptors are not for clients, who are refused, and people are told once", async () => {
   const making = await hostMaking({ network: { openFilesMax: 8 } }); // this process has more open
   try {
     const { network } = await making.world();
@@ -31,7 +34,7 @@ test("the last descriptors are not for clients, who are refused, and people are 
   }
 });
 
-test("files that can be opened again give way to a client", async () => {
+testOnUnix("files that can be opened again give way to a client", async () => {
   const next = nextDescriptor();
   const making = await hostMaking({
     network: { openFilesMax: next + 60, giveWay: () => files.splice(0).forEach(fs.closeSync) },

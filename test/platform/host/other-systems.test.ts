@@ -73,7 +73,8 @@ describe("a lock that is an open file", () => {
     kernel.close(second ?? -1);
   });
 
-  test("takes the place of a socket that a dead process of an earlier build has left, not of a living one's", async () => {
+  test("takes the place of a socket that a dead process of an earlier build has left, not of a living one's", async (context) => {
+    context.skip(process.platform === "win32", "Node has no socket files on Windows");
     const file = path.join(work, "old.lock");
     const server = net.createServer().listen(file);
     await new Promise((resolve) => server.once("listening", resolve));

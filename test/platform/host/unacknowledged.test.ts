@@ -10,7 +10,10 @@ import { Authority } from "../../protocol/security/certificates.js";
 const BYTES = 64 * 2 ** 20;
 const WAIT = { timeout: 30_000 };
 
-test.each(["TCP", "TLS"])("unacknowledged bytes fall during a single large write over %s", async (protocol) => {
+/** Windows reports no progress within a write. */
+const testEach = test.skipIf(process.platform === "win32").each(["TCP", "TLS"]);
+
+testEach("unacknowledged bytes fall during a single large write over %s", async (protocol) => {
   const authority = Authority.create();
   const { key, chain: cert } = authority.issue();
   let [received, wanted] = [0, 1];

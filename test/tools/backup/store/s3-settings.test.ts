@@ -40,7 +40,8 @@ test("a file that cannot be read counts as absent, unless a variable names it", 
   const [config = "", credentials] = ["config", "credentials"].map((name) => join(closed.HOME ?? "", ".aws", name));
   for (const path of [config, credentials]) fs.mkdirSync(path ?? "");
   expect(source({ ...closed, AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" }).kind).toBe("keys");
-  expect(() => source(closed)).toThrow(new RegExp(`^no credentials for S3.*; ${credentials} is a directory`));
+  expect(() => source(closed)).toThrow(/^no credentials for S3/);
+  expect(() => source(closed)).toThrow(`; ${closed.HOME}/.aws/credentials is a directory`);
   expect(() => source({ ...closed, AWS_CONFIG_FILE: config })).toThrow(`AWS_CONFIG_FILE: ${config} is a directory`);
 });
 
