@@ -1,7 +1,7 @@
 // Runs Apache Kafka and Kontiki alternately under the same clients, and writes raw results, tables and a plot.
 //
 //   npm run bench -- kafka [SCENARIO...] [OPTIONS]     default: steady footprint. `all` selects every scenario.
-//   npm run bench -- SCENARIO [OPTIONS]                the same with Kontiki alone; `npm run bench -- --list` has the names
+//   npm run bench -- SCENARIO [OPTIONS]                the same with Kontiki alone; see `npm run bench -- --list`
 //
 //   --quick                  small volumes, one round, no warm-up: three minutes instead of an hour
 //   --rounds N               default: 3

@@ -99,6 +99,7 @@ public final class Consume {
 
   private void onEnd() {
     double seconds = (System.nanoTime() - startNanos) / 1e9;
-    Events.emit("end", "seconds", seconds, "records", records.sum(), "bytes", bytes.sum(), "cpuSeconds", Cpu.seconds() - cpuAtStart);
+    Events.emit("end", "seconds", seconds, "records", records.sum(), "bytes", bytes.sum(),
+        "cpuSeconds", Cpu.seconds() - cpuAtStart);
   }
 }

@@ -62,7 +62,8 @@ public final class Control {
       case "create" -> create(topic(words));
       case "create-soon" -> createSoon(topic(words));
       case "in-sync" -> inSync(words[1], Integer.parseInt(words[2]), Long.parseLong(words[3]));
-      case "create-many" -> createMany(words[1], Integer.parseInt(words[2]), Integer.parseInt(words[3]), Short.parseShort(words[4]));
+      case "create-many" ->
+          createMany(words[1], Integer.parseInt(words[2]), Integer.parseInt(words[3]), Short.parseShort(words[4]));
       case "delete" -> delete(List.of(words).subList(1, words.length));
       case "leader" -> new Object[] {"node", leader(words[1])};
       case "controller" -> new Object[] {"node", controller()};
@@ -139,7 +140,8 @@ public final class Control {
 
   private boolean isInSync(String topic, int replicas) throws InterruptedException {
     try {
-      return partitions(topic).stream().allMatch(p -> p.leader() != null && !p.leader().isEmpty() && p.isr().size() >= replicas);
+      return partitions(topic).stream()
+          .allMatch(p -> p.leader() != null && !p.leader().isEmpty() && p.isr().size() >= replicas);
     } catch (ExecutionException notYet) {
       return false;
     }
@@ -186,7 +188,8 @@ public final class Control {
   private Object[] firstAck(String name, int partitions, short replicas) throws Exception {
     long deadline = deadline(120_000);
     try (Admin fresh = Admin.create(Settings.admin(options));
-        KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(Settings.shortBackoffs(Settings.producer(options)))) {
+        KafkaProducer<byte[], byte[]> producer =
+            new KafkaProducer<>(Settings.shortBackoffs(Settings.producer(options)))) {
       while (!exists(fresh, new NewTopic(name, partitions, replicas))) pause(deadline, "no topic");
       producer.send(new ProducerRecord<>(name, new byte[100])).get();
     }

@@ -34,7 +34,8 @@ final class Histogram {
 
   /** Percentiles as fields of an event. */
   Object[] fields() {
-    return new Object[] {"count", total, "p50", ms(0.5), "p95", ms(0.95), "p99", ms(0.99), "p999", ms(0.999), "max", maxMs()};
+    return new Object[] {"count", total, "p50", ms(0.5), "p95", ms(0.95), "p99", ms(0.99),
+        "p999", ms(0.999), "max", maxMs()};
   }
 
   private static int bucket(long value) {

@@ -89,7 +89,8 @@ public final class Latency {
 
   private void read() {
     try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(Settings.consumer(options))) {
-      List<TopicPartition> all = consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList();
+      List<TopicPartition> all =
+          consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(topic, p.partition())).toList();
       consumer.assign(all);
       consumer.seekToEnd(all);
       all.forEach(consumer::position);

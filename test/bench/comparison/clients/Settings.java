@@ -36,7 +36,8 @@ final class Settings {
 
   /** Sets all backoffs to 20 ms, instead of 50 ms to 1 s. */
   static Properties shortBackoffs(Properties p) {
-    for (String name : new String[] {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.ms", "retry.backoff.max.ms"}) {
+    for (String name :
+        new String[] {"reconnect.backoff.ms", "reconnect.backoff.max.ms", "retry.backoff.ms", "retry.backoff.max.ms"}) {
       p.put(name, "20");
     }
     return p;

@@ -103,9 +103,11 @@ public final class Wire {
 
   private static ByteBuffer read(SocketChannel socket, ByteBuffer into) throws IOException {
     into.clear().limit(4);
-    while (into.hasRemaining()) if (socket.read(into) < 0) throw new EOFException("the broker has closed the connection");
+    while (into.hasRemaining())
+        if (socket.read(into) < 0) throw new EOFException("the broker has closed the connection");
     into.clear().limit(into.getInt(0));
-    while (into.hasRemaining()) if (socket.read(into) < 0) throw new EOFException("the broker has closed the connection");
+    while (into.hasRemaining())
+        if (socket.read(into) < 0) throw new EOFException("the broker has closed the connection");
     return into.flip();
   }
 
@@ -125,11 +127,13 @@ public final class Wire {
     SimpleRecord[] batch = new SimpleRecord[inBatch];
     long now = System.currentTimeMillis();
     for (int i = 0; i < inBatch; i++) batch[i] = new SimpleRecord(now, ring[i & 1023]);
-    ProduceRequestData.TopicProduceData topic = new ProduceRequestData.TopicProduceData().setName(options.text("topic"));
+    ProduceRequestData.TopicProduceData topic =
+        new ProduceRequestData.TopicProduceData().setName(options.text("topic"));
     for (int partition : partitions)
       topic.partitionData().add(new ProduceRequestData.PartitionProduceData().setIndex(partition)
           .setRecords(MemoryRecords.withRecords(Compression.NONE, batch)));
-    ProduceRequestData.TopicProduceDataCollection topics = new ProduceRequestData.TopicProduceDataCollection(List.of(topic).iterator());
+    ProduceRequestData.TopicProduceDataCollection topics =
+        new ProduceRequestData.TopicProduceDataCollection(List.of(topic).iterator());
     ProduceRequestData data = new ProduceRequestData().setAcks((short) -1).setTimeoutMs(30_000).setTopicData(topics);
     ByteBuffer body = ProduceRequest.builder(data).build(VERSION).serializeWithHeader(header());
     ByteBuffer whole = ByteBuffer.allocateDirect(4 + body.remaining());

@@ -1,5 +1,5 @@
 /**
- * The Kafka protocol, in the oldest versions that the Java client 4.3 supports. A handler parses its request and returns
+ * The Kafka protocol, in the oldest versions that Java client 4.3 supports. A handler parses its request and returns
  * `write`, which encodes the response, and `isReady` if the response is delayed.
  */
 import { checkCrc, checkRecords, recordCount } from "./batch.mjs";

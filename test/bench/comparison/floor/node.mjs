@@ -1,5 +1,5 @@
 /**
- * The floor: a minimal Node program that serves the scenario `steady` with Kontiki's guarantee. A record is acknowledged
+ * The floor: a minimal Node program that serves `steady` with Kontiki's guarantee. A record is acknowledged
  * and visible once all three nodes have synced it. This is a reference for measurements, not a broker: leaders are
  * fixed, there is no recovery, and invalid input crashes the process.
  *

@@ -1,5 +1,5 @@
 /**
- * One file per partition, and one journal per node. A batch is copied once, into a ring buffer that mirrors the journal.
+ * One file per partition and one journal per node. A batch is copied once, into a ring buffer that mirrors the journal.
  * The journal, the segments, followers and consumers all read it from there.
  *
  *   frame: CRC, length, address, entries; padded to whole pages

@@ -65,7 +65,8 @@ export class Link {
   }
 
   begin() {
-    if (this.at === 0 && this.socket.writableLength > 0) this.out = Buffer.allocUnsafeSlow(BUFFER_BYTES); // The old buffer is still being sent.
+    // A buffer that is still being sent cannot be reused.
+    if (this.at === 0 && this.socket.writableLength > 0) this.out = Buffer.allocUnsafeSlow(BUFFER_BYTES);
     this.#frameAt = this.at;
     return this.i32(0);
   }

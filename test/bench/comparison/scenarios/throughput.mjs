@@ -1,4 +1,4 @@
-/** Throughput and its CPU cost. Unless a case says otherwise: 1 KiB records, 64 KiB batches, 12 partitions, acks=all. */
+/** Throughput and its CPU cost. The defaults: 1 KiB records, 64 KiB batches, 12 partitions, acks=all. */
 import { execFileSync, spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { plural } from "../../report/markdown.mjs";
