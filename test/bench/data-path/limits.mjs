@@ -20,9 +20,9 @@ import { readResults } from "../report/recorder.mjs";
 import { short, table } from "../report/table.mjs";
 
 const ours = createRequire(join(DIST, "main.js"));
-const { crc32c } = ours("../platform/base/crc32c.js");
-const { FileBytes } = ours("../platform/host/network/kernel-send.js");
-const { FileSender } = ours("../platform/host/network/file-sender.js");
+const { crc32c } = ours("./platform/base/crc32c.js");
+const { FileBytes } = ours("./platform/host/network/kernel-send.js");
+const { FileSender } = ours("./platform/host/network/file-sender.js");
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
