@@ -39,7 +39,7 @@ export function plot(scenarios) {
     text(MARGIN + i * 140 + 18, 24, titleOf(system), "bold"),
   ]);
   let y = 44;
-  parts.push(text(MARGIN, y, "Lower is better unless noted. A line spans the lowest and the highest round.", "note"));
+  parts.push(text(MARGIN, y, "Lower is better unless noted. Numbers are medians; lines span all rounds.", "note"));
   if (all.some(({ conditions }) => conditions.quick)) parts.push(text(MARGIN, (y += 20), NOT_WARM, "bold"));
   for (const [scenario, results] of scenarios) {
     const problem = results.complete && !results.rows.some((row) => row.failed) ? "" : ", INCOMPLETE";
