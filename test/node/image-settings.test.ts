@@ -228,9 +228,9 @@ test.each([
 
 test("an unwritable data directory is reported with the user and the remedy, unless it is only one disk of several", () => {
   const obstacle = (path: string) =>
-    path.startsWith(resolve("/data")) ? { path: resolve("/data"), owner: "0:0", user: "10001:10001" } : null;
+    path.startsWith(resolve("/data")) ? { path: "/data", owner: "0:0", user: "10001:10001" } : null;
   const start = (directories: string) => () =>
     checkWritable(processConfig(load({ KAFKA_LOG_DIRS: directories }).settings), obstacle);
-  expect(start("/data")).toThrow(`chown -R 10001:10001 ${resolve("/data")}`);
+  expect(start("/data")).toThrow(/chown -R 10001:10001 (\/data|'\w:\\data')/);
   expect(start("/first,/data")).not.toThrow();
 });
