@@ -22,8 +22,9 @@ cgroup_pids() { # MACHINE [CONTAINER_ID]
 }
 
 create_cgroup() { # MACHINE
-  local dir part controller
-  for dir in $(cgroup_roots); do
+  local root dir part controller
+  for root in $(cgroup_roots); do
+    dir=$root
     for part in kube-lab "$1" system; do
       if [ -f "$dir/cgroup.subtree_control" ]; then
         for controller in cpuset cpu io memory hugetlb pids; do
@@ -37,6 +38,9 @@ create_cgroup() { # MACHINE
       fi
       dir=$dir/$part
     done
+    # By default, a busy host gives the whole lab the CPU share of one process. This gives it one for each machine.
+    [ ! -f "$root/kube-lab/cpu.shares" ] || echo 4096 >"$root/kube-lab/cpu.shares"
+    [ ! -f "$root/kube-lab/cpu.weight" ] || echo 400 >"$root/kube-lab/cpu.weight"
   done
 }
 
