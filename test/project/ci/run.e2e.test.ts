@@ -44,6 +44,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
     "test/harness/foreign/lib.sh": "have() { :; }",
     ".ci/actionlint": NOTE_CALL,
     "test/harness/foreign/run.sh": `echo "foreign $*" >>"$CALLS"; ${ONE_CHECK}`,
+    "test/harness/container/run.sh": ONE_CHECK,
     "test/harness/released/run.sh": `echo "released $*" >>"$CALLS"; ${ONE_CHECK}`,
     ...scripts,
   };
@@ -148,7 +149,7 @@ test("--full runs every step without a filter, and so all that the gate leaves o
   );
   const steps = runWith(["--help"]).last?.split(" ").slice(1) ?? [];
   const missing = (reports: readonly unknown[]) => steps.filter((step) => !reports.includes(`${step}.step`));
-  expect([missing(kept), missing(run().kept)]).toEqual([[], ["simulator-seeds", "bench", "kubernetes"]]);
+  expect([missing(kept), missing(run().kept)]).toEqual([[], ["simulator-seeds", "bench", "image", "kubernetes"]]);
 });
 
 test("every test file is in exactly one of the projects that --full runs", () => {
