@@ -36,7 +36,13 @@ test("an installation without the tools of developers does not ask for them", ()
   const folder = join(work, "omit-dev");
   mkdirSync(folder);
   copyFileSync(join(REPOSITORY, "package.json"), join(folder, "package.json"));
-  npm(folder, "run", "prepare"); // as `npm ci --omit=dev` does
+  mkdirSync(join(folder, ".ci"));
+  writeFileSync(join(folder, ".ci/build.mjs"), 'console.log("the build ran");');
+  expect(npm(folder, "run", "prepare")).not.toContain("the build ran"); // as `npm ci --omit=dev` does
+  expect(readdirSync(folder).sort()).toEqual([".ci", "package.json"]);
+  mkdirSync(join(folder, "node_modules"));
+  writeFileSync(join(folder, "node_modules/typescript.js"), "");
+  expect(npm(folder, "run", "prepare")).toContain("the build ran");
 });
 
 test.for([

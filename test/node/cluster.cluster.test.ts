@@ -5,10 +5,14 @@ import { connect } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { configValues } from "../../src/client/admin/configs.js";
+import { createTopics, describeTopic } from "../../src/client/admin/topics.js";
 import { startCluster } from "../../src/node/cluster.js";
 import { freePorts } from "../../src/platform/host/network/free-ports.js";
+import { portOf, withClient } from "../broker/server/client.js";
 import { freeRow } from "../e2e/cluster.js";
+import { write } from "../tools/overview/stage.js";
 
 const answers = (host: string, port: number) =>
   new Promise<boolean>((resolve) => {
@@ -29,8 +33,13 @@ test("localhost, whichever of its addresses a client takes first", async () => {
 
 test("a second close does nothing, as in a test and once more behind it", async () => {
   const cluster = await startCluster();
+  const port = portOf(cluster);
   await Promise.all([cluster.close(), cluster.close()]);
-  await cluster.close();
+  expect(await answers("127.0.0.1", port)).toBe(false);
+  const successor = await startCluster();
+  onTestFinished(() => successor.close());
+  await expect(cluster.close()).resolves.toBeUndefined();
+  expect((await withClient(successor, (client) => client.metadata([]))).brokers).toHaveLength(1);
 });
 
 test("a program that ends without closing its cluster leaves no folder behind", () => {
@@ -105,7 +114,18 @@ test("settings may be numbers; heartbeats without a pause, as Kafka takes them, 
   const cluster = await startCluster({
     settings: { "broker.heartbeat.interval.ms": 0, "auto.create.topics.enable": false },
   });
-  await cluster.close();
+  onTestFinished(() => cluster.close());
+  await withClient(cluster, async (client) => {
+    const keys = ["broker.heartbeat.interval.ms", "auto.create.topics.enable", "broker.session.timeout.ms"];
+    const settings = (await configValues(client, "broker", ["1"], keys)).get("1");
+    expect(settings?.get("broker.heartbeat.interval.ms")).toBe("0");
+    expect(settings?.get("auto.create.topics.enable")).toBe("false");
+    await createTopics(client, [{ name: "orders", partitions: 1, replicas: 1, configs: [] }]);
+    // Without heartbeats, the controller would fence the broker during this time.
+    await client.reach.clock.sleep(1.2 * Number(settings?.get("broker.session.timeout.ms")));
+    expect((await describeTopic(client, "orders")).partitions).toMatchObject([{ leader: 1, epoch: 0 }]);
+    await write(client, "orders", 0, 1);
+  });
 });
 
 test("three nodes on a ZooKeeper server of ours, whose folder nobody else takes for his", async () => {

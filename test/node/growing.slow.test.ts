@@ -106,5 +106,7 @@ test("a broker that was started when there was one voter finds those that came l
   await pods.until("another one leads", () => pods.leader() !== null);
   await pods.until("the broker is with it", () => broker.isReady());
   await createTopic(client, "late", { partitions: 1, replicas: 1, configs: [] });
+  await pods.sim.sleep(1_000);
+  expect((await client.metadata(["late"])).topics).toMatchObject([{ name: "late", errorCode: 0 }]);
   client.close();
 }, 60_000);

@@ -460,6 +460,8 @@ test("a refused join can be written in every version", async () => {
   const sim = await GroupSim.started();
   for (let version = 0; version <= 9; version++) {
     const answer = await new Consumer(sim, { version, sessionTimeoutMs: 1 }).joinOnce();
-    JoinGroupResponse.toBytes(answer, version);
+    const read = JoinGroupResponse.decode(JoinGroupResponse.toBytes(answer, version), version);
+    expect(errorName(read.errorCode)).toBe("INVALID_SESSION_TIMEOUT");
+    expect(read).toMatchObject({ generationId: -1, members: [], protocolName: version < 7 ? "" : null });
   }
 });

@@ -212,7 +212,13 @@ describe("what is refused before anything is written", () => {
   });
 
   test("the advice for an open controller works", async () => {
-    await takenOver(onZooKeeper(1), `${ZOOKEEPER}${SASL}kontiki.controller.accepts=PLAINTEXT`, THREE);
+    const users = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_ann="a";';
+    const settings = `${ZOOKEEPER}${SASL}listener.name.in.plain.sasl.jaas.config=${users}
+kontiki.controller.accepts=PLAINTEXT`;
+    const { refusals, config } = await takenOver(onZooKeeper(1), settings, THREE);
+    expect(refusals).toEqual([]);
+    expect(config.voters.map(({ id }) => id)).toEqual([1, 2, 3]);
+    expect(config.listeners[0]?.security.sasl?.plainUsers).toEqual(new Map([["ann", "a"]]));
   });
 
   test("a JAAS file that cannot be read, since its users would be locked out", async () => {

@@ -28,7 +28,9 @@ test.each([
   { const: { $ref: "data" }, properties: { $ref: STRING }, definitions: { unused: { $ref: "#/none" } } },
   { items: { $ref: "http://json-schema.org/draft-07/schema#" } },
   '{"properties":{"__proto__":{"type":"string"}}}',
-])("%j is a schema", (schema) => void parse(schema));
+])("%j is a schema", (schema) => {
+  expect(JSON_SCHEMA.print(parse(schema), "stored")).toBe(typeof schema === "string" ? schema : JSON.stringify(schema));
+});
 
 test.each([
   [{ properties: { examples: "x" } }, "#/properties/examples must be"],
