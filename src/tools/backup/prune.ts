@@ -10,7 +10,7 @@ import { eachAtOnce } from "./at-once.js";
 import { readManifest, requireCatalog, withRecordBytes } from "./catalog.js";
 import { chunkKey, Damaged, DATA, type Header, idOf, isDataFile, manifestKey, type Measured, sum } from "./manifest.js";
 import { whileRunning } from "./running.js";
-import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster } from "./series.js";
+import { byCluster, clusterOf, expired, hasRecords, type Keep, lostTopics, ofCluster, seriesIn } from "./series.js";
 import type { Store } from "./store/store.js";
 
 const UNFINISHED_MS = 86_400_000;
@@ -46,7 +46,7 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const headers = await withRecordBytes(store, catalog.headers);
     const old = removable(headers, options, world.clock.wallMs());
     const left = headers.filter((one) => !old.includes(one));
-    const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)]);
+    const files = await unusedFiles(store, [...damaged, ...left.map(({ id }) => id)], successors(headers, old));
     const remove = async (key: string) => {
       running.check();
       if (!dryRun) await store.remove(key);
@@ -123,15 +123,35 @@ function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pi
   return all;
 }
 
-/** @param ids of the backups that stay */
-async function unusedFiles(store: Store, ids: readonly string[]) {
-  const unused = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+/** The ids of the backups that replace the removed ones: the newest of their series, or else the newest with records. */
+function successors(headers: readonly Measured[], removed: readonly Header[]): readonly string[] {
+  const stays = (header: Header) => !removed.includes(header);
+  return seriesIn(headers)
+    .filter((series) => !series.every(stays))
+    .flatMap((series) => (series.findLast(stays) ?? headers.filter(stays).findLast(hasRecords))?.id ?? []);
+}
+
+/**
+ * @param ids of the backups that stay
+ * @param required the ids among them that must have all their files, or the last restorable backup could be removed
+ */
+async function unusedFiles(store: Store, ids: readonly string[], required: readonly string[]) {
+  const stored = new Map((await store.list(DATA)).map((one) => [one.key, one]));
+  const unused = new Map(stored);
   for (const id of ids) {
     const { logs } = await readManifest(store, id).catch((error: unknown) => {
       if (!(error instanceof Damaged)) throw error;
       throw new UserError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
     });
-    for (const log of logs) for (const chunk of log.chunks) unused.delete(chunkKey(log, chunk));
+    for (const log of logs)
+      for (const chunk of log.chunks) {
+        const key = chunkKey(log, chunk);
+        if (stored.get(key)?.bytes !== chunk.bytes && required.includes(id))
+          throw new UserError(
+            `nothing was removed: backup ${id} cannot be restored, because ${key} is missing or truncated; make a new backup first, or delete ${manifestKey(id)}`,
+          );
+        unused.delete(key);
+      }
   }
   return [...unused.values()].filter(({ key }) => isDataFile(key));
 }
