@@ -178,6 +178,9 @@ export async function deleteTopics<const Topics extends readonly (string | { rea
   return perItem(topics, (topic) => resultOf(typeof topic === "string" ? byName.get(topic) : byId.get(topic.id)));
 }
 
+export const canDeleteById = (client: KafkaClient): boolean =>
+  (client.broker.versions.newest(DeleteTopicsRequest) ?? 0) >= DELETES_BY_ID_SINCE;
+
 /** @param topics with the number of partitions that each has afterwards */
 export async function createPartitions<
   const Topics extends readonly { readonly name: string; readonly partitions: number }[],

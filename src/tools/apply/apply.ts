@@ -75,7 +75,7 @@ export async function applyFile(client: KafkaClient, loaded: LoadedFile, options
 function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: ApplyOptions): Promise<Report> {
   return withClusterClient(client, async (cluster): Promise<Report> => {
     const secrets = { passwords: loaded.passwords, hashes: loaded.file.users.flatMap(hashesOf) };
-    const { file, deleted, ...plan } = await checkedPlan(cluster, loaded, options);
+    const { file, deleted, topicIds, ...plan } = await checkedPlan(cluster, loaded, options);
     const schemas = await schemaChanges(cluster, loaded, options);
     const changes = [...schemas.changes, ...plan.changes];
     const problems = [...plan.problems, ...schemas.problems];
@@ -96,7 +96,10 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
       ]);
 
     // Schemas come first, so that a topic that demands one has it from the start. The first would create their own topic.
-    const steps = [() => schemas.carryOut(), () => carryOut(cluster, plan.changes, { ...options, ...secrets })];
+    const steps = [
+      () => schemas.carryOut(),
+      () => carryOut(cluster, plan.changes, { ...options, ...secrets, topicIds }),
+    ];
     const isTopicFirst = plan.changes.some(({ kind, name }) => kind === "create-topic" && name === SCHEMAS_TOPIC);
     const done = await inTurn(isTopicFirst ? steps.toReversed() : steps);
     const isComplete = done.problems.length === 0;
@@ -200,7 +203,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
     ...(await splitKeyWarnings(cluster, growing)),
     ...notesOf(file, state, usersWith("unknown")),
   ];
-  return { file, changes, deleted, problems, notes };
+  return { file, changes, deleted, topicIds: state.topicIds, problems, notes };
 }
 
 /** Of a cluster that is no Kontiki. */

@@ -91,7 +91,7 @@ export async function validate(
 export async function carryOut(
   cluster: ClusterClient,
   changes: readonly Change[],
-  how: ReassignOptions & Pick<SendOptions, "passwords" | "hashes">,
+  how: ReassignOptions & Pick<SendOptions, "passwords" | "hashes" | "topicIds">,
 ): Promise<{ readonly statuses: ReadonlyMap<Change, Status>; readonly problems: readonly Problem[] }> {
   const statuses = new Map<Change, Status>(changes.map((change) => [change, "skipped"]));
   const problems: Problem[] = [];

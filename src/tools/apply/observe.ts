@@ -1,4 +1,5 @@
 /** Asks a cluster for what a file describes, and for no more: a file of topics needs no rights on the cluster. */
+import type { Uuid } from "../../platform/base/ids.js";
 import { describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { listPartitionReassignments, mayListReassignments } from "../../client/admin/reassignments.js";
 import { hasFailed } from "../../client/admin/results.js";
@@ -27,6 +28,7 @@ export interface Interest {
 }
 
 export interface Observed extends ClusterState {
+  readonly topicIds: ReadonlyMap<string, Uuid>;
   /** That are up. */
   readonly brokers: number;
   /** False: it was asked for its ACLs, and has no authorizer. */
@@ -59,6 +61,7 @@ export async function observe(client: KafkaClient, interest: Interest): Promise<
     groups: groups.settings,
     brokers: metadata.brokers.length,
     topics: new Map(topics),
+    topicIds: new Map(listed.map(({ name, id }) => [name, id])),
     users: new Map(users.map(({ name, credentials }) => [name, credentials])),
     acls: acls ?? [],
     hasAuthorizer: acls !== null,

@@ -1,4 +1,5 @@
 /** `kontiki topics delete` and `topics alter`: what the change of one topic destroys is shown first, by the same rules as for a file. */
+import type { Uuid } from "../../platform/base/ids.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -31,7 +32,7 @@ export interface Caution extends SchemaConsent {
 export function deleteAfterAsking(client: KafkaClient, name: string, caution: Caution): Promise<CommandResult> {
   const { dryRun, ask } = caution;
   return withClusterClient(client, async (cluster) => {
-    await untilKnown(client, name);
+    const id = await untilKnown(client, name);
     const [loss] = await countRecords(cluster, [name]);
     if (loss === undefined && dryRun) await existingTopic(client, name, `cannot count the records of topic ${name}`);
     const lost = loss === undefined ? "all its records" : lossText([loss]);
@@ -47,7 +48,7 @@ export function deleteAfterAsking(client: KafkaClient, name: string, caution: Ca
     const list = loss === undefined ? `${name}, which this user cannot see` : lossTable([loss]);
     if (!(await ask(withWarnings(`Going to be deleted with all records:\n${list}`))))
       throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
-    await deleteTopic(client, name, caution);
+    await deleteTopic(client, name, { ...caution, id });
     return { text: withWarnings(`deleted ${name} with ${lost}`), data: { ...data, deleted: true } };
   });
 }
@@ -142,11 +143,11 @@ async function alterations(client: KafkaClient, name: string, settings: Settings
  *
  * @throws UserError
  */
-async function untilKnown(client: KafkaClient, name: string): Promise<void> {
+async function untilKnown(client: KafkaClient, name: string): Promise<Uuid> {
   const { clock } = client.reach;
   for (const untilMs = clock.nowMs() + NEWS_MS; ; await clock.sleep(SHORT.everyMs)) {
     const topic = await describeTopic(client, name);
-    if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return;
+    if (topic.error !== "UNKNOWN_TOPIC_OR_PARTITION") return topic.id;
     if (clock.nowMs() >= untilMs) await accepted(client, name, `cannot delete topic ${name}`, topic, "DeleteTopics");
   }
 }

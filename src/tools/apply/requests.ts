@@ -1,17 +1,19 @@
 /** Changes of one kind as one of Kafka's requests. */
 import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { createAcls } from "../../client/admin/acls.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { alterClientQuotas } from "../../client/admin/quotas.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
-import { createPartitions, createTopics, deleteTopics } from "../../client/admin/topics.js";
+import { createPartitions, createTopics } from "../../client/admin/topics.js";
 import { alterUserScramCredentials } from "../../client/admin/users.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { storeHashes } from "../access/stored-users.js";
 import type { PasswordHash } from "../cluster-file/cluster-file.js";
 import type { Change, ChangeOf, Difference } from "../cluster-file/plan.js";
+import { deleteShown } from "../common/delete-shown.js";
 
 const CONFIGURED = { "configure-topic": "topic", "configure-group": "group", "configure-cluster": "broker" } as const;
 
@@ -20,6 +22,8 @@ export interface SendOptions {
   readonly passwords: ReadonlyMap<string, string>;
   /** Of users without a password. */
   readonly hashes?: readonly PasswordHash[];
+  /** The id that each topic had when the plan was made. */
+  readonly topicIds?: ReadonlyMap<string, Uuid>;
 }
 
 /** Kinds whose requests can be checked by the cluster without being carried out. */
@@ -63,9 +67,9 @@ export async function send(
       return createPartitions(client, topics, options);
     }
     case "delete-topic":
-      return deleteTopics(
+      return deleteShown(
         client,
-        batch.map(({ name }) => name),
+        batch.map(({ name }) => ({ name, id: how.topicIds?.get(name) })),
       );
     case "add-acl":
       return createAcls(

@@ -1,5 +1,6 @@
 /** `kontiki topics list|create|describe|delete|alter`, against any Kafka bootstrap address. */
 import { counted } from "../../platform/base/counted.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount, withoutUnit } from "../../platform/format/amounts.js";
 import { listed, named } from "../../platform/format/lists.js";
@@ -10,7 +11,6 @@ import type { Result } from "../../client/admin/results.js";
 import {
   createPartitions,
   createTopics,
-  deleteTopics,
   describeTopic as topicMetadata,
   describeTopics,
   type NewTopic,
@@ -26,6 +26,7 @@ import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
 import { commandOn } from "../common/advice.js";
+import { deleteShown } from "../common/delete-shown.js";
 import type { CommandResult } from "../common/result.js";
 import { type SchemaConsent, schemaLoss } from "../common/schema-loss.js";
 import { settingChanges, type TypedSettings } from "../common/typed-settings.js";
@@ -129,12 +130,12 @@ export async function createUnlessExists(
 export async function deleteTopic(
   client: KafkaClient,
   name: string,
-  { deleteSchemas }: SchemaConsent = {},
+  { deleteSchemas, id }: SchemaConsent & { readonly id?: Uuid } = {},
 ): Promise<CommandResult> {
   const loss = deleteSchemas === true ? null : await schemaLoss(client, name);
   if (loss !== null)
     throw new UserError(`${loss}; "kontiki topics delete ${name} --delete-schemas" allows it; nothing was changed`);
-  const [result] = await deleteTopics(client, [name], { timeoutMs: TIMEOUT_MS });
+  const [result] = await deleteShown(client, [{ name, id }], { timeoutMs: TIMEOUT_MS });
   await accepted(client, name, `cannot delete topic ${name}`, result, "DeleteTopics");
   return { text: `deleted ${name}`, data: { name, deleted: true } };
 }

@@ -74,9 +74,20 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
   if (!(await options.ask(`${shown}\n\n${creates}${effectText(group, moved)}${again}`)))
     throw new UserError("nothing was changed");
+  await checkUnchanged(client, group, changes);
   await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
   const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
+}
+
+/** A consumer may have run during the confirmation. The reset would overwrite offsets that --undo cannot restore. */
+async function checkUnchanged(client: KafkaClient, group: string, changes: readonly Change[]): Promise<void> {
+  const { committed } = await lookUpGroup(client, group);
+  const stale = changes.find((change) => (committed.get(partitionKey(change)) ?? null) !== change.before);
+  if (stale !== undefined)
+    throw new UserError(
+      `the offset of group ${group} in ${partitionKey(stale)} has changed since it was shown: stop its consumers, and run this again; nothing was changed`,
+    );
 }
 
 function effectText(group: string, moved: readonly Change[]): string {

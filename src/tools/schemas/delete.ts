@@ -52,7 +52,8 @@ export async function deleteSchemas(
   const remove = (options: { permanent: boolean }) =>
     version === null ? registry.deleteSubject(subject, options) : registry.deleteVersion(subject, version, options);
   // A subject is deleted as a whole, so a version that has come while the user read the question would go too.
-  const now = version === null ? ((await unlessMissing(registry.versions(subject))) ?? []) : versions;
+  const now =
+    version === null ? ((await unlessMissing(registry.versions(subject, { deleted: permanent }))) ?? []) : versions;
   if (now.some((number) => !versions.includes(number)))
     throw new UserError(`${subject} has got a new version meanwhile; ${NOTHING}`);
   if (versions.some((number) => live.includes(number))) await remove({ permanent: false });

@@ -21,21 +21,28 @@ import { hangingTransactions, openTransactions, partitionsOf } from "./open-in-p
 const ABORTED_MS = 30_000;
 const NOTHING = "nothing was aborted";
 
+const isAbortable = (state: string): boolean => state === "Ongoing" || state === "PrepareAbort";
+
 export async function abortById(client: KafkaClient, transactionalId: string, ask: Ask): Promise<CommandResult> {
-  const found = await withAllBrokers(client, (connections) => findTransaction(connections, transactionalId));
-  const { state, partitions, startedMs, timeoutMs } = found;
+  const find = () => withAllBrokers(client, (connections) => findTransaction(connections, transactionalId));
+  const { state, partitions, startedMs, timeoutMs } = await find();
   if (state === "PrepareCommit")
     throw new UserError(
       `${transactionalId} is being committed, which cannot be undone: markers are missing in ${partitions.map(partitionKey).join(", ")}; "kontiki status" shows partitions without a leader`,
     );
-  if (state !== "Ongoing" && state !== "PrepareAbort")
-    throw new UserError(`${transactionalId} has no open transaction: its state is ${state}`);
+  if (!isAbortable(state)) throw new UserError(`${transactionalId} has no open transaction: its state is ${state}`);
   const openFor = startedMs === null ? "" : `, open for ${durationText(client.reach.clock.wallMs() - startedMs)}`;
   const isConfirmed = await ask(
     `The transaction of ${transactionalId}${openFor}, has written to ${counted(partitions.length, "partition")}: ${partitions.map(partitionKey).join(", ")}. read_committed consumers will never see its records. If its producer still runs, it is fenced and has to be restarted.`,
   );
   if (!isConfirmed) throw new UserError(NOTHING);
-  await fence(client, transactionalId, found.coordinator, timeoutMs);
+  // Fencing succeeds even if the transaction was committed during the confirmation, and would abort the next one.
+  const now = await find();
+  if (now.startedMs !== startedMs || !isAbortable(now.state))
+    throw new UserError(
+      `the transaction of ${transactionalId} has ended since it was shown, and may have been committed; ${NOTHING}`,
+    );
+  await fence(client, transactionalId, now.coordinator, timeoutMs);
   return {
     text: `aborted the transaction of ${transactionalId} in ${counted(partitions.length, "partition")}`,
     data: { transactionalId, aborted: true, partitions },

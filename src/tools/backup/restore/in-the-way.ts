@@ -112,6 +112,14 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
   }
 }
 
+/** A topic that was recreated during the checks or the confirmation must not get the backup's settings and records. */
+export async function checkNotRecreated(side: ClusterClient, topics: readonly TopicPlan[]): Promise<void> {
+  const ids = new Map((await side.lookUp(null)).map(({ name, topicId }) => [name, topicId]));
+  const recreated = replacedIn(topics).find(({ name, existing }) => (ids.get(name) ?? existing) !== existing);
+  if (recreated !== undefined)
+    throw new UserError(`nothing was restored: topic ${recreated.name} was deleted and created again; run this again`);
+}
+
 export function countReplaced(side: ClusterClient, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
   const names = replacedIn(topics).map(({ name }) => name);
   if (names.length === 0) return Promise.resolve([]);

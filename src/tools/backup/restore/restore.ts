@@ -26,7 +26,14 @@ import { chunksToRead } from "./committed.js";
 import { type Compared, differences, extentOf } from "./compare.js";
 import { checkFiles, verifyFiles } from "./files.js";
 import { restoreGroups, restoreGroupSettings } from "./groups.js";
-import { checkRights, countReplaced, deletedText, replacedIn, replaceQuestion } from "./in-the-way.js";
+import {
+  checkNotRecreated,
+  checkRights,
+  countReplaced,
+  deletedText,
+  replacedIn,
+  replaceQuestion,
+} from "./in-the-way.js";
 import { restoreLog } from "./log-restore.js";
 import { type Plan, planRestore } from "./plan.js";
 import { Progress, throwIfStopped, untilStopped } from "./progress.js";
@@ -93,6 +100,7 @@ async function checkAll(job: Job) {
     pace.line.warn(`--replace deletes ${deletedText(deleted)}`);
     if ((await options.ask?.(replaceQuestion(deleted, stateText(plan), notes))) === false)
       throw new UserError("nothing was restored, and nothing was deleted");
+    await checkNotRecreated(side, topics);
   }
   throwIfStopped(options);
   return { plan, topics, notes, deleted };
