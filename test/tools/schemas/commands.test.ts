@@ -164,6 +164,21 @@ test("a deletion asks, spares what is imported or new, and is for good only if t
   await expect(registry.schemaById(2)).rejects.toThrow();
 });
 
+test("a permanent deletion spares a version that was added and soft-deleted during the confirmation", async () => {
+  const { registry } = memoryRegistry();
+  await registry.register("s", avro('"int"'));
+  const ask = async () => {
+    await registry.register("s", avro('"long"'));
+    await registry.deleteVersion("s", 2, { permanent: false });
+    return true;
+  };
+  const options = { version: null, permanent: true, dryRun: false, ask };
+  await expect(deleteSchemas(registry, "s", { ...options, version: 2 })).rejects.toThrow("no version 2");
+  await expect(deleteSchemas(registry, "s", options)).rejects.toThrow("a new version meanwhile");
+  expect(await registry.versions("s")).toEqual([1]);
+  expect(await registry.versions("s", { deleted: true })).toEqual([1, 2]);
+});
+
 describe("schemas in a cluster's file", () => {
   const FILE = `schemas:
   a-value: avro/order.avsc

@@ -168,6 +168,51 @@ describe("finish", () => {
     }));
 });
 
+describe("all files stay", () => {
+  const contentOf = (stage: TakeoverStage, path: string) =>
+    Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString();
+  const paths = (stage: TakeoverStage) => filesOf(stage).flatMap(({ path }) => (path.includes("/.lock") ? [] : path));
+  const [RECORD, SECOND_RECORD] = [`${FIRST}/kontiki/takeover.json`, `${DATA}/kafka1/kontiki/takeover.json`];
+  const OWNER = `${DATA}/kafka1/meta.properties`;
+
+  test.each([
+    ["a finish follows an interrupted undo", finishTakeover, RECORD, '"done"', '"undoing"', "undoing"],
+    ["a finish follows an interrupted takeover", finishTakeover, RECORD, '"done"', '"built"', "not-complete"],
+    ["an undo follows an interrupted finish", undoTakeover, RECORD, '"done"', '"finishing"', "finished"],
+    ["a finish finds another node's disk", finishTakeover, OWNER, "node.id=1", "node.id=2", "other-folder"],
+    ["a finish finds another cluster's disk", finishTakeover, OWNER, "cluster.id=", "cluster.id=x", "other-folder"],
+    ["an undo finds another node's disk", undoTakeover, SECOND_RECORD, '"nodeId": 1', '"nodeId": 2', "other-folder"],
+  ])("if %s", (_, ending, path, from, to, code) =>
+    served(ONE, async (stage) => {
+      stage.machine(1).crash();
+      const [before, content] = [paths(stage).sort(), contentOf(stage, path)];
+      write(stage, path, content.replace(from, to));
+      expect((await run(stage, ending)).result).toEqual([code]);
+      expect(paths(stage).sort()).toEqual(before);
+      write(stage, path, content);
+      expect((await run(stage, ending)).result).toMatchObject({ changed: true });
+      expect(ending === undoTakeover ? stage.ownPaths(1) : kafkaPaths(stage)).toEqual([]);
+    }),
+  );
+
+  test("if Kafka holds its lock, or the settings omit a directory of the takeover", () =>
+    served(ONE, async (stage) => {
+      stage.machine(1).crash();
+      const before = paths(stage);
+      const locked = await run(stage, (world, source, options) => {
+        Object.assign(world.disk, { isLocked: (path: string) => Promise.resolve(path === `${DATA}/kafka1/.lock`) });
+        return finishTakeover(world, source, options);
+      });
+      expect(locked.result).toEqual(["kafka-running"]);
+      const partial = { environment: {}, read: () => ({ values: new Map([["log.dirs", FIRST]]), places: new Map() }) };
+      for (const ending of [finishTakeover, undoTakeover])
+        expect((await run(stage, (world, _, options) => ending(world, partial, options))).result).toEqual([
+          "folder-missing",
+        ]);
+      expect(paths(stage)).toEqual(before);
+    }));
+});
+
 describe("finish verifies", () => {
   const OURS = `${FIRST}/kontiki/orders-0`;
   const name = (base: number) => `${String(base).padStart(20, "0")}.log`;

@@ -162,3 +162,24 @@ test("durations are shown in the largest unit that fits twice", () => {
     "2 d",
   ]);
 });
+
+test.each([false, true])("a commit during the confirmation aborts nothing; next one open: %s", async (opensNext) => {
+  const kafka = new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.NOTHING, retry: { retries: 20 } });
+  const transactionalId = `late-${opensNext}`;
+  const producer = kafka.producer({ transactionalId, maxInFlightRequests: 1, idempotent: true });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  const open = async () => {
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "orders", messages: [{ partition: 1, value: "a" }] });
+    return transaction;
+  };
+  let transaction = await open();
+  const ask = async () => {
+    await transaction.commit();
+    if (opensNext) transaction = await open();
+    return true;
+  };
+  await expect(run((client) => abortById(client, transactionalId, ask))).rejects.toThrow("may have been committed");
+  await expect((opensNext ? transaction : await open()).commit()).resolves.toBeUndefined(); // it is not fenced
+});

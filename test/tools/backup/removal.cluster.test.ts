@@ -1,0 +1,239 @@
+/** What a prune and a restore delete or overwrite, and what they must keep. */
+import { readdirSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { incrementalAlterConfigs } from "../../../src/client/admin/configs.js";
+import { observe } from "../../../src/tools/apply/observe.js";
+import { manifestKey } from "../../../src/tools/backup/manifest.js";
+import { confirmRemoval, prune, type PruneOptions } from "../../../src/tools/backup/prune.js";
+import type { Store } from "../../../src/tools/backup/store/store.js";
+import { readCatalog } from "../../../src/tools/backup/catalog.js";
+import { createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
+import { resetGroup } from "../../../src/tools/groups/reset.js";
+import type { TestCluster } from "../../../src/testing.js";
+import { clientWorld, withClient } from "../../broker/server/client.js";
+import { client, consumerOf, producerOf, until, valuesOf } from "../../testing/kit/stage.js";
+import { altered, backedUp, commitAt, emptyCluster, offsetsIn, restored, stage } from "./stage.js";
+
+const keysOf = async (store: Store, prefix = "") => (await store.list(prefix)).map(({ key }) => key);
+const pruned = (store: Store, options: PruneOptions = { keep: 1 }) => prune(store, clientWorld(), options);
+const running = (kind: string) => `running/${kind}-${"0".repeat(16)}`;
+const makeOld = (store: Store, key: string) => utimesSync(join(store.location, key), 1, 1);
+
+/** The older backup has the record "a". The newer one adds "b", in the file `newest`. */
+async function twoBackups() {
+  const { source, store, send } = await stage();
+  await send(["a"]);
+  const older = (await backedUp(source, store)).data.id;
+  await send(["b"]);
+  const newer = (await backedUp(source, store)).data.id;
+  return { source, store, older, newer, newest: (await keysOf(store, "data/orders/")).at(-1) ?? "" };
+}
+
+async function expectRejected(store: Store, command: () => Promise<unknown>, message: string): Promise<void> {
+  const before = await keysOf(store);
+  await expect(command()).rejects.toThrow(message);
+  expect(await keysOf(store)).toEqual(before);
+}
+
+async function restoredValues(store: Store) {
+  const target = await emptyCluster();
+  await restored(target, store);
+  return valuesOf(target);
+}
+
+describe("prune", () => {
+  test.each(["missing", "truncated"])("keeps older backups while a file of the newest is %s", async (fault) => {
+    const { source, store, older, newer, newest } = await twoBackups();
+    await (fault === "missing" ? store.remove(newest) : store.put(newest, Buffer.from("x")));
+    await expectRejected(store, () => pruned(store), `backup ${newer} cannot be restored`);
+    await backedUp(source, store);
+    expect((await pruned(store)).data.backups).toEqual([older, newer]);
+    expect(await restoredValues(store)).toEqual(["a", "b"]);
+  });
+
+  test("removes nothing while a corrupt manifest may need any file", async () => {
+    const { store, newer, newest } = await twoBackups();
+    await store.put(manifestKey(newer), Buffer.from("corrupt\n"));
+    await expectRejected(store, () => pruned(store), "the files that it needs are unknown");
+    await store.remove(manifestKey(newer));
+    await pruned(store);
+    expect(await keysOf(store)).not.toContain(newest);
+    expect(await restoredValues(store)).toEqual(["a"]);
+  });
+
+  test("removes the leftovers of killed processes, but no recent or unrelated file", async () => {
+    const { store, older } = await twoBackups();
+    const [stale, recent] = [`.${"a".repeat(16)}.partial`, `.${"b".repeat(16)}.partial`];
+    for (const name of [stale, recent, "notes.partial"]) writeFileSync(join(store.location, "data", name), "x");
+    for (const key of [running("backup"), "running/notes"]) await store.put(key, Buffer.from("x"));
+    for (const key of [`data/${stale}`, "data/notes.partial", running("backup"), "running/notes"]) makeOld(store, key);
+    const partial = () => readdirSync(join(store.location, "data")).filter((name) => name.endsWith(".partial"));
+    await pruned(store, { keep: 1, dryRun: true });
+    expect(partial()).toHaveLength(3);
+    expect((await pruned(store)).data.backups).toEqual([older]);
+    expect(partial().sort()).toEqual([recent, "notes.partial"]);
+    expect(await keysOf(store, "running/")).toEqual(["running/notes"]);
+  });
+
+  test("--remove-cluster needs consent, an idle store, and a complete backup of another cluster", async () => {
+    const { store, older, newer } = await twoBackups();
+    const old = await keysOf(store);
+    const next = await stage();
+    await next.send(["c"]);
+    await backedUp(next.source, store, { allowOtherClusters: true });
+    const [lost = "", , current = ""] = (await readCatalog(store)).headers.map(({ clusterId }) => clusterId ?? "");
+    const remove = (removeCluster = lost) => pruned(store, { removeCluster });
+    await expectRejected(store, () => remove(current), "it may be the one in use");
+    await expectRejected(store, () => confirmRemoval(store, lost, () => Promise.resolve(false)), "nothing was removed");
+    await store.put(running("backup"), Buffer.from("x"));
+    await expectRejected(store, remove, "is running");
+    await store.remove(running("backup"));
+    for (const key of await keysOf(store, "data/")) if (!old.includes(key)) await store.remove(key);
+    await expectRejected(store, remove, "cannot be restored");
+    await backedUp(next.source, store);
+    expect((await remove()).data.backups).toEqual([older, newer]);
+    expect((await keysOf(store)).filter((key) => old.includes(key))).toEqual([]);
+    expect(await restoredValues(store)).toEqual(["c"]);
+  });
+
+  test("delays a backup, which could otherwise reuse a file that is being removed", async () => {
+    const { source, store } = await twoBackups();
+    await store.put(running("prune"), Buffer.from("x"));
+    const listed: string[] = [];
+    const list = async (prefix: string) => {
+      if (listed.push(prefix) === 2) await store.remove(running("prune"));
+      return store.list(prefix);
+    };
+    await backedUp(source, altered(store, { list }));
+    expect(listed.slice(0, 3)).toEqual(["running/", "running/", "data/"]);
+  });
+
+  test("never sees a manifest whose file was removed during its backup", async () => {
+    const { source, store, older, newer, newest } = await twoBackups();
+    const list = async (prefix: string) => {
+      const found = await store.list(prefix);
+      if (prefix === "data/") await store.remove(newest);
+      return found;
+    };
+    await expect(backedUp(source, altered(store, { list }))).rejects.toThrow("no backup was made");
+    expect(await keysOf(store, "backups/")).toEqual([older, newer].map(manifestKey));
+  });
+});
+
+describe("restore", () => {
+  const stateOf = (kafka: TestCluster) =>
+    withClient(kafka, (admin) =>
+      observe(admin, {
+        configsOf: () => true,
+        groups: ["g"],
+        settings: true,
+        users: false,
+        acls: false,
+        quotas: false,
+      }),
+    );
+
+  async function configure(kafka: TestCluster, type: "broker" | "group", values: Record<string, string | null>) {
+    const change = { type, name: type === "group" ? "g" : "", configs: Object.entries(values) };
+    expect(await withClient(kafka, (admin) => incrementalAlterConfigs(admin, [change]))).toMatchObject([
+      { error: "NONE" },
+    ]);
+  }
+
+  /** The change happens after all checks, when the first data file of orders is read. */
+  function changingDuringRead(store: Store, change: () => Promise<unknown>): Store {
+    let changed: Promise<unknown> | undefined;
+    const get = async (key: string) => {
+      if (key.startsWith("data/orders/")) await (changed ??= change());
+      return store.get(key);
+    };
+    return altered(store, { get });
+  }
+
+  test("--replace does not change a topic that was recreated during the confirmation", async () => {
+    const { source, store } = await twoBackups();
+    const ask = async () => {
+      await withClient(source, async (admin) => {
+        await deleteTopic(admin, "orders");
+        await createTopic(admin, "orders", { partitions: 1, replicas: 1, configs: [["retention.ms", "9000000"]] });
+      });
+      await (await producerOf(client(source))).send(["new"]);
+      return true;
+    };
+    const outcome = await restored(source, store, { replace: true, ask }).catch(String);
+    expect((await stateOf(source)).topics.get("orders")?.config.get("retention.ms")?.value).toBe("9000000");
+    expect(await valuesOf(source)).toEqual(["new"]);
+    expect(outcome).toContain("deleted and created again");
+    await restored(source, store, { replace: true });
+    expect(await valuesOf(source)).toEqual(["a", "b"]);
+  });
+
+  test("--replace fails and keeps the records if the cluster does not delete topics", async () => {
+    const { store } = await twoBackups();
+    const { source: target, send } = await stage({ settings: { "delete.topic.enable": false } });
+    await send(["own"]);
+    await expect(restored(target, store, { replace: true })).rejects.toThrow("cannot delete orders");
+    expect(await valuesOf(target)).toEqual(["own"]);
+  });
+
+  test("stops at a record that a producer writes meanwhile, and keeps it", async () => {
+    const { store } = await twoBackups();
+    const target = await emptyCluster();
+    const { send } = await producerOf(client(target));
+    await expect(
+      restored(
+        target,
+        changingDuringRead(store, () => send(["own"])),
+      ),
+    ).rejects.toThrow("stop its producers");
+    expect(await valuesOf(target)).toEqual(["own"]);
+  });
+
+  test("leaves the offsets of a group whose consumer starts meanwhile", async () => {
+    const { source, store } = await twoBackups();
+    for (const group of ["idle", "started"]) await commitAt(source, group, 1);
+    await backedUp(source, store);
+    const target = await emptyCluster();
+    const { data } = await restored(
+      target,
+      changingDuringRead(store, () => consumerOf(client(target), { groupId: "started" })),
+    );
+    expect(data).toMatchObject({ groups: [{ state: "restored" }, { state: "active" }] });
+    await until(async () => expect(await offsetsIn(target)).toEqual({ "idle orders-0": 1, "started orders-0": 2 }));
+  });
+
+  test("--replace deletes nothing if a group is a share group only in the target", async () => {
+    const { source, store } = await twoBackups();
+    await commitAt(source, "g", 1);
+    await backedUp(source, store);
+    const { source: target, send } = await stage();
+    await send(["own"]);
+    const options = { share: true, dryRun: false, ask: () => Promise.resolve(true), note: () => undefined };
+    const topics = [{ topic: "orders", partitions: null }];
+    await withClient(target, (admin) => resetGroup(admin, "g", { ...options, goal: { to: 0 }, topics }));
+    await expect(restored(target, store, { replace: true })).rejects.toThrow("share group in only one");
+    expect(await valuesOf(target)).toEqual(["own"]);
+  });
+
+  test("only --standby changes and removes settings, and it keeps the cluster's own", async () => {
+    const { source, store } = await stage();
+    const target = await emptyCluster();
+    const [CHANGED, REMOVED, OWN] = ["message.max.bytes", "log.segment.bytes", "log.retention.ms"] as const;
+    const RESET = "share.auto.offset.reset";
+    const follow = async (standby: boolean) => {
+      await backedUp(source, store);
+      await restored(target, store, { standby });
+      const { settings, groups } = await stateOf(target);
+      return [...[CHANGED, REMOVED, OWN].map((name) => settings.get(name)), groups.get("g")?.get(RESET)];
+    };
+    await configure(source, "broker", { [CHANGED]: "2000000", [REMOVED]: "9000000" });
+    await configure(source, "group", { [RESET]: "earliest" });
+    await configure(target, "broker", { [OWN]: "-1" });
+    expect(await follow(true)).toEqual(["2000000", "9000000", "-1", "earliest"]);
+    await configure(source, "broker", { [CHANGED]: "3000000", [REMOVED]: null });
+    await configure(source, "group", { [RESET]: "latest" });
+    expect(await follow(false)).toEqual(["2000000", "9000000", "-1", "earliest"]);
+    expect(await follow(true)).toEqual(["3000000", undefined, "-1", "latest"]);
+  });
+});

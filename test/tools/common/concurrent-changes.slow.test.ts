@@ -1,0 +1,162 @@
+/** A destructive command affects only what it has shown, even if the cluster changes while it runs. */
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
+import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { DeleteTopicsRequest } from "../../../src/protocol/wire/messages/20-delete-topics.js";
+import { applyFile } from "../../../src/tools/apply/apply.js";
+import { deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/one-topic.js";
+import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
+import { deleteTopic } from "../../../src/tools/cluster/topics.js";
+import { lookUpGroup } from "../../../src/tools/groups/coordinator.js";
+import {
+  applyOffsetDeletion,
+  deleteGroupOffsets,
+  planOffsetDeletion,
+} from "../../../src/tools/groups/delete-offsets.js";
+import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
+import { ask, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
+import { commit } from "../overview/stage.js";
+
+let cluster: ShareSim;
+beforeAll(async () => void (cluster = await ShareSim.with()));
+afterAll(() => cluster.end());
+
+const run = <T>(work: (client: KafkaClient) => Promise<T>) =>
+  cluster.withClient(1, work).finally(() => cluster.sim.sleep(500));
+const valuesIn = async (topic: string) => (await cluster.records(topic)).map(({ value }) => textOf(value));
+const offsetsOf = async (group: string) =>
+  Object.fromEntries((await run((client) => lookUpGroup(client, group))).committed);
+
+/** The user confirms after this change. */
+const confirmedAfter = (change?: () => Promise<unknown>) => ({
+  dryRun: false,
+  ask: async () => (await change?.(), true),
+});
+
+async function recreate(topic: string): Promise<void> {
+  await run((client) => deleteTopic(client, topic));
+  await cluster.createTopic(topic, [1]);
+  await cluster.produce(topic, 0, ["new"]);
+}
+
+async function join(groupId: string, topic: string): Promise<void> {
+  const member = { groupId, memberId: "member", memberEpoch: 0, rebalanceTimeoutMs: 60_000 };
+  const request = { ...member, subscribedTopicNames: [topic], topicPartitions: [] };
+  const response = await run((client) =>
+    withCoordinator(client, groupId, (at) => ask(at, "ConsumerGroupHeartbeat", request)),
+  );
+  expect(response.errorCode).toBe(0);
+}
+
+describe("topics", () => {
+  test.each([
+    ["delete", deleteAfterAsking],
+    ["delete-if-exists", deleteIfExists],
+  ])("%s spares a topic that was recreated during the confirmation", async (topic, remove) => {
+    await cluster.createTopic(topic, [1]);
+    const caution = confirmedAfter(() => recreate(topic));
+    await expect(run((client) => remove(client, topic, caution))).rejects.toThrow("the new topic was not deleted");
+    expect(await valuesIn(topic)).toEqual(["new"]);
+    await run((client) => remove(client, topic, confirmedAfter()));
+    expect(cluster.image.topic(topic)).toBeNull();
+  });
+
+  test("--if-exists accepts a topic that was deleted during the confirmation", async () => {
+    await cluster.createTopic("gone", [1]);
+    const caution = confirmedAfter(() => run((client) => deleteTopic(client, "gone")));
+    expect((await run((client) => deleteIfExists(client, "gone", caution))).data).toMatchObject({ deleted: false });
+  });
+
+  test("a broker that cannot delete by id gets the name", async () => {
+    await cluster.createTopic("by-name", [1]);
+    await run((client) => {
+      const { versions } = client.broker;
+      const newest = versions.newest.bind(versions);
+      vi.spyOn(versions, "newest").mockImplementation((request, ...rest) =>
+        Object.is(request, DeleteTopicsRequest) ? 5 : newest(request, ...rest),
+      );
+      return deleteAfterAsking(client, "by-name", confirmedAfter());
+    });
+    expect(cluster.image.topic("by-name")).toBeNull();
+  });
+
+  test("apply --delete-topics spares a recreated topic, and deletes the others that it has shown", async () => {
+    for (const topic of ["listed", "obsolete", "recreated"]) await cluster.createTopic(topic, [1]);
+    const file = loadClusterFile("cluster.yaml", { bytes: Buffer.from("topics: {listed: {}}") });
+    const options = { deleteTopics: true, ...confirmedAfter(() => recreate("recreated")) };
+    expect(await run((client) => applyFile(client, file, options))).toMatchObject({
+      outcome: "failed",
+      changes: [
+        { name: "obsolete", status: "done" },
+        { name: "recreated", status: "failed" },
+      ],
+    });
+    expect([...cluster.image.topics()].map(({ name }) => name).sort()).toEqual(["listed", "recreated"]);
+    expect(await valuesIn("recreated")).toEqual(["new"]);
+  });
+});
+
+describe("groups", () => {
+  beforeAll(async () => {
+    for (const topic of ["a", "b"]) {
+      await cluster.createTopic(topic, [1, 2]);
+      for (const partition of [0, 1]) await cluster.produce(topic, partition, ["0", "1", "2"]);
+    }
+  });
+  const reset = (group: string, goal: ResetOptions["goal"], more: Partial<ResetOptions> = {}) =>
+    run((client) => resetGroup(client, group, { goal, topics: [], note: vi.fn(), ...confirmedAfter(), ...more }));
+
+  test("a reset does not overwrite an offset that was committed during the confirmation", async () => {
+    await run((client) => commit(client, "batch", "a", [1, 1]));
+    const caution = confirmedAfter(() => run((client) => commit(client, "batch", "a", [1, 3])));
+    await expect(reset("batch", { shift: -1 }, caution)).rejects.toThrow("in a-1 has changed since it was shown");
+    expect(await offsetsOf("batch")).toEqual({ "a-0": 1, "a-1": 3 });
+    await reset("batch", { shift: -1 });
+    expect(await offsetsOf("batch")).toEqual({ "a-0": 0, "a-1": 2 });
+  });
+
+  test("a reset does not overwrite the offsets of a member that joined during the confirmation", async () => {
+    await run((client) => commit(client, "active", "a", [1, 1]));
+    await expect(
+      reset(
+        "active",
+        { to: "latest" },
+        confirmedAfter(() => join("active", "a")),
+      ),
+    ).rejects.toThrow("has joined");
+    expect(await offsetsOf("active")).toEqual({ "a-0": 1, "a-1": 1 });
+  });
+
+  test("a reset from a file skips a deleted topic, and changes nothing if a partition or the type is wrong", async () => {
+    await run((client) => commit(client, "undone", "a", [1, 1]));
+    const wanted = (key: string) => ({ wanted: new Map(Object.entries({ "a-0": null, [key]: 2 })) });
+    await expect(reset("undone", wanted("b-7"))).rejects.toThrow("partition 7");
+    await expect(reset("undone", wanted("b-0"), { share: true })).rejects.toThrow("is no share group");
+    expect(await offsetsOf("undone")).toEqual({ "a-0": 1, "a-1": 1 });
+    await reset("undone", wanted("deleted-0"));
+    expect(await offsetsOf("undone")).toEqual({ "a-1": 1 });
+  });
+
+  test("deleting offsets stops at a topic that a new member reads, and reports which are deleted", async () => {
+    for (const topic of ["a", "b"]) await run((client) => commit(client, "partial", topic, [1, 2]));
+    const topics = ["a", "b"].map((topic) => ({ topic, partitions: null }));
+    const plan = await run((client) => planOffsetDeletion(client, "partial", topics));
+    await join("partial", "b");
+    await expect(run((client) => applyOffsetDeletion(client, plan))).rejects.toThrow(
+      /subscribed to b.*in a are deleted/,
+    );
+    expect(await offsetsOf("partial")).toEqual({ "b-0": 1, "b-1": 2 });
+  });
+
+  test("deleting one partition's offset does not delete the other offsets of a share group", async () => {
+    const topics = ["a", "b"].map((topic) => ({ topic, partitions: null }));
+    await reset("queue", { to: 1 }, { topics, share: true });
+    const remove = (partitions: number[] | null) =>
+      run((client) => deleteGroupOffsets(client, "queue", [{ topic: "a", partitions }], { dryRun: false }));
+    await expect(remove([0])).rejects.toThrow("whole topic");
+    await expect(reset("queue", { wanted: new Map([["a-0", null]]) })).rejects.toThrow("leaves out a-1");
+    expect(await offsetsOf("queue")).toEqual({ "a-0": 1, "a-1": 1, "b-0": 1, "b-1": 1 });
+    await remove(null);
+    expect(await offsetsOf("queue")).toEqual({ "b-0": 1, "b-1": 1 });
+  });
+});
