@@ -1,7 +1,8 @@
 /** Builds the images of the scenarios without Docker, and loads them into the cluster. */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
-import { homedir, tmpdir } from "node:os";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { builtClone } from "../harness/released/build.mjs";
 import { buildImage } from "./lab/image.mjs";
 import { ROOT, run } from "./processes.mjs";
 import { loadArchive, NAMESPACE } from "./target.mjs";
@@ -38,9 +39,7 @@ export const loadKontiki = (root = ROOT, tag = IMAGE.tag) =>
 
 /** Loads a released build, tagged with its commit. @returns its checkout */
 export async function loadReleased(commit) {
-  const root = `${process.env.KONTIKI_RELEASED_CACHE ?? `${homedir()}/.cache/kontiki-released`}/${commit}`;
-  if (!existsSync(`${root}/dist/main.js`))
-    throw new Error(`release ${commit} is not built: run bash test/harness/released/run.sh --upgrades ${commit}`);
+  const root = builtClone(commit);
   await loadKontiki(root, commit);
   return root;
 }

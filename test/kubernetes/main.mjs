@@ -1,6 +1,6 @@
 /** `npm run test:kubernetes`: runs scenarios in the lab or on a named cluster, and prints a table. See README.md. */
 import { appendFileSync, existsSync, writeFileSync } from "node:fs";
-import { Cluster, k, uploadClient } from "./cluster.mjs";
+import { CHART, Cluster, k, uploadClient } from "./cluster.mjs";
 import { IMAGE, imageName, loadKontiki } from "./images.mjs";
 import { planOf, USAGE } from "./plan.mjs";
 import { ROOT, stopChildren, until } from "./processes.mjs";
@@ -47,6 +47,7 @@ async function connect({ context, kubeconfig, helm }) {
 async function prepare(plan) {
   if (plan.image === undefined && !existsSync(`${ROOT}/dist/main.js`))
     throw new Error("there is no build: npm run build");
+  requireInstalled(...new Set(plan.names.flatMap((name) => SCENARIOS[name].programs ?? [])));
   await (plan.context === undefined ? startLab() : connect(plan));
   Object.assign(IMAGE, plan.image);
   if (plan.image === undefined) await loadKontiki();
@@ -65,6 +66,7 @@ async function bring(cluster, layout) {
   if (cluster.layout === layout && layout !== "none") return;
   if (cluster.layout !== "none") await cluster.remove();
   cluster.values = new Cluster(cluster.helm, values).values;
+  cluster.chart = CHART; // A failed scenario may have left a released chart.
   if (pods > 0) await cluster.install();
   cluster.layout = layout;
 }
@@ -128,7 +130,8 @@ async function tellWhy() {
 
 const interrupted = () =>
   new Promise((_, reject) => {
-    for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => reject(new Error(`stopped by ${signal}`)));
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+      process.on(signal, () => reject(new Error(`stopped by ${signal}`)));
   });
 
 function fail(error) {
@@ -137,6 +140,8 @@ function fail(error) {
 }
 
 async function main() {
+  // A closed terminal or pipe must not prevent the cleanup.
+  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
   const host = { isRoot: process.getuid?.() === 0, isLinux: process.platform === "linux" };
   const plan = planOf(process.argv.slice(2), process.env, host);
   if (plan.help) return console.log(USAGE);

@@ -62,7 +62,11 @@ test("commands for a named cluster carry its context and the run's namespace", a
   expect(() => lab(["--help"])).toThrow("cannot run on mine");
 });
 
-test.each(["main.mjs --context mine --image a:1", "chart/run.mjs"])("%s fails if Helm is unavailable", (line) => {
+test.each([
+  ["main.mjs --context mine --image a:1 fresh", "(bash|kubectl)"],
+  ["main.mjs --context mine --image a:1 backup", "curl, jq"],
+  ["chart/run.mjs", "bash"],
+])("%s fails if a program is unavailable", (line, missing) => {
   const empty = mkdtempSync(join(tmpdir(), "kontiki-no-programs-"));
   onTestFinished(() => rmSync(empty, { recursive: true }));
   const env = { PATH: empty, HOME: empty };
@@ -71,6 +75,6 @@ test.each(["main.mjs --context mine --image a:1", "chart/run.mjs"])("%s fails if
     env,
     encoding: "utf8",
   });
-  expect(stdout + stderr).toMatch(/FAILED: .*(not found in PATH: install|need Linux on x86-64)/);
+  expect(stdout + stderr).toMatch(new RegExp(`FAILED: .*(not found in PATH: install ${missing}|need Linux on x86-64)`));
   expect(status).toBe(1);
 });

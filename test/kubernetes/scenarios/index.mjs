@@ -4,6 +4,7 @@
  *   what       its description
  *   layout     the release that it starts with, from LAYOUTS
  *   needs      a key of NEEDS, unless it runs on any cluster and stays inside its namespace
+ *   programs   additional programs that must be installed on this machine
  *   isByName   true if it only runs when it is named
  *   play       runs it, and returns its figures
  */

@@ -1,5 +1,6 @@
 /** A cluster with authentication has no open port: after a first install, and after closing those of an older release. */
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { ADMINISTRATOR, authority } from "../certificates.mjs";
 import { CHART, Client, k, RELEASE, secret } from "../cluster.mjs";
@@ -14,6 +15,8 @@ const NAMES = ["kontiki", "kontiki-nodes", "*.kontiki-nodes", "kontiki-schemas"]
 );
 const POD = "kontiki-controller-0";
 const PORTS = [9091, 9092, 9093, 9094];
+/** Passwords are random here, because the NodePorts of a named cluster may be public. */
+const SHOP_PASSWORD = randomUUID();
 const VALUES = {
   ...SMALL,
   "tls.existingSecret": "kontiki-tls",
@@ -28,8 +31,8 @@ async function createSecrets({ hasSubjects = true } = {}) {
   const signer = authority();
   try {
     await secret("kontiki-tls", signer.sign(hasSubjects ? "kontiki" : "", NAMES));
-    await secret("kontiki-admin", ADMINISTRATOR);
-    await secret("shop", { username: "shop", password: "of the shop", "ca.crt": signer.certificate });
+    await secret("kontiki-admin", { ...ADMINISTRATOR, password: randomUUID() });
+    await secret("shop", { username: "shop", password: SHOP_PASSWORD, "ca.crt": signer.certificate });
     return signer.sign(hasSubjects ? "shop" : "", ["shop"]);
   } finally {
     signer.remove();
@@ -37,7 +40,7 @@ async function createSecrets({ hasSubjects = true } = {}) {
 }
 
 async function startWriter(cluster) {
-  await cluster.kontiki(POD, "users", "add", "shop", "--insecure-password", "of the shop");
+  await cluster.kontiki(POD, "users", "add", "shop", "--insecure-password", SHOP_PASSWORD);
   const client = await Client.start({ login: { secret: "shop", port: 9092 } });
   await client.flows();
   await client.mark();

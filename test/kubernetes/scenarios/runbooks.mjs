@@ -22,6 +22,7 @@ const expect = (what, found, wanted) => {
 /** A scenario that begins and ends without a release. */
 const scenario = (what, values, play) => ({
   layout: "none",
+  programs: ["curl", "jq", "timeout"],
   what,
   async play({ cluster }) {
     const terminal = new Terminal(cluster.helm);
