@@ -16,7 +16,7 @@ export class Recorder {
   constructor(name, { out, versions, ...options } = {}) {
     const now = new Date().toISOString();
     this.name = name;
-    this.file = out ?? join(ROOT, "bench-results", `${name}-${now.slice(0, 19).replaceAll(":", "")}.jsonl`);
+    this.file = out ?? join(ROOT, "bench-results", `${name}-${now.slice(0, 23).replaceAll(":", "")}.jsonl`);
     const conditions = {
       date: now.slice(0, 10),
       commit: git("rev-parse", "HEAD"),
