@@ -8,7 +8,8 @@ import { manifestKey } from "../../../src/tools/backup/manifest.js";
 import { confirmRemoval, prune, type PruneOptions } from "../../../src/tools/backup/prune.js";
 import type { Store } from "../../../src/tools/backup/store/store.js";
 import { readCatalog } from "../../../src/tools/backup/catalog.js";
-import { createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
+import { UNDER_PRESSURE } from "../../../src/tools/cluster/settings.js";
+import { alterTopic, createTopic, deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { resetGroup } from "../../../src/tools/groups/reset.js";
 import type { TestCluster } from "../../../src/testing.js";
 import { clientWorld, withClient } from "../../broker/server/client.js";
@@ -213,6 +214,37 @@ describe("restore", () => {
     const topics = [{ topic: "orders", partitions: null }];
     await withClient(target, (admin) => resetGroup(admin, "g", { ...options, goal: { to: 0 }, topics }));
     await expect(restored(target, store, { replace: true })).rejects.toThrow("share group in only one");
+    expect(await valuesOf(target)).toEqual(["own"]);
+  });
+
+  test("--standby does not expose the cluster's own topics to the source's retention", async () => {
+    const { source, store } = await stage({ topics: { followed: {} } });
+    const { source: target, send } = await stage({ topics: { orders: {}, unused: {} } });
+    await send(["own"]);
+    const follow = async (values: Record<string, string | null>) => {
+      await configure(source, "broker", values);
+      await backedUp(source, store);
+      return restored(target, store, { standby: true });
+    };
+    const defaults = async () => Object.fromEntries((await stateOf(target)).settings);
+    const MS = "log.retention.ms";
+    await follow({ [MS]: "-1" });
+    const before = await defaults();
+    for (const values of [{ [MS]: "3600000" }, { [MS]: null }, { [MS]: "-1", [UNDER_PRESSURE]: "delete" }]) {
+      await expect(follow(values)).rejects.toThrow("can delete records of orders, which");
+      expect(await defaults()).toEqual(before);
+    }
+    await restored(target, store, { standby: true, without: ["settings"] });
+    await withClient(target, (admin) =>
+      alterTopic(admin, "orders", {
+        config: [
+          ["retention.ms", "-1"],
+          [UNDER_PRESSURE, "keep"],
+        ],
+      }),
+    );
+    expect((await follow({ [MS]: "3600000" })).text).toContain(`${MS}=3600000 from the backup`);
+    expect(await defaults()).toMatchObject({ [MS]: "3600000" });
     expect(await valuesOf(target)).toEqual(["own"]);
   });
 

@@ -28,6 +28,7 @@ import { requireSchemaConsent } from "../../common/schema-loss.js";
 import { refuseInTheWay, replacedSchemas } from "./in-the-way.js";
 import { type Continuation, Continuations } from "./continuation.js";
 import { markOfBackup } from "./marks.js";
+import { checkOtherTopics } from "./other-topics.js";
 import { checkSchemas } from "./schema-check.js";
 import { schemaNotes } from "./schemas.js";
 import { planStandby } from "./standby.js";
@@ -137,12 +138,16 @@ export async function planRestore(
   const followed = isStandby ? await planStandby(side, store, manifest, { parts, added }) : null;
   const cluster = followed?.plans ?? added;
   notes.push(...(followed?.notes ?? []));
-  const deleting = [...addedSettings].filter(([name, value]) =>
+  const defaults = new Map([...addedSettings, ...(followed?.changedSettings ?? [])]);
+  const restoring = new Set(topics.map(({ name }) => name));
+  const others = new Set([...names].flatMap((name) => (name === null || restoring.has(name) ? [] : name)));
+  if (isStandby) await checkOtherTopics(side, others, defaults);
+  const deleting = [...defaults].filter(([name, value]) =>
     name === UNDER_PRESSURE ? value === "delete" : isLiving && /^log\.(retention\.|cleanup\.policy)/.test(name),
   );
   if (deleting.length > 0)
     notes.push(
-      `the cluster gets ${deleting.map((one) => one.join("=")).join(", ")} from the backup, which can delete records of any topic that has no value of its own`,
+      `the cluster gets ${deleting.map(([name, value]) => `${name}=${value ?? "default"}`).join(", ")} from the backup, which can delete records of any topic that has no value of its own`,
     );
   return { manifest, untilMs, topics, groups, groupSettings, cluster, addedSettings, notes };
 }

@@ -85,7 +85,8 @@ export async function planStandby(
       ? []
       : [`other than in the backup, and kept because no earlier backup has them so: ${someNames(staying)}`]),
   ];
-  return { plans, notes };
+  const settings = differing.filter((one) => one.part === "settings" && !own.has(one));
+  return { plans, notes, changedSettings: new Map(settings.map(({ key, goal }) => [key, goal?.value ?? null])) };
 }
 
 const namesOf = (entries: readonly Entry[]) => [...new Set(entries.map(({ name }) => name))];
