@@ -104,6 +104,7 @@ try {
     const { stdout } = apply(FILE, ["--json"], 0, /./);
     assert.deepEqual(JSON.parse(stdout), {
       file: "cluster.yaml",
+      files: ["cluster.yaml"],
       outcome: "unchanged",
       changes: [],
       problems: [],
@@ -145,7 +146,7 @@ try {
     );
   });
   await check("--delete-topics shows its list, and needs --yes without a terminal", async () => {
-    apply("topics: [orders]", ["--delete-topics"], 1, /\n {2}prices\n[^]*add --yes/);
+    apply("topics: [orders]", ["--delete-topics"], 1, /\nprices +4 +0\n[^]*add --yes/);
     apply("topics: [orders]", ["--delete-topics", "--yes"], 0, /DELETE +topic prices/);
     await until(30, "it is gone", async () => (await topics()).join() === "orders");
   });
