@@ -35,8 +35,13 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
   const several = counted(rules.length, "ACL");
   if (rules.length > 1 && !(await ask(`${rulesTable(rules)}\n\nThese ${several} are going to be deleted.`)))
     throw new UserError("nothing was deleted");
-  const failure = (await deleteMatching(client, rules)).find(hasFailed);
-  if (failure !== undefined) throw aclRefusal("cannot delete the ACLs", failure, rightTo(client, "DeleteAcls"));
+  const results = await deleteMatching(client, rules);
+  const failure = results.find(hasFailed);
+  if (failure !== undefined) {
+    const deleted = rules.filter((_, i) => results[i]?.error === "NONE");
+    const done = deleted.length === 0 ? "" : `\ndeleted ${counted(deleted.length, "ACL")}:\n${rulesTable(deleted)}`;
+    throw aclRefusal("cannot delete the ACLs", failure, rightTo(client, "DeleteAcls")).append(done);
+  }
   return { text: `deleted ${several}:\n${rulesTable(rules)}`, data: rules };
 }
 

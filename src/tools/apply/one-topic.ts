@@ -1,5 +1,5 @@
 /** `kontiki topics delete` and `topics alter`: what the change of one topic destroys is shown first, by the same rules as for a file. */
-import type { Uuid } from "../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../platform/base/ids.js";
 import { configValues } from "../../client/admin/configs.js";
 import { describeTopic } from "../../client/admin/topics.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -71,6 +71,7 @@ export function alterAfterAsking(
   const { dryRun, ask } = caution;
   return withClusterClient(client, async (cluster) => {
     const settings = settingChanges(options);
+    const { id } = await describeTopic(client, name);
     const { records, schemas } = await lossesBy(cluster, name, settings);
     const losses = [...requireSchemaConsent(schemas, caution), ...records];
     const growing = options.partitions !== undefined && caution.warn !== undefined ? [name] : [];
@@ -86,6 +87,9 @@ export function alterAfterAsking(
     }
     if (losses.length > 0 && !(await ask(losses.join("\n"))))
       throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
+    // The request can only name the topic, so its id is compared just before.
+    if (losses.length > 0 && id !== NO_UUID && ![id, NO_UUID].includes((await describeTopic(client, name)).id))
+      throw new UserError(`topic ${name} was deleted and created again after its records were counted; ${NOTHING}`);
     const { text, data } = await alterTopic(client, name, options);
     for (const warning of warnings) caution.warn?.(warning);
     return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object

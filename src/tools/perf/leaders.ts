@@ -29,6 +29,8 @@ export class Leaders {
   byBroker: ReadonlyMap<number, readonly number[]> = new Map();
   readonly cluster: ClusterClient;
   readonly #last = new Map<number, number>();
+  /** The first id that was seen. The load must not move on to another topic of the same name. */
+  #id: Uuid | null = null;
   #nextMs = 0;
   #isClosed = false;
 
@@ -45,7 +47,7 @@ export class Leaders {
   }
 
   get topicId(): Uuid {
-    return this.cluster.topicId(this.topic);
+    return this.#id ?? this.cluster.topicId(this.topic);
   }
 
   get count(): number {
@@ -102,6 +104,8 @@ export class Leaders {
   async #refresh(): Promise<void> {
     const [topic = { errorCode: -1 }] = await this.cluster.lookUp([this.topic], 0);
     if (topic.errorCode !== 0) throw errorOf(this.topic, topic, rightTo(this.cluster, "Metadata", this.topic));
+    const topicId = this.cluster.topicId(this.topic);
+    if ((this.#id ??= topicId) !== topicId) throw new UserError(`topic ${this.topic} was deleted and created again`);
     const partitions = this.cluster.metadata.topic(this.topic)?.partitions ?? [];
     for (const { index, id } of partitions.filter((one) => one.id >= 0)) {
       if ((this.#last.get(index) ?? id) !== id) this.changes++;

@@ -6,6 +6,7 @@
  *                                      consumer ─┴─ links ── leaders
  */
 import { thousands } from "../../platform/base/counted.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { initCodecs } from "../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { UserError, Retriable } from "../../client/cluster/errors.js";
@@ -45,12 +46,13 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
   const leaders = new Leaders(client, topic.name);
   const run = new Run({ leaders, options, isStopped: around.isStopped }, topic, around);
   let isToRemove = false;
+  let id: Uuid | undefined;
   let failure: UserError | null = null;
   let leftBecause: string | null = null;
   try {
     if (topic.isOwn && !around.isStopped()) {
       if (options.keep !== true) around.onTemporary?.(topic.name);
-      await create(client, topic, options).catch((error: unknown) => {
+      id = await create(client, topic, options).catch((error: unknown) => {
         isToRemove = error instanceof Retriable && options.topic === undefined; // a name that was given may be another's by now
         throw error;
       });
@@ -61,7 +63,7 @@ export async function perf(client: KafkaClient, options: PerfOptions, around: Su
     if (!(error instanceof UserError)) throw error;
     if (!around.isStopped()) failure = error;
   } finally {
-    if (isToRemove) leftBecause = await remove(leaders);
+    if (isToRemove) leftBecause = await remove(leaders, id);
     leaders.close();
   }
   const left =

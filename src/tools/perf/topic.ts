@@ -1,11 +1,12 @@
 /** The topic that `kontiki perf` measures on: its own, which it removes again, or one that exists, which it only reads unless told otherwise. */
 import { toHex } from "../../platform/base/bytes.js";
+import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { answered, isDenied, UsageError, UserError } from "../../client/cluster/errors.js";
 import { accepted, createTopic } from "../cluster/topics.js";
 import { ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
-import { deleteTopics } from "../../client/admin/topics.js";
+import { deleteShown } from "../common/delete-shown.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeLogDirs, mayDescribeLogDirs } from "../../client/admin/log-dirs.js";
 import { errorOf, rightTo } from "../../client/cluster/refusals.js";
@@ -56,24 +57,26 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
   };
 }
 
-/** @throws UserError; Retriable if it may have been created */
-export async function create(client: KafkaClient, topic: Topic, options: PerfOptions): Promise<void> {
+/** @returns its id. @throws UserError; Retriable if it may have been created */
+export async function create(client: KafkaClient, topic: Topic, options: PerfOptions): Promise<Uuid> {
   const configs = new Map([["cleanup.policy", "delete"]]);
   if (options.keep !== true) configs.set("retention.ms", String(RETENTION_MS + 3 * (options.duration ?? 0)));
   for (const [name, value] of options.config ?? []) configs.set(name, value);
   try {
-    await createTopic(client, topic.name, { ...topic, configs: [...configs] });
+    const { data } = await createTopic(client, topic.name, { ...topic, configs: [...configs] });
+    return (data as { readonly id: Uuid }).id; // createTopic reports it
   } catch (error) {
     if (!(error instanceof UserError) || !isDenied(error) || options.topic !== undefined) throw error;
     throw error.append("\n  --topic gives the temporary topic a name that this user may create");
   }
 }
 
-/** @returns why it is still there; null if it is gone */
-export async function remove(leaders: Leaders): Promise<string | null> {
+/** With the id, another topic of the same name is kept. @returns why it is still there; null if it is gone */
+export async function remove(leaders: Leaders, id?: Uuid): Promise<string | null> {
   const { topic } = leaders;
   const deleteOnce = async (broker: KafkaClient) => {
-    const [result] = await deleteTopics(broker, [topic]);
+    const [result] = await deleteShown(broker, [{ name: topic, id }]);
+    if (result === undefined || result.error === "UNKNOWN_TOPIC_ID") return; // the name belongs to another topic now
     if (!hasFailed(result) || result.error === "UNKNOWN_TOPIC_OR_PARTITION") return; // an earlier attempt has worked
     throw errorOf(`cannot delete topic ${topic}`, result, rightTo(broker, "DeleteTopics", topic));
   };

@@ -82,7 +82,7 @@ export async function abortHanging(
   ask: Ask,
 ): Promise<CommandResult> {
   const where = `${partitionKey(place)} from offset ${startOffset}`;
-  const found = await withAllBrokers(client, async (connections) => {
+  const find = async (connections: ClusterConnections) => {
     const partitions = (await partitionsOf(client, place.topic)).filter((one) => one.partition === place.partition);
     if (partitions.length === 0)
       throw new UserError(`there is no partition ${partitionKey(place)}, or it has no leader; see "kontiki status"`);
@@ -100,11 +100,14 @@ export async function abortHanging(
         `the transaction in ${where} does not hang: its coordinator will end it. "kontiki transactions list --producer-id ${one.producerId}" shows its transactional id, by which it can be aborted`,
       );
     return one;
-  });
+  };
+  const { producerId } = await withAllBrokers(client, find);
   const isConfirmed = await ask(
-    `The transaction in ${where}, of producer ${found.producerId}, is unknown to every coordinator. read_committed consumers will never see its records in this partition, even if it was committed in others.`,
+    `The transaction in ${where}, of producer ${producerId}, is unknown to every coordinator. read_committed consumers will never see its records in this partition, even if it was committed in others.`,
   );
   if (!isConfirmed) throw new UserError(NOTHING);
+  // A marker has no offset: if this transaction ended during the confirmation, it would abort the producer's next one.
+  const found = await withAllBrokers(client, find);
   await withAllBrokers(client, async ({ clients }) => {
     const leader = clients.get(found.leader);
     if (leader === undefined)

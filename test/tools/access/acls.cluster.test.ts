@@ -4,6 +4,12 @@ import { startCluster, type Cluster } from "../../../src/node/cluster.js";
 import { addAcls, deleteAcls, listAcls } from "../../../src/tools/access/acls.js";
 import { filtersOf, rulesOf, type RuleWords } from "../../../src/tools/access/rules.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { describeUserScramCredentials, alterUserScramCredentials } from "../../../src/client/admin/users.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { DeleteAclsRequest } from "../../../src/protocol/wire/messages/31-delete-acls.js";
+import { AlterUserScramCredentialsRequest } from "../../../src/protocol/wire/messages/51-alter-user-scram-credentials.js";
+import { deleteUser } from "../../../src/tools/access/users.js";
+import { expectFailure, intercept } from "../common/failures.js";
 import { withClient } from "../../broker/server/client.js";
 
 let cluster: Cluster;
@@ -60,4 +66,38 @@ test("ACLs are added, found by what they concern, and deleted as they were added
   expect((await remove({ allow: ["alice"], operation: ["read"], topic: ["orders"] }, false)).data).toHaveLength(1); // one is not asked about
   await expect(remove({ topic: ["ord"] }, true)).rejects.toThrow("no ACL matches"); // it was added as a beginning
   expect((await list({})).data).toHaveLength(4);
+});
+
+const FAILED = { errorCode: errorCode("UNKNOWN_SERVER_ERROR"), errorMessage: null };
+
+test("a deletion that fails for one ACL reports the one that was deleted", async () => {
+  await add({ allow: ["partial"], operation: ["read"], topic: ["gone", "kept"] });
+  intercept<{ filters: unknown[] }>(DeleteAclsRequest, async ({ filters }, send) => {
+    const { filterResults } = (await send({ filters: filters.slice(0, 1) })) as { filterResults: unknown[] };
+    return { filterResults: [...filterResults, { errorCode: 0, matchingAcls: [FAILED] }] };
+  });
+  await expectFailure(remove({ topic: ["gone", "kept"] }, true), /cannot delete.*deleted 1 ACL:.*topic gone +\*$/s);
+  expect((await list({ topic: ["gone", "kept"] })).data).toMatchObject([{ name: "kept" }]);
+});
+
+test("deleting a user fails while one of its credentials remains, and can be repeated", async () => {
+  for (const mechanism of ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const) {
+    const users = ["leaving", "staying"].map((name) => ({ name, mechanism, password: "secret", iterations: 4096 }));
+    await run((client) => alterUserScramCredentials(client, users));
+  }
+  const credentialCounts = async () => {
+    const users = await run((client) => describeUserScramCredentials(client, null));
+    return Object.fromEntries(users.map(({ name, credentials }) => [name, credentials.length]));
+  };
+  let requests = 0;
+  intercept(AlterUserScramCredentialsRequest, (body, send) =>
+    ++requests === 2 ? { results: [{ user: "leaving", ...FAILED }] } : send(body),
+  );
+  await expectFailure(
+    run((client) => deleteUser(client, "leaving")),
+    "is changed already",
+  );
+  expect(await credentialCounts()).toEqual({ leaving: 1, staying: 2 });
+  await run((client) => deleteUser(client, "leaving"));
+  expect(await credentialCounts()).toEqual({ staying: 2 });
 });

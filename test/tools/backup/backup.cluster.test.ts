@@ -83,6 +83,8 @@ test.each(["delete", "compact"])(
     const at = (id: number) => ({ ...source, bootstrap: source.bootstrap.slice(id - 1) });
     await write("lost");
     await backedUp(at(leader), store, { chunkBytes: 1 });
+    const standby = await emptyCluster();
+    await restored(standby, store, { standby: true });
     await source.broker(follower).cutOffFrom(leader);
     await source.broker(follower).start();
     await source.broker(leader).kill();
@@ -93,6 +95,8 @@ test.each(["delete", "compact"])(
     expect(data.warnings).toEqual(["orders-0 lost records that were backed up: only earlier backups have them"]);
     expect(data.readBytes).toBe((2 * data.bytes) / 3);
     expect((await expectRestorable(at(follower), store)).map(({ value }) => value)).toEqual(["kept", "next", "last"]);
+    await expect(restored(standby, store, { standby: true })).rejects.toThrow("has records that the source has lost");
+    expect(await valuesOf(standby)).toEqual(["kept", "lost"]);
   },
 );
 

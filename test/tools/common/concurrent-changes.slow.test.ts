@@ -3,8 +3,14 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { DeleteTopicsRequest } from "../../../src/protocol/wire/messages/20-delete-topics.js";
+import { DeleteRecordsRequest } from "../../../src/protocol/wire/messages/21-delete-records.js";
+import { DeleteGroupsRequest } from "../../../src/protocol/wire/messages/42-delete-groups.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { configValues } from "../../../src/client/admin/configs.js";
+import { emptyAfterAsking } from "../../../src/tools/cluster/empty.js";
+import { deleteGroups } from "../../../src/tools/groups/delete.js";
 import { applyFile } from "../../../src/tools/apply/apply.js";
-import { deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/one-topic.js";
+import { alterAfterAsking, deleteAfterAsking, deleteIfExists } from "../../../src/tools/apply/one-topic.js";
 import { loadClusterFile } from "../../../src/tools/cluster-file/load.js";
 import { deleteTopic } from "../../../src/tools/cluster/topics.js";
 import { lookUpGroup } from "../../../src/tools/groups/coordinator.js";
@@ -16,6 +22,7 @@ import {
 import { resetGroup, type ResetOptions } from "../../../src/tools/groups/reset.js";
 import { ask, ShareSim, textOf } from "../../broker/share/state/share-sim.js";
 import { commit } from "../overview/stage.js";
+import { expectFailure, intercept } from "./failures.js";
 
 let cluster: ShareSim;
 beforeAll(async () => void (cluster = await ShareSim.with()));
@@ -94,6 +101,43 @@ describe("topics", () => {
     expect([...cluster.image.topics()].map(({ name }) => name).sort()).toEqual(["listed", "recreated"]);
     expect(await valuesIn("recreated")).toEqual(["new"]);
   });
+
+  test("alter does not shorten the retention of a topic that was recreated during the confirmation", async () => {
+    await cluster.createTopic("altered", [1]);
+    await cluster.produce("altered", 0, ["old"]);
+    const alter = (change?: () => Promise<void>) =>
+      run((client) =>
+        alterAfterAsking(client, "altered", { config: [["retention.bytes", "1"]] }, confirmedAfter(change)),
+      );
+    const limit = async () =>
+      (await run((client) => configValues(client, "topic", ["altered"], ["retention.bytes"])))
+        .get("altered")
+        ?.get("retention.bytes");
+    await expectFailure(
+      alter(() => recreate("altered")),
+      "deleted and created again",
+    );
+    expect(await limit()).toBe("-1");
+    await alter();
+    expect(await limit()).toBe("1");
+  });
+
+  test("empty fails if one leader rejects it, and reports the partition that was emptied", async () => {
+    await cluster.createTopic("half", [1, 2]);
+    for (const partition of [0, 1]) await cluster.produce("half", partition, ["0", "1"]);
+    const denied = { partitionIndex: 1, lowWatermark: -1n, errorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };
+    intercept<{ topics: [{ partitions: [{ partitionIndex: number }] }] }>(DeleteRecordsRequest, (body, send) =>
+      body.topics[0].partitions[0].partitionIndex === 1
+        ? { topics: [{ name: "half", partitions: [denied] }] }
+        : send(body),
+    );
+    const emptying = run((client) =>
+      emptyAfterAsking(client, "half", { partitions: null, before: null }, confirmedAfter()),
+    );
+    await expectFailure(emptying, /cannot empty partition 1 .*done: partition 0$/s);
+    const startOf = (partition: number) => cluster.logs.offset({ topic: "half", partition }, "earliest");
+    expect([await startOf(0), await startOf(1)]).toEqual([2, 0]);
+  });
 });
 
 describe("groups", () => {
@@ -135,6 +179,18 @@ describe("groups", () => {
     expect(await offsetsOf("undone")).toEqual({ "a-0": 1, "a-1": 1 });
     await reset("undone", wanted("deleted-0"));
     expect(await offsetsOf("undone")).toEqual({ "a-1": 1 });
+  });
+
+  test("deleting groups stops at one that a member has joined, and reports which are deleted", async () => {
+    const groups = ["first", "second", "third"];
+    for (const group of groups) await run((client) => commit(client, group, "a", [1]));
+    let joined: Promise<void> | undefined;
+    intercept(DeleteGroupsRequest, (body, send) => (joined ??= join("second", "a")).then(() => send(body)));
+    await expectFailure(
+      run((client) => deleteGroups(client, groups, { dryRun: false })),
+      /second is not deleted.*; first is deleted$/,
+    );
+    expect(await Promise.all(groups.map(offsetsOf))).toEqual([{}, { "a-0": 1 }, { "a-0": 1 }]);
   });
 
   test("deleting offsets stops at a topic that a new member reads, and reports which are deleted", async () => {

@@ -8,6 +8,7 @@ import { withCoordinator } from "../../../src/client/cluster/cluster-client.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { OffsetCommitRequest, OffsetCommitResponse } from "../../../src/protocol/wire/messages/08-offset-commit.js";
 import { DamagedCluster } from "../../broker/replication/damaged-cluster.js";
+import { expectFailure } from "../common/failures.js";
 
 let stage: DamagedCluster;
 afterEach(async () => {
@@ -115,6 +116,29 @@ test("a partition that changes while the question is open is not given up", asyn
   const ask = () => stage.startNode(only).then(() => true);
   await expect(givenUp("t", { ask })).rejects.toThrow("has changed since");
   expect(await stage.read()).toEqual(["0:a"]);
+});
+
+test("a later partition with more damage than was confirmed is kept, and the earlier one is reported", async () => {
+  stage = await DamagedCluster.make(1, { "offsets.topic.replication.factor": "1" });
+  await stage.create(1);
+  await stage.write("a", "b", "c", "d", "e");
+  for (const group of ["one", "two", "three"]) await commit(group, 1);
+  await stage.stopNode(1, "clean");
+  stage.flip(1, { batch: 1, byte: 70, bit: 0 }, OFFSETS);
+  stage.flip(1, { batch: 1, byte: 62, bit: 0 });
+  await stage.startNode(1);
+  await expect(committed("one")).rejects.toThrow();
+  await expect(stage.read()).rejects.toThrow();
+  const ask = () => Promise.resolve((stage.flip(1, { batch: 3, byte: 62, bit: 0 }), true));
+  const both = [OFFSETS, "t"].map((topic) => ({ topic, partition: 0 }));
+  const size = stage.bytesOf(1).length;
+  await expectFailure(
+    stage.run((client) => giveUp(client, both, { firstOffset: null, ask })),
+    /__consumer_offsets-0.*\ncannot give up t-0: it has changed since it was shown/s,
+  );
+  expect([await committed("one"), await committed("two")]).toEqual([1, undefined]);
+  expect(stage.bytesOf(1)).toHaveLength(size);
+  expect(stage.files(1, /\/t-0\/.*\.damaged$/)).toEqual([]);
 });
 
 test.each([1, 3])("the disk of the only replica has failed, among %i brokers", async (nodes) => {

@@ -73,6 +73,21 @@ test("the warm-up is written and not counted, and all stays within --max-bytes",
   await asking((client) => deleteTopic(client, topic));
 });
 
+test("a topic that takes the temporary topic's name is neither written to nor removed", async () => {
+  let recreated: Promise<unknown> | undefined;
+  const recreate = async (client: KafkaClient) => {
+    await deleteTopic(client, "reused");
+    await createTopic(client, "reused", { partitions: 3, replicas: 3 });
+  };
+  const options = { topic: "reused", tests: ["produce"], rate: { records: 10 }, duration: 3_000 } as const;
+  const { exitCode } = await measure(options, () => void (recreated = asking(recreate)));
+  await recreated;
+  await live.sim.sleep(1_000);
+  expect(await stored("reused")).toBe(0);
+  expect(exitCode).toBe(1);
+  await asking((client) => deleteTopic(client, "reused"));
+});
+
 test("an existing topic is written to only if that is said, and never removed", async () => {
   await asking((client) => createTopic(client, "orders", { partitions: 2, replicas: 3, configs: [] }));
   const { partitions: _, ...usual } = SMALL;

@@ -1,5 +1,5 @@
 /** `kontiki schemas`, and the section `schemas` of a cluster's file, against a registry in memory. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { RegistryClient } from "../../../src/client/schemas/registry-client.js";
 import { exportSchemas, planSchemaChanges } from "../../../src/tools/apply/schemas.js";
 import { loadClusterFile, loadClusterFiles } from "../../../src/tools/cluster-file/load.js";
@@ -8,6 +8,7 @@ import { yamlText } from "../../../src/tools/cluster-file/yaml.js";
 import { addSchema, checkSchema, wantedSubjects } from "../../../src/tools/schemas/add.js";
 import { deleteSchemas } from "../../../src/tools/schemas/delete.js";
 import { listSubjects, showVersion } from "../../../src/tools/schemas/subjects.js";
+import { expectFailure } from "../common/failures.js";
 import { avro, folderWith, memoryRegistry, MONEY, ORDER, record, SHOP } from "./stage.js";
 
 const wanted = (file: string, more: Partial<SchemaEntry> = {}) =>
@@ -177,6 +178,22 @@ test("a permanent deletion spares a version that was added and soft-deleted duri
   await expect(deleteSchemas(registry, "s", options)).rejects.toThrow("a new version meanwhile");
   expect(await registry.versions("s")).toEqual([1]);
   expect(await registry.versions("s", { deleted: true })).toEqual([1, 2]);
+});
+
+test("a permanent deletion that fails after the soft one says so, and keeps the schema readable", async () => {
+  const { registry, stage } = memoryRegistry();
+  await registry.register("s", avro('"int"'));
+  const deleteSubject = registry.deleteSubject.bind(registry);
+  vi.spyOn(registry, "deleteSubject").mockImplementationOnce((...args) =>
+    deleteSubject(...args).finally(() => stage.call("PUT /mode", { mode: "READONLY" })),
+  );
+  const options = { version: null, permanent: true, dryRun: false, ask: () => Promise.resolve(true) };
+  await expectFailure(deleteSchemas(registry, "s", options), "but not for good");
+  await expect(registry.versions("s")).rejects.toThrow();
+  expect(await registry.schemaById(1)).toMatchObject({ text: '"int"' });
+  await stage.call("PUT /mode", { mode: "READWRITE" });
+  await deleteSchemas(registry, "s", options);
+  await expect(registry.schemaById(1)).rejects.toThrow();
 });
 
 describe("schemas in a cluster's file", () => {

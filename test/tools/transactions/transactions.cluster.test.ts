@@ -17,6 +17,7 @@ import {
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { withClient } from "../../broker/server/client.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
+import { expectFailure } from "../common/failures.js";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -63,6 +64,10 @@ test("an open transaction is listed, described, and aborted after a confirmation
   expect(described.text).toMatch(/^copy-1 {2}Ongoing\n/);
   expect(described.text).toMatch(/TOPIC +PARTITION +START OFFSET\norders +1 +0$/);
 
+  const byOffset = run((client) => abortHanging(client, { topic: "orders", partition: 1 }, 0, person(true).ask));
+  await expectFailure(byOffset, "does not hang");
+  expect((await run((client) => describeOne(client, "copy-1"))).text).toMatch(/orders +1 +0$/);
+
   const no = person(false);
   await expect(run((client) => abortById(client, "copy-1", no.ask))).rejects.toThrow("nothing was aborted");
   expect(no.asked).toEqual([expect.stringContaining("1 partition: orders-1")]);
@@ -92,31 +97,37 @@ test("the broker filters, and an unknown state is refused", async () => {
   await expect(ids({ state: ["Running"] })).rejects.toThrow("there is no state Running; the states are Empty, Ongoing");
 });
 
+/** @returns a function that writes a transactional record to orders-0 without a coordinator, and returns its offset */
+async function ghostProducer() {
+  const { producerId, producerEpoch } = await run((client) =>
+    client.ask(InitProducerIdRequest, InitProducerIdResponse, { transactionalId: null, transactionTimeoutMs: 60_000 }),
+  );
+  let sequence = 0;
+  return () =>
+    run(async (client) => {
+      const records = buildBatch([{ key: null, value: Buffer.from("b"), timestamp: Date.now() }], {
+        producer: { id: producerId, epoch: producerEpoch, sequence: sequence++ },
+        transactional: true,
+      });
+      const answer = await client.ask(
+        ProduceRequest,
+        ProduceResponse,
+        {
+          transactionalId: "ghost",
+          acks: -1,
+          timeoutMs: 10_000,
+          topicData: [{ name: "orders", topicId: NO_UUID, partitionData: [{ index: 0, records }] }],
+        },
+        11, // the last version in which the leader adds no partition by itself
+      );
+      const [partition] = answer.responses[0]?.partitionResponses ?? [];
+      expect(partition?.errorCode).toBe(0);
+      return Number(partition?.baseOffset);
+    });
+}
+
 test("a transaction that no coordinator knows is shown as hanging, with the command that ends it", async () => {
-  const startOffset = await run(async (client) => {
-    const { producerId, producerEpoch } = await client.ask(InitProducerIdRequest, InitProducerIdResponse, {
-      transactionalId: null,
-      transactionTimeoutMs: 60_000,
-    });
-    const records = buildBatch([{ key: null, value: Buffer.from("b"), timestamp: Date.now() }], {
-      producer: { id: producerId, epoch: producerEpoch, sequence: 0 },
-      transactional: true,
-    });
-    const answer = await client.ask(
-      ProduceRequest,
-      ProduceResponse,
-      {
-        transactionalId: "ghost",
-        acks: -1,
-        timeoutMs: 10_000,
-        topicData: [{ name: "orders", topicId: NO_UUID, partitionData: [{ index: 0, records }] }],
-      },
-      11, // the last version in which the leader adds no partition by itself
-    );
-    const [partition] = answer.responses[0]?.partitionResponses ?? [];
-    expect(partition?.errorCode).toBe(0);
-    return Number(partition?.baseOffset);
-  });
+  const startOffset = await (await ghostProducer())();
   const { text, data } = await run((client) => listAll(client, {}));
   expect(data).toMatchObject({ hanging: [{ topic: "orders", partition: 0, startOffset, leader: 1 }] });
   expect(text).toContain(`kontiki transactions abort --topic orders --partition 0 --start-offset ${startOffset}`);
@@ -130,6 +141,26 @@ test("a transaction that no coordinator knows is shown as hanging, with the comm
     `aborted the transaction in orders-0 from offset ${startOffset}`,
   );
   expect((await run((client) => listAll(client, {}))).data).toMatchObject({ hanging: [] });
+});
+
+test("an abort by offset needs consent, and spares the transaction that follows the confirmed one", async () => {
+  const write = await ghostProducer();
+  let startOffset = await write();
+  const abort = (ask = person(true).ask, partition = 0) =>
+    run((client) => abortHanging(client, { topic: "orders", partition }, startOffset, ask));
+  const expectOpen = async () =>
+    expect((await run((client) => listAll(client, {}))).data).toMatchObject({ hanging: [{ startOffset }] });
+  await expectFailure(abort(person(false).ask), "nothing was aborted");
+  await expectFailure(abort(person(true).ask, 7), "there is no partition orders-7");
+  await expectOpen();
+  const openNext = async () => {
+    await abort();
+    startOffset = await write();
+    return true;
+  };
+  await expectFailure(abort(openNext), "no transaction is open");
+  await expectOpen();
+  await abort();
 });
 
 test("an abort that the coordinator refuses is not repeated, since it could fence a later producer", async () => {

@@ -161,6 +161,18 @@ test.each<[string, readonly Reply[], string | null]>([
   expect(asked.at(-1)?.line).toBe(`${failure === null ? "POST" : "DELETE"} /shop/p/a?uploadId=u`);
 });
 
+test.each([204, 403])("a failed part aborts only its upload, and is reported if the abort gets %i", async (status) => {
+  const { open, asked } = await serve(({ line }) => {
+    if (line.endsWith("?uploads="))
+      return [200, "<InitiateMultipartUploadResult><UploadId>u</UploadId></InitiateMultipartUploadResult>"];
+    if (line.startsWith("DELETE")) return [status, ""];
+    return line.includes("partNumber=2") ? [400, error("InvalidArgument")] : [200, "", ETAG];
+  });
+  await expect(open(KEYS, { partBytes: 2 }).put("a", bytesOf(9))).rejects.toThrow("InvalidArgument");
+  expect(asked.map(({ line }) => line.split(" ")[0])).toEqual(["POST", "PUT", "PUT", "DELETE"]);
+  expect(asked.at(-1)?.line).toBe("DELETE /shop/p/a?uploadId=u");
+});
+
 test("unfinished uploads are found on every page, and only old ones are aborted", async () => {
   const upload = (id: string, year: number) =>
     `<Upload><Key>p/a</Key><UploadId>${id}</UploadId><Initiated>${year}-01-01T00:00:00Z</Initiated></Upload>`;
