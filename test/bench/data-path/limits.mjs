@@ -251,6 +251,7 @@ async function main() {
       json: { type: "boolean", default: false },
     },
   });
+  if (options.only !== "" && options.beside !== undefined) throw new Error("--beside needs all rows: remove --only");
   const dir = fs.mkdtempSync(join(options.dir, "kontiki-limits-"));
   const found = new Map();
   try {
