@@ -217,6 +217,16 @@ describe("restore", () => {
     expect(await valuesOf(target)).toEqual(["own"]);
   });
 
+  test("--with settings does not expose the cluster's own topics to the source's retention", async () => {
+    const { source, store } = await stage({ topics: { restored: {} } });
+    const { source: target, send } = await stage();
+    await send(["own"]);
+    await configure(source, "broker", { "log.retention.ms": "3600000" });
+    await backedUp(source, store);
+    await expect(restored(target, store, { with: ["settings"] })).rejects.toThrow("can delete records of orders,");
+    expect(Object.fromEntries((await stateOf(target)).settings)).not.toHaveProperty(["log.retention.ms"]);
+  });
+
   test("--standby does not expose the cluster's own topics to the source's retention", async () => {
     const { source, store } = await stage({ topics: { followed: {} } });
     const { source: target, send } = await stage({ topics: { orders: {}, unused: {} } });

@@ -1,4 +1,4 @@
-/** A standby follows the source's defaults unattended. They must not delete records that the backup does not have. */
+/** The source's cluster-wide defaults must not delete records that the backup does not have. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { ClusterClient } from "../../../client/cluster/cluster-client.js";
 import { UserError } from "../../../client/cluster/errors.js";
@@ -40,6 +40,6 @@ export async function checkOtherTopics(
   if (exposed.size === 0) return;
   const causes = new Set(risks.filter(({ topic }) => exposed.has(topic)).map(({ cause }) => cause));
   throw new UserError(
-    `nothing was restored: the backup's cluster-wide settings (${[...causes].join(", ")}) can delete records of ${someNames([...exposed])}, which this restore does not cover; override them in each topic with "kontiki topics alter", or use --without settings`,
+    `nothing was restored: the backup's cluster-wide settings (${[...causes].join(", ")}) can delete records of ${someNames([...exposed])}, which this restore does not cover; override them in each topic with "kontiki topics alter", or use --without settings, in place of any --with settings`,
   );
 }

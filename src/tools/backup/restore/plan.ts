@@ -141,7 +141,7 @@ export async function planRestore(
   const defaults = new Map([...addedSettings, ...(followed?.changedSettings ?? [])]);
   const restoring = new Set(topics.map(({ name }) => name));
   const others = new Set([...names].flatMap((name) => (name === null || restoring.has(name) ? [] : name)));
-  if (isStandby) await checkOtherTopics(side, others, defaults);
+  await checkOtherTopics(side, others, defaults);
   const deleting = [...defaults].filter(([name, value]) =>
     name === UNDER_PRESSURE ? value === "delete" : isLiving && /^log\.(retention\.|cleanup\.policy)/.test(name),
   );
