@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { writeSettings } from "../../node-files.mjs";
@@ -37,6 +37,8 @@ async function bench(name, { password = PASSWORD, args, during, exitCode }) {
   const [config, out] = [join(nodes.data, `${name}.properties`), join(nodes.data, `${name}.jsonl`)];
   const sasl = { "security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": `${jaas(password)};` };
   writeSettings(config, { ...client, ...sasl });
+  // The file has a byte order mark and CRLF, as some Windows editors write it.
+  writeFileSync(config, `\uFEFF${readFileSync(config, "utf8").replaceAll("\n", "\r\n")}`);
   const options = [`--cluster=a=${nodes.brokers}`, `--client-config=a=${config}`, "--replicas=1", `--out=${out}`];
   const command = [join(import.meta.dirname, "../main.mjs"), "kafka", ...options, ...args];
   const child = spawn(process.execPath, command, { detached: true, stdio: ["ignore", "ignore", "inherit"] });

@@ -66,9 +66,17 @@ export class Cluster {
   }
 
   async start() {
-    if (this.nodes === null) return void (await this.ask("ready 1 20000"));
+    if (this.nodes === null) return this.#connect();
     await this.launch();
     await this.ask(`ready ${this.nodes.count} 180000`);
+  }
+
+  async #connect() {
+    const { name, bootstrap } = this.#system;
+    await this.ask("ready 1 20000").catch((error) => {
+      const advice = `check the address, the advertised listeners, and TLS and SASL in --client-config ${name}=FILE`;
+      throw new Error(`cannot connect to ${bootstrap}: ${advice} (${error.message})`);
+    });
   }
 
   async launch(ids = this.nodes.ids) {

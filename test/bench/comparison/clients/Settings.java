@@ -1,6 +1,8 @@
 import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.StringReader;
 import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
 import java.util.Properties;
 
 /** Client settings. These override the properties file, which overrides the client's defaults. */
@@ -47,7 +49,10 @@ final class Settings {
     Properties p = new Properties();
     if (!options.text("config", "").isEmpty()) {
       try (FileInputStream file = new FileInputStream(options.text("config"))) {
-        p.load(file);
+        String text = new String(file.readAllBytes(), StandardCharsets.ISO_8859_1);
+        // Java would ignore the key after a byte order mark, or all keys in UTF-16, and connect without TLS.
+        if (text.contains("\0")) throw new IOException(options.text("config") + " looks like UTF-16: save it as UTF-8");
+        p.load(new StringReader(text.replaceFirst("^\\xEF\\xBB\\xBF", "")));
       } catch (IOException failure) {
         throw new UncheckedIOException(failure);
       }
