@@ -41,6 +41,6 @@ const deadLetters = (await kafka.records("dlq.mails")).map(({ value }) => JSON.p
 console.log("dead letters:", deadLetters);
 await kafka.close();
 
-assert.deepEqual(sent.sort(), recipients);
+assert.deepEqual(sent.toSorted(), recipients.toSorted());
 assert.deepEqual(deadLetters, [{ subject: "To nobody" }]);
 console.log("verified: every valid mail was sent, and the invalid job is a dead letter");
