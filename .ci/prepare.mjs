@@ -6,6 +6,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { installAll, installRest, installToRun, run, step, TO_BUILD } from "./install.mjs";
+import { lockUntilExit } from "./lock.mjs";
 
 const at = (file) => resolve(import.meta.dirname, "..", file);
 const changedAt = (file) => statSync(at(file), { throwIfNoEntry: false })?.mtimeMs ?? -Infinity;
@@ -41,6 +42,7 @@ async function prepare(mode) {
 }
 
 try {
+  await lockUntilExit(at(".preparing"));
   await prepare(process.argv[2]);
 } catch (error) {
   console.error(error.message);

@@ -26,7 +26,7 @@ find_jars() {
   if [ -f "$folder/kafka-clients-$version.jar" ] && [ -f "$folder/kafka-tools-$version.jar" ]; then jars="$folder/*"; return 0; fi
   have mvn maven || { why="there is no Maven and none can be installed"; return 1; }
   rm -rf "$folder" "$folder.new"
-  mvn -q -B -f pom.xml ${1:+-P "$1"} dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$folder.new" >&2 && mv "$folder.new" "$folder" || { why="Maven cannot fetch Kafka's jars"; return 1; }
+  mvn -q -B -f pom.xml ${1:+-P "$1"} dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$folder.new" >&2 && mv "$folder.new" "$folder" || { why="Maven cannot fetch Kafka's jars: see its errors above, and check the access to Maven Central"; return 1; }
   jars="$folder/*"
 }
 
