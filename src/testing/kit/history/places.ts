@@ -52,7 +52,9 @@ class Places {
     const offset = sent.isEarlier ? sent.batch.header.baseOffset : ack?.offset;
     if (offset === undefined) return;
     const promised = getOrInsert(this.#promised, offset, () => []);
-    if (ack?.acks === -1 || promised[0]?.attempts[0].acks !== -1)
+    // A write that arrives while a restore completes also appears as an unacknowledged batch from before the history.
+    const [first] = promised;
+    if (ack?.acks === -1 || first === undefined || acknowledgement(first)?.acks !== -1)
       promised.unshift(sent); // with acks=1 the earlier one was lost
     else promised.push(sent);
   }

@@ -48,9 +48,9 @@ function batch(count: number, baseOffset = 0): Uint8Array {
   });
 }
 
-function produce(count: number, baseOffset: number | null): Exchange {
+function produce(count: number, baseOffset: number | null, acks = -1): Exchange {
   const request = {
-    acks: -1,
+    acks,
     timeoutMs: 0,
     topicData: [{ topicId, partitionData: [{ index: 0, records: batch(count) }] }],
   };
@@ -99,6 +99,15 @@ test("equal batches are in the log at most as often as they were sent", () => {
 test("what was acknowledged after the logs were read need not be in them", () => {
   const early = evidence([produce(1, 0)], LOG.slice(0, 1), 1);
   expect(violationsOf({ ...early, exchanges: [...early.exchanges, produce(1, 1)] })).toEqual({});
+});
+
+test.each([1, -1])("a write with acks=%i that arrives while a restore completes is not lost", (acks) => {
+  const restored = (log: Uint8Array, end: number) => ({
+    ...evidence([produce(1, 0, acks), fetch(0, 0, [log])], [log], end),
+    endsBefore: [{ topicId, partition: 0, end }],
+  });
+  expect(violationsOf(restored(batch(1), 1))).toEqual({});
+  expect(violationsOf(restored(batch(2), 2))).toHaveProperty("lost-write");
 });
 
 test("requests that cannot be decoded are left out", () => {
