@@ -231,6 +231,7 @@ describe("restore", () => {
     const { source, store } = await stage({ topics: { followed: {} } });
     const { source: target, send } = await stage({ topics: { orders: {}, unused: {} } });
     await send(["own"]);
+    await commitAt(target, "billing", 1); // internal topics are never deleted early
     const follow = async (values: Record<string, string | null>) => {
       await configure(source, "broker", values);
       await backedUp(source, store);

@@ -6,6 +6,7 @@ import { observe } from "../../apply/observe.js";
 import { changesDefaultRetention, risksOf } from "../../cluster-file/data-loss.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { countRecords } from "../../common/loss.js";
+import { isInternal } from "../manifest.js";
 import type { Values } from "./settings.js";
 
 /**
@@ -31,7 +32,8 @@ export async function checkOtherTopics(
   const risks = risksOf(file, state).map(({ topic, cause }) => ({ topic, cause }));
   for (const [topic, { config }] of mayDeleteEarly ? state.topics : []) {
     const current = config.get(UNDER_PRESSURE);
-    if (current?.value === "keep" && !current.isOwn)
+    const isExempt = isInternal(topic) || config.get("cleanup.policy")?.value?.includes("compact") === true;
+    if (current?.value === "keep" && !current.isOwn && !isExempt)
       risks.push({ topic, cause: `${UNDER_PRESSURE}: ${defaults.get(UNDER_PRESSURE) ?? "default"}` });
   }
   const exposed = new Set(risks.map(({ topic }) => topic));
