@@ -14,7 +14,9 @@ test("every file resolves, and code also without its extension", () => {
     const file = join(root, name);
     if (name.startsWith("node_modules") || name.endsWith(".tsbuildinfo") || !statSync(file).isFile()) continue;
     assert.equal(require.resolve(`kontiki/${name}`), file);
-    assert.equal(require.resolve(`kontiki/${name.replace(/\.(js|json)$/, "")}`), file);
+    // The examples and the chart are not modules of the package, and no release without the map had them.
+    if (!/^(docs.examples|deploy)\b/.test(name))
+      assert.equal(require.resolve(`kontiki/${name.replace(/\.(js|json)$/, "")}`), file);
     assert.equal(import.meta.resolve(`kontiki/${name}`), pathToFileURL(file).href);
   }
 });
