@@ -45,7 +45,8 @@ test("aborted records and what follows an open transaction are left out, and the
     await transaction[end]();
   }
   const committed = ["commit a", "commit b", "commit a", "commit b"];
-  expect(await read(true)).toEqual({ values: committed, notes: [] });
+  // As in Kafka, the coordinator answers EndTxn before it has written the markers.
+  await expect.poll(() => read(true), { timeout: 20_000 }).toEqual({ values: committed, notes: [] });
   expect((await read(false)).values).toHaveLength(6);
 
   const open = await producer.transaction();
