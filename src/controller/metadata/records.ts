@@ -21,8 +21,9 @@ import type { PartitionState, ReassignedRow, RowChange } from "./partition-colum
  *      (see `toOlder`)
  *   4  share groups and streams groups; the journal of a log directory
  *   5  the tail: a short round of replication; a journal in two halves; topics that demand schemas
+ *   6  the tail's window: a follower lets its leader send further records before it has synced the previous ones
  */
-export const FEATURE_LEVEL = 5;
+export const FEATURE_LEVEL = 6;
 
 /** From this level on, the records of share groups and streams groups may be written. */
 export const SHARE_GROUPS_LEVEL = 4;
@@ -38,6 +39,12 @@ export const JOURNAL_HALVES_LEVEL = 5;
  * stored, so the cluster need not be at it.
  */
 export const TAIL_LEVEL = 5;
+
+/**
+ * A leader whose build supports this level knows the frame in which a follower grants it a window of bytes. Nothing is
+ * stored, so the cluster need not be at this level.
+ */
+export const TAIL_WINDOW_LEVEL = 6;
 
 /** From this level on, a topic may demand registered schemas: an earlier build would take any record. */
 export const SCHEMA_VALIDATION_LEVEL = 5;
