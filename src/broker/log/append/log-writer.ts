@@ -1,79 +1,69 @@
 /**
- * Writes a log's batches to its disk. A tick writes queued batches, requests a sync if one is wanted, and calls the listener.
+ * Writes and syncs a log's batches, as writer-state.ts decides. Start reading at `#tick`.
  *
- *   push ──▶ queue ──tick──┬─▶ file (writtenEnd) ──▶ fdatasync ────────────────┬─▶ (durableEnd) ──▶ tick …
- *                few bytes └─▶ memory (write-behind.ts) ──▶ the directory's journal ┘
+ *   push ──▶ queue ──┬─▶ segment file ────────────▶ segment sync ──┬─▶ listener
+ *          few bytes └─▶ memory (write-behind.ts) ─▶ journal sync ─┘
+ *    end                 writtenEnd                                    durableEnd
  *
- * A write that finds no room stays in the queue and is repeated. Any other failure, and any failed sync, halts the directory's World: the node, unless it has other disks.
- * Nothing goes to the file while its own sync is in flight, since the kernel might make the write wait. During the journal's, followers need not wait.
- * Once the journal is replayed, a power loss has torn only what was never acknowledged, at the end of the newest segment.
+ * A write that finds the disk full stays in the queue and is retried. Any other failure, and any failed sync, takes the
+ * log directory offline, which stops a node that has no other.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
-import { never } from "../../../platform/world/lifetime.js";
 import { finishRoll, writeRoll } from "./segment-roll.js";
+import { syncSegmentFiles } from "./segment-sync.js";
 import { WriteBehind } from "./write-behind.js";
 import { WriteQueue, QUEUE_MAX_BYTES, WRITE_MAX_BYTES } from "./write-queue.js";
 import type { NextWrite, QueuedBatch, QueuedRoll } from "./write-queue.js";
+import { canWriteMore, initialState, isFileBusy, isFlushDue, isSyncing, mayJournal } from "./writer-state.js";
+import { mayStartSync, mayWrite, needsSync, nextSync, transition } from "./writer-state.js";
+import type { LogFacts, WriterEvent, WriterState } from "./writer-state.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import type { UnsyncedRange } from "../journal/journal-file.js";
 import type { JournalMember } from "../journal/journal.js";
 import type { LogState } from "../log-state.js";
-import { LOST } from "../files/file-names.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
 import type { DirectoryServices } from "../directory/directory-services.js";
 import type { CheckpointedLog } from "../directory/checkpoints.js";
 import type { SyncTarget } from "./sync-scheduler.js";
 
-/** Unsynced bytes that trigger a sync, on topics that never request one too. Writes wait during a sync: with eight times as much they waited 40 to 65 ms. */
-const UNSYNCED_MAX_BYTES = 2 * 1024 * 1024;
-/** A group commit waits for so much while the queue is not empty. */
-const GROUP_MAX_BYTES = 1024 * 1024;
+const DONE = Promise.resolve();
 
 export class LogWriter implements SyncTarget, JournalMember {
   /** No producer waits for the batches below this offset, so a whole queue of them shares one sync. */
   bulkEnd = 0;
-  readonly #queue = new WriteQueue();
+  /** Batches below this offset have to be synced. */
+  #requestedEnd = 0;
+  /** Batches below this offset bypass the write-behind buffer. */
+  #writeThroughEnd = 0;
+  #machine: WriterState;
   /** The segment that is written to: the newest, unless rolls wait in the queue. */
   #writing: Segment;
-  #listener: (() => void) | null = null;
-  #tickSoon: () => void;
-  #moved = false;
-  #syncing = false;
-  /** The sync in flight is the journal's. */
-  #isInFrame = false;
-  #syncQueued = false;
-  #syncWanted = 0;
-  #folderDirty = false;
-  #unsyncedBytes = 0;
-  #groupBytes = 0;
-  /** Position in the segment up to which the last sync goes. */
-  #syncedTo: number;
-  readonly #behind: WriteBehind;
-  #inPlace: Promise<void> | null = null; // the sync of the segment itself, for the log or behind the journal
-  #holdFrom = 0; // batches below this offset go to the file at once
-  #isPaused = false;
-  /** Set while the queue waits for room. */
+  /** Set while the queue waits for disk space. */
   #retry: Timer | null = null;
-  #settledWaits: ((isSettled: boolean) => void)[] = [];
-  #sealing: Promise<void> = Promise.resolve();
-  #inFlight: Promise<void> = Promise.resolve();
+  #listener: (() => void) | null = null;
+  #hasProgress = false;
+  #tickSoon: () => void;
+  readonly #queue = new WriteQueue();
+  readonly #behind: WriteBehind;
+  /** The latest I/O of each kind. These promises are only awaited: `#machine` says what is running. */
+  readonly #latest = { sync: DONE, fileSync: DONE, roll: DONE };
+  readonly #settleWaiters: ((isSettled: boolean) => void)[] = [];
 
-  /** @param lostMarker the folder has the marker LOST */
   constructor(
     readonly services: DirectoryServices,
     readonly state: LogState,
     readonly files: DerivedFiles,
     readonly log: CheckpointedLog,
-    private lostMarker: boolean,
+    hasLostMarker: boolean,
   ) {
-    this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
+    this.#tickSoon = services.world.pass.step("write", () => this.#tick());
     this.#behind = new WriteBehind(services, this);
     this.#writing = state.active;
-    this.#syncedTo = state.active.written;
+    this.#machine = initialState(state.durableEnd, state.active.written, hasLostMarker);
   }
 
   get queuedBytes(): number {
@@ -88,19 +78,9 @@ export class LogWriter implements SyncTarget, JournalMember {
     return this.#writing;
   }
 
-  /** A batch pushed now could be written in the same turn. */
+  /** The queue is empty, and the log is neither syncing nor paused. */
   get isFree(): boolean {
-    return this.#queue.isEmpty && !this.#syncing;
-  }
-
-  /** While a journal hangs, the queue has to fill, so that senders are held back. */
-  get #mayWrite(): boolean {
-    return !this.#syncing || (this.#isInFrame && this.#groupBytes < GROUP_MAX_BYTES);
-  }
-
-  /** More of the queue will be written, unless a sync begins. */
-  get #isGrowing(): boolean {
-    return !this.#queue.isEmpty && this.#queue.roll === null && this.#retry === null && this.#inPlace === null;
+    return this.#queue.isEmpty && mayStartSync(this.#machine);
   }
 
   onProgress(listener: () => void): void {
@@ -113,26 +93,26 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (item.kind === "batch") this.services.room.take(item.bytes.length);
   }
 
-  /** Writes the queue at once, and copies batches that have to wait: the caller reuses its buffer. */
+  /** Writes the queue immediately, and copies batches that have to wait, because the caller reuses its buffer. */
   writeNow(): void {
     this.#write(Infinity);
     this.#queue.copyBytes();
   }
 
-  /** What is accepted so far has to outlive the process once it counts as written. */
+  /** The batches accepted so far may be acknowledged without a sync, so they must survive a crash of the process. */
   holdNothing(): void {
-    this.#holdFrom = this.state.end;
+    this.#writeThroughEnd = this.state.end;
   }
 
   /** Requests a sync of everything accepted so far. */
   requestSync(): void {
-    this.#syncWanted = this.state.end;
-    if (this.state.durableEnd < this.state.end || this.#folderDirty) this.wake();
+    this.#requestedEnd = this.state.end;
+    if (this.state.durableEnd < this.state.end || this.#machine.isNewSegment) this.wake();
   }
 
   /** Schedules a call of the listener. */
   notify(): void {
-    this.#moved = true;
+    this.#hasProgress = true;
     this.wake();
   }
 
@@ -140,105 +120,98 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#tickSoon();
   }
 
-  /** Continues with this segment after a truncation. */
-  restart(segment: Segment): void {
-    assert(this.#isSettled() || this.#queue.isEmpty, "a truncation waits until everything is written");
-    assert(!this.#behind.isOwing, "a log leaves the journal before it is truncated");
-    this.#writing = segment;
-    this.#syncedTo = segment.written;
-    this.#holdFrom = this.bulkEnd = 0;
-    this.notify();
-  }
-
-  /** Nothing is written or synced until `resume`: batches wait in the queue, as during a sync. Resolves when the files are at rest. */
-  async pause(): Promise<void> {
-    this.#isPaused = true;
-    await this.services.journal.leave(this);
-    while (this.#syncing) await this.#inFlight;
-    this.#syncing = true;
-    await this.#sealing;
-  }
-
-  /** The log may be in another directory by now, and what was scheduled in the former one may never run. */
-  resume(): void {
-    this.#syncing = this.#syncQueued = this.#isPaused = false;
-    this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
-    this.#endWait();
-    this.notify();
-  }
-
   #tick(): void {
     if (this.state.closed) return;
     this.#write(WRITE_MAX_BYTES);
-    this.#requestSyncIfDue();
-    if (this.#isGrowing && this.#mayWrite) this.wake();
-    if (this.#moved) {
-      this.#moved = false;
+    const facts = this.#facts();
+    const sync = nextSync(this.#machine, facts);
+    const bytes = this.#writing.written - this.#machine.syncPosition;
+    if (sync === "segment" || (sync === "journal" && !this.services.journal.request(this, bytes))) this.syncAlone();
+    if (canWriteMore(this.#machine, facts)) this.wake();
+    if (this.#hasProgress) {
+      this.#hasProgress = false;
       this.state.check();
       this.#listener?.();
     }
-    this.#resolveSettled();
+    if (this.#settleWaiters.length > 0) this.#trySettle();
   }
 
-  /** Writes queued batches; nothing while the file's sync is in flight. */
+  #on(event: WriterEvent): void {
+    this.#machine = transition(this.#machine, event);
+  }
+
+  #facts(): LogFacts {
+    const { writtenEnd, durableEnd } = this.state;
+    const batch = this.#retry === null ? "batch" : "disk-full";
+    return {
+      next: this.#queue.isEmpty ? "nothing" : this.#queue.roll === null ? batch : "roll",
+      hasUnsynced: durableEnd < writtenEnd,
+      isSyncRequested: durableEnd < this.#requestedEnd,
+      isSettling: this.#settleWaiters.length > 0,
+      isCatchingUp: writtenEnd < this.bulkEnd,
+      reliesOnJournal: this.#behind.isOwing,
+      isMarkUnsynced: !this.files.compacted.isDurable,
+    };
+  }
+
   #write(maxBytes: number): void {
-    if (this.#retry !== null || this.#queue.isEmpty) return;
+    const leftBytes = this.#queue.bytes - maxBytes;
     try {
-      this.#writeQueued(maxBytes);
+      while (!this.#queue.isEmpty && this.#queue.bytes > leftBytes && this.#retry === null && mayWrite(this.#machine)) {
+        const isDone = this.#queue.roll === null ? this.#tryWrite(this.#queue.bytes - leftBytes) : this.#tryRoll();
+        if (!isDone) return;
+      }
     } catch (error) {
       if (!isFull(error)) throw error;
-      this.#waitForRoom();
+      this.#waitForDiskSpace();
     }
   }
 
-  #writeQueued(maxBytes: number): void {
-    let room = maxBytes;
-    while (this.#mayWrite && room > 0 && !this.#queue.isEmpty) {
-      if (this.#queue.roll !== null) {
-        if (!this.#isSynced()) return;
-        this.#performRoll(this.#queue.takeRoll());
-        continue;
-      }
-      if (this.services.room.isFull) return this.#waitForRoom();
-      const { file } = this.#writing;
-      const mayHold = this.state.writtenEnd >= this.#holdFrom && this.files.compacted.isWritten && this.#mayJournal();
-      const holds = mayHold && this.#behind.makeRoom(file, this.#queue.bytes);
-      if (!holds && this.#inPlace !== null) return;
-      if (!holds && !this.#behind.writeHeld(file)) return this.#waitForRoom();
-      const write = this.#queue.takeWrite(Math.min(room, WRITE_MAX_BYTES));
-      if (write === null) return;
-      assert(write.segment === this.#writing, "the queue writes to one segment at a time");
-      this.#attempt(write, () => {
-        this.services.indexes.spill(write.segment);
-        if (holds) return this.#behind.hold(write);
-        this.files.compacted.write(); // before batches that were copied from a compacted log
-        file.writeAt(write.position, write.parts);
-      });
-      this.services.room.written(write.bytes);
-      this.services.room.measureIfStale();
-      room -= write.bytes;
-      this.#unsyncedBytes += write.bytes;
-      this.#groupBytes += write.bytes;
-      if (write.next === null) continue;
-      write.segment.written = write.end;
-      this.state.writtenEnd = write.next;
-      this.#moved = true;
-    }
-  }
-
-  #waitForRoom(): void {
-    this.#retry = this.services.world.clock.after(FULL_RETRY_MS, () => {
-      this.#retry = null;
-      this.wake();
+  /** Moves the next batches to the write-behind buffer or to the file. @returns false if they have to wait */
+  #tryWrite(maxBytes: number): boolean {
+    const { room, indexes } = this.services;
+    const { compacted } = this.files;
+    const { file } = this.#writing;
+    if (room.isFull) return this.#waitForDiskSpace();
+    const mayBuffer =
+      this.state.writtenEnd >= this.#writeThroughEnd && compacted.isWritten && mayJournal(this.#machine, this.#facts());
+    const isBuffered = mayBuffer && this.#behind.makeRoom(file, this.#queue.bytes);
+    if (!isBuffered && isFileBusy(this.#machine)) return false;
+    if (!isBuffered && !this.#behind.writeHeld(file)) return this.#waitForDiskSpace();
+    const write = this.#queue.takeWrite(Math.min(maxBytes, WRITE_MAX_BYTES));
+    assert(write?.segment === this.#writing, "the queue writes to one segment at a time");
+    this.#attempt(write, () => {
+      indexes.spill(write.segment);
+      if (isBuffered) return this.#behind.hold(write);
+      compacted.write(); // the mark precedes batches that were copied from a compacted log
+      file.writeAt(write.position, write.parts);
     });
+    this.#on({ kind: "wrote", bytes: write.bytes });
+    room.written(write.bytes);
+    room.measureIfStale();
+    if (write.next === null) return true;
+    write.segment.written = write.end;
+    this.state.writtenEnd = write.next;
+    this.#hasProgress = true;
+    return true;
   }
 
-  #endWait(): void {
-    this.#retry?.cancel();
-    this.#retry = null;
+  /** Creates the next segment. @returns false if the current one has to be synced first */
+  #tryRoll(): boolean {
+    if (needsSync(this.#machine, this.#facts())) return false;
+    const roll = this.#queue.takeRoll();
+    this.#attempt(roll, () => writeRoll(this, roll));
+    roll.sealed.file.close();
+    this.#writing = roll.segment;
+    this.#on({ kind: "rolled" });
+    // Compaction and retention must not touch the sealed segment while the journal could replay bytes into it.
+    const checkpoint = this.services.journal.waitForCheckpoint(this);
+    this.#latest.roll = Promise.all([this.#latest.roll, checkpoint]).then(() => finishRoll(this, roll));
+    this.services.world.own(this.#latest.roll, "writing the index of a sealed segment");
+    return true;
   }
 
-  /** These batches have their offsets already: if they cannot be written, now or later, this node cannot continue. */
+  /** These batches already have offsets, so the log cannot continue without them. */
   #attempt(taken: NextWrite | QueuedRoll, write: () => void): void {
     try {
       write();
@@ -249,152 +222,143 @@ export class LogWriter implements SyncTarget, JournalMember {
     }
   }
 
-  #performRoll(roll: QueuedRoll): void {
-    this.#attempt(roll, () => writeRoll(this, roll));
-    roll.sealed.file.close();
-    this.#writing = roll.segment;
-    this.#syncedTo = 0;
-    this.#folderDirty = true;
-    const left = this.services.journal.waitForCheckpoint(this); // before compaction or retention may touch the sealed one
-    this.#sealing = Promise.all([this.#sealing, left]).then(() => finishRoll(this, roll));
-    this.services.world.own(this.#sealing, "writing the index of a sealed segment");
+  #waitForDiskSpace(): false {
+    this.#retry = this.services.world.clock.after(FULL_RETRY_MS, () => {
+      this.#retry = null;
+      this.wake();
+    });
+    return false;
   }
 
-  #requestSyncIfDue(): void {
-    const wanted =
-      this.#queue.roll !== null ||
-      this.#syncWanted > this.state.durableEnd ||
-      this.#unsyncedBytes >= UNSYNCED_MAX_BYTES ||
-      this.#settledWaits.length > 0;
-    if (!wanted || this.#isSynced() || this.#syncing || this.#syncQueued) return;
-    const groupMaxBytes = this.state.writtenEnd < this.bulkEnd ? QUEUE_MAX_BYTES : GROUP_MAX_BYTES;
-    if (this.#isGrowing && this.#groupBytes < groupMaxBytes) return;
-    if (this.#mayJournal() && this.services.journal.request(this, this.#writing.written - this.#syncedTo)) return;
-    this.syncAlone();
+  #cancelRetry(): void {
+    this.#retry?.cancel();
+    this.#retry = null;
+  }
+
+  // The journal and the sync scheduler call the next five methods.
+
+  unsynced(): UnsyncedRange | null {
+    const facts = this.#facts();
+    if (!this.#hasSyncToStart(facts) || !mayJournal(this.#machine, facts)) return null;
+    const { base, file, written } = this.#writing;
+    const position = this.#machine.syncPosition;
+    return { folder: this.state.key, base, file, position, bytes: written - position };
+  }
+
+  beginJournaledSync(sync: Promise<void>): void {
+    this.#on({ kind: "journal-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
+    this.#behind.owed++;
+    this.#latest.sync = sync.then(() => this.#onSynced());
+    if (isFlushDue(this.#machine)) this.services.world.own(this.syncSegment(), "syncing a segment behind the journal");
   }
 
   syncAlone(): void {
-    this.#syncQueued = true;
+    this.#on({ kind: "queued" });
     this.services.syncs.request(this);
   }
 
   beginSync(): Promise<void> | null {
-    this.#syncQueued = false;
-    if (this.#syncing || this.#inPlace !== null || this.state.closed || this.#isSynced()) return null;
-    const folder = this.#folderDirty || this.lostMarker;
-    this.#folderDirty = false;
-    return (this.#inFlight = this.#inPlace = this.#syncInPlace(folder, this.#beginSync()));
+    this.#on({ kind: "dequeued" });
+    const before = this.#machine;
+    if (!this.#hasSyncToStart(this.#facts()) || isFileBusy(before)) return null;
+    this.#on({ kind: "segment-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
+    const sync = syncSegmentFiles(this, this.#behind, before).then(() => this.#onSynced());
+    return (this.#latest.sync = this.#latest.fileSync = sync);
   }
 
-  /** Whether the next sync concerns nothing but new bytes of the segment. */
-  #mayJournal(): boolean {
-    const isPlain = !this.#folderDirty && !this.lostMarker && this.files.compacted.isDurable;
-    const isLeaving = this.#queue.roll !== null || this.#settledWaits.length > 0 || this.#isPaused;
-    return isPlain && !isLeaving && this.#unsyncedBytes < UNSYNCED_MAX_BYTES;
-  }
-
-  unsynced(): UnsyncedRange | null {
-    if (this.#syncing || this.state.closed || this.#isSynced() || !this.#mayJournal()) return null;
-    const { base, file, written } = this.#writing;
-    return { folder: this.state.key, base, file, position: this.#syncedTo, bytes: written - this.#syncedTo };
-  }
-
-  beginJournaledSync(sync: Promise<void>): void {
-    const target = this.#beginSync();
-    this.#isInFrame = true;
-    this.#behind.owed++;
-    this.#inFlight = sync.then(() => this.#onSynced(target));
-    if (this.#unsyncedBytes >= UNSYNCED_MAX_BYTES / 2)
-      this.services.world.own(this.syncSegment(), "syncing a segment behind the journal");
-  }
-
-  /** Also once the log is closed: its folder may be kept. */
+  /** This works after the log is closed too, because its directory may be kept. */
   async syncSegment(): Promise<void> {
     const { owed } = this.#behind;
-    while (this.#behind.paid < owed) await (this.#inPlace ??= this.#syncInPlace(false, null));
-  }
-
-  /** @returns the offset that it makes durable */
-  #beginSync(): number {
-    this.#syncing = true;
-    this.#groupBytes = 0;
-    this.#syncedTo = this.#writing.written;
-    return this.state.writtenEnd;
-  }
-
-  /** @param target null behind the journal, which goes on taking the log's syncs meanwhile */
-  async #syncInPlace(folder: boolean, target: number | null): Promise<void> {
-    const { file } = this.#writing;
-    const { disk } = this.services;
-    this.#unsyncedBytes = 0;
-    try {
-      if (!this.files.compacted.isDurable) await this.files.compacted.sync(); // before batches copied from a compacted log are acknowledged
-      // A new segment's name and data may become durable in either order, so a roll waits for both at the same time.
-      const data = this.#behind.sync(file);
-      await (folder && !this.lostMarker ? Promise.all([data, disk.syncDirectory(this.files.folder)]) : data);
-      if (folder && this.lostMarker) await disk.unlink(this.files.path(LOST)); // the controller has registered this replica anew: the loss is known
-      if (folder && this.lostMarker) await disk.syncDirectory(this.files.folder);
-    } catch (error) {
-      this.services.syncFailed(file.path, error);
-      await never();
+    while (this.#behind.paid < owed) {
+      if (!isFileBusy(this.#machine)) this.#latest.fileSync = this.#flush();
+      await this.#latest.fileSync;
     }
-    this.#inPlace = null;
-    this.lostMarker &&= !folder;
-    if (target === null) this.wake();
-    else this.#onSynced(target);
   }
 
-  #onSynced(target: number): void {
-    this.#syncing = this.#isInFrame = false;
-    this.state.durableEnd = target;
-    this.#moved = true;
+  async #flush(): Promise<void> {
+    this.#on({ kind: "flush-started" });
+    await syncSegmentFiles(this, this.#behind);
+    this.#on({ kind: "flush-finished" });
     this.wake();
+  }
+
+  #hasSyncToStart(facts: LogFacts): boolean {
+    return !this.state.closed && mayStartSync(this.#machine) && needsSync(this.#machine, facts);
+  }
+
+  #onSynced(): void {
+    this.#on({ kind: "sync-finished" });
+    this.state.durableEnd = this.#machine.syncEnd;
+    this.notify();
     this.services.checkpoints.changed(this.log);
   }
 
   /**
-   * Everything accepted is written and synced, and none of it is in the journal.
-   * @throws DiskFault "full" if the queue waits for room: what is written is synced then. LogError "closed" when the log was abandoned meanwhile
+   * Resolves when everything accepted is written and synced, and none of it is in the journal.
+   * @throws DiskFault "full" if batches wait for disk space. Everything written is synced in that case.
+   * @throws LogError "closed" if the log was abandoned meanwhile
    */
   async settle(): Promise<void> {
     let isSettled = this.#isSettled();
     if (!isSettled && !this.state.abandoned) {
       isSettled = await new Promise<boolean>((resolve) => {
-        this.#settledWaits.push(resolve);
-        this.#endWait();
+        this.#settleWaiters.push(resolve);
+        this.#cancelRetry();
         this.wake();
       });
     }
     await this.services.journal.leave(this);
-    await this.#sealing;
+    await this.#latest.roll;
     if (this.state.abandoned) throw new LogError("closed", `${this.state.key} was moved away`);
-    if (!isSettled) throw new DiskFault("full", this.#writing.file.path, "batches wait for room");
-  }
-
-  #isSynced(): boolean {
-    const isSealing = this.#behind.isOwing && this.#queue.roll !== null; // the segment is synced in place before the next begins
-    return this.state.durableEnd === this.state.writtenEnd && !this.#folderDirty && !isSealing;
+    if (!isSettled) throw new DiskFault("full", this.#writing.file.path, "batches wait for disk space");
   }
 
   #isSettled(): boolean {
-    return this.#queue.isEmpty && !this.#syncing && this.state.durableEnd === this.state.end && !this.#folderDirty;
+    return this.isFree && this.state.durableEnd === this.state.end && !this.#machine.isNewSegment;
   }
 
-  #resolveSettled(): void {
-    if (this.#settledWaits.length === 0) return;
+  #trySettle(): void {
     const isSettled = this.#isSettled();
-    const isStuck = this.#retry !== null && !this.#syncing && this.#isSynced();
-    if (isSettled || isStuck) for (const resolve of this.#settledWaits.splice(0)) resolve(isSettled);
+    const isStuck = this.#retry !== null && mayStartSync(this.#machine) && !needsSync(this.#machine, this.#facts());
+    if (isSettled || isStuck) for (const resolve of this.#settleWaiters.splice(0)) resolve(isSettled);
   }
 
-  /** Drops queued batches and waits for the sync in flight. The folder is about to be moved, or stays as after a crash. */
+  /** Continues with this segment after a truncation. */
+  restart(segment: Segment): void {
+    assert(this.#queue.isEmpty, "a truncation waits until everything is written");
+    assert(!this.#behind.isOwing, "a log leaves the journal before it is truncated");
+    this.#writing = segment;
+    this.#on({ kind: "truncated", position: segment.written });
+    this.#writeThroughEnd = this.bulkEnd = 0;
+    this.notify();
+  }
+
+  /** Resolves when no I/O is running on the files. New batches stay in the queue until `resume`. */
+  async pause(): Promise<void> {
+    this.#on({ kind: "pause-requested" });
+    await this.services.journal.leave(this);
+    while (isSyncing(this.#machine) || this.#machine.isFlushing)
+      await (this.#machine.isFlushing ? this.#latest.fileSync : this.#latest.sync);
+    this.#on({ kind: "paused" });
+    await this.#latest.roll;
+  }
+
+  /** The log may be in another directory by now, and work that was scheduled in the former one may never run. */
+  resume(): void {
+    this.#on({ kind: "resumed" });
+    this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());
+    this.#cancelRetry();
+    this.notify();
+  }
+
+  /** Discards queued batches and waits for running I/O. The files stay as a crash would leave them. */
   async abandon(): Promise<void> {
     this.services.room.written(this.#queue.bytes);
     this.#queue.clear();
-    this.#endWait();
+    this.#cancelRetry();
     await this.services.journal.leave(this);
-    await this.#inFlight;
-    await this.#sealing;
-    for (const resolve of this.#settledWaits.splice(0)) resolve(false);
+    await this.#latest.sync;
+    await this.#latest.roll;
+    for (const resolve of this.#settleWaiters.splice(0)) resolve(false);
   }
 }
