@@ -65,6 +65,8 @@ export interface FollowerAppend {
   readonly nowMs: number;
   /** As for a leader. */
   readonly awaitsSync?: boolean;
+  /** Rejects all batches if one is incomplete or has a later epoch. By default, those before it are appended. */
+  readonly isAllOrNothing?: boolean;
 }
 
 export type AppendResult =

@@ -1,5 +1,6 @@
 /** The leader's side of tail replication, against a follower and a connection that the test controls. */
 import { afterEach, expect, test } from "vitest";
+import { DELIVERY_MIN_BYTES } from "../../../src/broker/replication/leader/tail-window.js";
 import { decodeDelivery } from "../../../src/protocol/wire/internal/tail.js";
 import { HandCluster } from "./brokers.js";
 
@@ -8,7 +9,7 @@ let cluster: HandCluster;
 afterEach(() => cluster.end());
 
 /** Each partition has the slot with its own number. */
-async function stage(partitions: number) {
+async function stage(partitions: number, windowBytes = 0) {
   cluster = await HandCluster.make([1, 2]);
   const topicId = cluster.topic("t", { replicas: [1, 2], partitions });
   const { manager } = cluster.broker(1);
@@ -33,16 +34,18 @@ async function stage(partitions: number) {
   });
   const at = { replicaId: 2, replicaEpoch, topicId, leaderEpoch: 0, end: 0, lastEpoch: -1, logStart: 0 };
   const attached = led().map(({ partition }) => ({ ...at, slot: partition, partition, maxBytes: 1 << 20 }));
-  feed.onReport({ attached, detached: [], synced: [] });
+  feed.onReport({ attached, detached: [], synced: [], windowBytes });
   const settle = () => cluster.sim.sleep(200);
   await settle();
   return {
     link,
+    committed: () => manager.replica(topicId, 0)?.highWatermark,
+    detach: (slot: number) => feed.onReport({ attached: [], detached: [slot], synced: [], windowBytes }),
     append: (partition: number, bytes = 10) =>
       cluster.produce(1, topicId, ["x".repeat(bytes)], { acks: 1, partition }).then(settle),
     drain: () => ((link.isCongested = false), feed.onDrain(), settle()),
-    report: (slot: number, end: number) => (
-      feed.onReport({ attached: [], detached: [], synced: [{ slot, end }] }),
+    report: (slot: number, end: number, granted = windowBytes) => (
+      feed.onReport({ attached: [], detached: [], synced: [{ slot, end }], windowBytes: granted }),
       settle()
     ),
   };
@@ -57,7 +60,7 @@ test("a congested connection gets no records until it has drained", async () => 
   expect(link.deliveries).toEqual([[0]]);
 });
 
-test("a follower gets no more of a partition until it has synced the last delivery", async () => {
+test("a follower without a window gets no more of a partition until it has synced the last delivery", async () => {
   const { link, append, drain, report } = await stage(1);
   await append(0);
   await drain();
@@ -76,4 +79,54 @@ test("a backlog leaves in deliveries of about 1 MiB, and a busy partition does n
   await drain();
   await drain();
   expect(link.deliveries).toEqual([[0, 1], [2, 3], [0]]);
+});
+
+/** The window has space for four small deliveries. `offer` appends to each partition, and returns the slots that got records. */
+async function stageWindow() {
+  const staged = await stage(3, 4 * DELIVERY_MIN_BYTES);
+  const offer = async (...partitions: number[]) => {
+    await staged.drain();
+    for (const partition of partitions) await staged.append(partition).then(staged.drain);
+    return staged.link.deliveries.splice(0).flat();
+  };
+  return { ...staged, offer };
+}
+
+test("a partition uses half of the window, and a report commits and frees only what it names", async () => {
+  const { offer, report, committed } = await stageWindow();
+  expect(await offer(0, 0, 0)).toEqual([0, 0]);
+  await report(0, 1);
+  expect(committed()).toBe(1);
+  expect(await offer(0)).toEqual([0]);
+});
+
+test("a full window leaves each partition one delivery, and a detached slot frees its part", async () => {
+  const { offer, detach } = await stageWindow();
+  expect(await offer(0, 0, 1, 1, 2, 2)).toEqual([0, 0, 1, 1, 2]);
+  detach(0);
+  expect(await offer(2)).toEqual([2]);
+});
+
+test("a follower can withdraw its window", async () => {
+  const { offer, report } = await stageWindow();
+  await offer(0, 0, 0);
+  await report(0, 1, 0);
+  expect(await offer(0)).toEqual([]);
+  await report(0, 2, 0);
+  expect(await offer()).toEqual([0]);
+});
+
+test.each([3, 1.5, NaN])("a report of end %d commits nothing when two records were sent", async (end) => {
+  const { offer, report, committed } = await stageWindow();
+  await offer(0, 0, 0);
+  await report(0, end);
+  expect(committed()).toBe(0);
+});
+
+test("a backlog fills the window without another append or report", async () => {
+  const { link, append, drain } = await stage(1, 4 << 20);
+  link.isCongested = true;
+  for (let i = 0; i < 2; i++) await append(0, 600_000);
+  await drain().then(drain);
+  expect(link.deliveries).toEqual([[0], [0]]);
 });

@@ -1,7 +1,7 @@
 /** The short round of replication between brokers in simulated time, and when they fall back to Fetch. */
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { nodeId, offset, type Uuid } from "../../../src/platform/base/ids.js";
-import { TAIL_LEVEL } from "../../../src/controller/metadata/records.js";
+import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../src/controller/metadata/records.js";
 import type { TailReport } from "../../../src/protocol/wire/internal/tail.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { HandCluster } from "./brokers.js";
@@ -13,23 +13,31 @@ afterEach(() => {
   return cluster.end();
 });
 
+let level: number;
+function atEachLevel(name: string, tests: () => void): void {
+  describe.each([TAIL_LEVEL, TAIL_WINDOW_LEVEL])(`at level %i, ${name}`, (one) => {
+    beforeEach(() => void (level = one));
+    tests();
+  });
+}
+
 const attached = () => reports.flatMap((report) => report.attached);
 const sleep = (ms: number) => cluster.broker(1).world.clock.sleep(ms);
 
 /** Broker 1 leads. @param levels what the build of each broker supports */
-async function stage({ partitions = 1, levels = [TAIL_LEVEL, TAIL_LEVEL], settings = {} } = {}): Promise<Uuid> {
+async function stage({ partitions = 1, levels = [level, level], settings = {} } = {}): Promise<Uuid> {
   await initCodecs();
   cluster = new HandCluster();
   reports = [];
   cluster.onReport = (_, report) => (reports.push(report), report);
-  for (const [i, level] of levels.entries()) {
-    cluster.featureLevel = level;
+  for (const [i, supported] of levels.entries()) {
+    cluster.featureLevel = supported;
     await cluster.start(i + 1);
   }
   const id = cluster.topic("t", { replicas: levels.map((_, i) => i + 1), partitions, settings });
   const led = () => [...cluster.broker(1).manager.held].filter(({ role }) => role.name === "leader");
   await cluster.until(() => led().length === partitions, "1 leads");
-  if (levels[0] === TAIL_LEVEL)
+  if ((levels[0] ?? 0) >= TAIL_LEVEL)
     await cluster.until(() => attached().length >= partitions * (levels.length - 1), "all are attached");
   return id;
 }
@@ -51,9 +59,9 @@ function holdSyncs(broker: number, ofPath = /\.log$/): () => void {
   return release;
 }
 
-describe("followers that are in sync", () => {
+atEachLevel("followers that are in sync", () => {
   test.each([{}, { "kontiki.acks.durable": "false" }])("replicate without Fetch: %o", async (settings) => {
-    const id = await stage({ levels: [TAIL_LEVEL, TAIL_LEVEL, TAIL_LEVEL], settings });
+    const id = await stage({ levels: [level, level, level], settings });
     expect(await usesFetch(id)).toBe(false);
     await cluster.until(() => [2, 3].every((on) => cluster.state(on).highWatermark === 5), "both know all");
   });
@@ -90,7 +98,7 @@ describe("followers that are in sync", () => {
   });
 });
 
-describe("a slot ends", () => {
+atEachLevel("a slot ends", () => {
   test("with its leader epoch, and the next one has another number", async () => {
     const id = await stage();
     await cluster.produce(1, id, ["v"]);
@@ -152,7 +160,7 @@ describe("a slot ends", () => {
   });
 });
 
-describe("a leader commits nothing by", () => {
+atEachLevel("a leader commits nothing by", () => {
   type Attached = TailReport["attached"][number];
 
   test.each<[string, Partial<Attached>]>([
@@ -175,21 +183,27 @@ describe("a leader commits nothing by", () => {
       send: () => undefined,
       proves: (from, brokerEpoch) => from === right.replicaId && brokerEpoch === right.replicaEpoch,
     });
-    feed.onReport({ attached: [{ ...right, end: 2, lastEpoch: 0, ...wrong }], detached: [], synced: [] });
+    feed.onReport({
+      attached: [{ ...right, end: 2, lastEpoch: 0, ...wrong }],
+      detached: [],
+      synced: [],
+      windowBytes: 0,
+    });
     expect(cluster.state(1).highWatermark).toBe(Object.keys(wrong).length === 0 ? 2 : 0);
     feed.close();
     release();
   });
 
   test("a report of more than it has sent", async () => {
-    const id = await stage({ levels: [TAIL_LEVEL, TAIL_LEVEL] });
+    const id = await stage({ levels: [level, level] });
+    const beyond = level === TAIL_LEVEL ? 1 : 2; // with a window, the second record is sent too
     const marks: number[] = [];
     cluster
       .broker(1)
       .manager.watch(id, 0, () => marks.push(cluster.state(1).highWatermark - cluster.state(2).durableEnd));
     cluster.onReport = (_, report) => ({
       ...report,
-      synced: report.synced.map((one) => ({ ...one, end: one.end + 1 })),
+      synced: report.synced.map((one) => ({ ...one, end: one.end + beyond })),
     });
     const release = holdSyncs(2);
     const first = cluster.produce(1, id, ["a"]);

@@ -13,7 +13,7 @@ import { markFor } from "../compact/compacted-mark.js";
 import { snapshotFiles, type DerivedFiles } from "../files/derived-files.js";
 import { segmentName } from "../files/file-names.js";
 import type { LogState } from "../log-state.js";
-import type { AppendResult, FollowerAppend, LeaderAppend, TransactionEnd } from "../types.js";
+import { LogError, type AppendResult, type FollowerAppend, type LeaderAppend, type TransactionEnd } from "../types.js";
 import { type Marker, readMarker } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { checkFetched } from "./fetched-batches.js";
@@ -96,9 +96,11 @@ export class LogAppender {
   appendAsFollower(batches: Uint8Array, options: FollowerAppend): Offset {
     this.#checkAppendable();
     const headers = checkFetched(batches, this.state, options.fetchEpoch);
+    if (options.isAllOrNothing === true && headers.reduce((sum, { bytes }) => sum + bytes, 0) < batches.length)
+      throw new LogError("not-contiguous", "a fetched batch is incomplete or has a later epoch", this.state.end);
     if (headers.length === 0) return offset(this.state.end);
     this.state.noteCompacted(markFor(headers, this.state.end, options.highWatermark), this.files.compacted);
-    const atOnce = this.writer.isFree;
+    const atOnce = this.writer.canWriteNow;
     const bytes = atOnce ? batches : new Uint8Array(batches); // the fetcher reuses its buffer once this returns
     let at = 0;
     for (const header of headers) {

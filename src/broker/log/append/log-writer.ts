@@ -83,6 +83,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     return this.#queue.isEmpty && mayStartSync(this.#machine);
   }
 
+  get canWriteNow(): boolean {
+    return this.#queue.isEmpty && mayWrite(this.#machine);
+  }
+
   onProgress(listener: () => void): void {
     assert(this.#listener === null, "one replica owns a log");
     this.#listener = listener;

@@ -3,6 +3,7 @@ import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { World } from "../../../platform/world/world.js";
 import { replicationBytes } from "../transfer-size.js";
+import { BACKLOG_MAX_BYTES, type WriteBacklog } from "./write-backlog.js";
 
 const POOLED_MAX_BYTES = 8 * 1024 * 1024;
 
@@ -22,5 +23,13 @@ export class FetchMemory {
   /** Nothing is reserved, since most fetches return nothing. The responses of all leaders fit if they arrive together. */
   get responseMaxBytes(): number {
     return replicationBytes(this.share, this.countLeaders() + 1);
+  }
+
+  /**
+   * The window that tail replication grants one leader. Its records wait in memory only while the disk is busy. It is
+   * also limited by the link, because records of quiet partitions wait behind it.
+   */
+  windowBytes(backlog: Pick<WriteBacklog, "isFull">, linkBytes: number): number {
+    return backlog.isFull ? 0 : Math.floor(Math.min(BACKLOG_MAX_BYTES, this.responseMaxBytes / 2, linkBytes));
   }
 }

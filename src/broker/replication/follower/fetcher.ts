@@ -22,7 +22,7 @@ import type { FetchReply, PartitionReply } from "./fetch-messages.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
-import { PeerTimeouts } from "./link-limits.js";
+import { DeliveredBytes, PeerTimeouts } from "./link-limits.js";
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
 import { processPartitionReply, type Processed } from "./process-partition-reply.js";
 import { ConnectionLost, ReplicaClient, type PeerTls } from "./replica-client.js";
@@ -296,12 +296,15 @@ export class Fetcher {
     return client;
   }
 
-  #openTail({ connection }: ReplicaClient): Tail {
+  #openTail({ connection, roundTripMs }: ReplicaClient): Tail {
+    const delivered = new DeliveredBytes(roundTripMs);
+    const windowBytes = () => this.memory.windowBytes(this.#backlog, delivered.linkBytes);
     const send = (parts: readonly Uint8Array[]) => connection.sendFrame(parts);
-    const tail = new Tail(this.parts, this.leader, send, (one) => this.#onDetached(one));
+    const tail = new Tail(this.parts, this.leader, send, (one) => this.#onDetached(one), windowBytes);
     connection.onFrame = (frame) => {
       const delivery = decodeDelivery(frame);
       if (delivery === null) return false;
+      delivered.add(frame.length, this.parts.world.clock.nowMs());
       tail.onDelivery(delivery);
       connection.recycle(frame);
       return true;

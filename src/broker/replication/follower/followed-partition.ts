@@ -23,6 +23,9 @@ export interface TailSlot {
   readonly role: Role & { readonly name: "follower" };
   /** As the leader knows it. */
   readonly logStart: number;
+  /** The log end after the latest delivery. The next delivery continues there. */
+  appended: number;
+  /** The synced end in the latest report. */
   reported: number;
 }
 

@@ -64,6 +64,31 @@ export function nextResponseBytes(limitBytes: number, last: Transfer, roundTripM
   return Math.max(limitBytes, Math.min(carriedBytes, GROWTH_MAX * last.bytes));
 }
 
+/**
+ * The bytes that tail replication has received in about half a second, or in ten round trips on a long link. A window
+ * of this size grows quickly while it limits the throughput, and stops growing when the link or the disk does.
+ */
+export class DeliveredBytes {
+  readonly #periodMs: number;
+  #period = 0;
+  #current = 0;
+  #previous = 0;
+
+  constructor(roundTripMs: number) {
+    this.#periodMs = Math.max(TRANSFER.minMs, TRANSFER.roundTrips * roundTripMs);
+  }
+
+  get linkBytes(): number {
+    return Math.max(FIRST_RESPONSE_BYTES, this.#current, this.#previous);
+  }
+
+  add(bytes: number, nowMs: number): void {
+    const period = Math.floor(nowMs / this.#periodMs);
+    if (period !== this.#period) [this.#period, this.#previous, this.#current] = [period, this.#current, 0];
+    this.#current += bytes;
+  }
+}
+
 const PARTITION_DEFAULT_BYTES = 1024 * 1024;
 
 /**

@@ -1,14 +1,20 @@
 /**
- * The short round of replication, for partitions that are in sync with their leader in a known epoch: the follower reports (slot, synced end), and the leader
- * (leader/tail-feed.ts) delivers (slot, high watermark, records). Each partition has a round of its own, so a sync that hangs delays no other.
+ * The follower's side of tail replication, for partitions that are in sync with their leader in a known epoch. The
+ * follower reports (slot, synced end) and grants a window of bytes. The leader (leader/tail-feed.ts) delivers (slot,
+ * high watermark, records) within that window, so records arrive and are appended while earlier ones are being synced.
  *
  *   Fetch (fetcher.ts) ──caught up, in the ISR──▶ slot ──anything but records that follow our end──▶ Fetch
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { LogError } from "../../log/partition-log.js";
-import { TAIL_LEVEL } from "../../../controller/metadata/records.js";
-import { encodeReport, type TailDelivery, type TailReport } from "../../../protocol/wire/internal/tail.js";
+import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../controller/metadata/records.js";
+import {
+  encodeReport,
+  WINDOW_VERSION,
+  type TailDelivery,
+  type TailReport,
+} from "../../../protocol/wire/internal/tail.js";
 import type { World } from "../../../platform/world/world.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
@@ -27,22 +33,30 @@ export interface TailParts {
   readonly directories: Pick<LogDirectories, "absorbs">;
 }
 
-/** Of one connection. */
+/** Each connection to a leader has one. */
 export class Tail {
   readonly #slots = new Map<number, TailSlot>();
   #nextSlot = 0;
   #report = emptyReport();
+  /** The leader's build accepts a window. A rollback restarts the leader, which ends this connection. */
+  #hasWindow = false;
   readonly #reportSoon: () => void;
 
-  /** @param onDetached the partition has to be fetched again */
+  /**
+   * @param onDetached the partition has to be fetched again
+   * @param windowBytes the window to grant now
+   */
   constructor(
     readonly parts: TailParts,
     readonly leader: NodeId,
     send: (parts: readonly Uint8Array[]) => void,
     readonly onDetached: (one: FollowedPartition) => void,
+    windowBytes: () => number = () => 0,
   ) {
     this.#reportSoon = parts.world.pass.step("feed", () => {
-      send(encodeReport(this.#report));
+      this.#hasWindow ||= buildLevel(parts, leader) >= TAIL_WINDOW_LEVEL;
+      if (this.#hasWindow) this.#report.windowBytes = windowBytes();
+      send(encodeReport(this.#report, this.#hasWindow ? WINDOW_VERSION : 0));
       this.#report = emptyReport();
     });
   }
@@ -58,8 +72,15 @@ export class Tail {
     const { role, topicId, partition } = one.replica;
     if (role.name !== "follower" || brokerEpoch === null || this.#nextSlot === SLOTS_MAX) return false;
     if (one.isRejected || world.clock.nowMs() < one.detachedMs + DETACHED_MS) return false;
-    if (!knowsTail(coordination.image, this.leader) || !isInSync(this.parts, one.replica, at)) return false;
-    const slot: TailSlot = { id: this.#nextSlot++, one, role, logStart: at.logStart, reported: at.offset };
+    if (buildLevel(this.parts, this.leader) < TAIL_LEVEL || !isInSync(this.parts, one.replica, at)) return false;
+    const slot: TailSlot = {
+      id: this.#nextSlot++,
+      one,
+      role,
+      logStart: at.logStart,
+      appended: at.offset,
+      reported: at.offset,
+    };
     one.slot = slot;
     this.#slots.set(slot.id, slot);
     const who = { slot: slot.id, replicaId: nodeId, replicaEpoch: brokerEpoch, topicId, partition };
@@ -73,8 +94,9 @@ export class Tail {
   onMove(slot: TailSlot): void {
     const { replica } = slot.one;
     if (!holds(slot)) return this.#giveBack(slot);
-    const { end } = replica.log;
-    if (end === slot.reported || replica.countedEnd < end) return;
+    const end = replica.countedEnd;
+    if (end <= slot.reported) return;
+    if (end < slot.appended && !this.#hasWindow) return; // an older leader expects one report per delivery
     slot.reported = end;
     this.#report.synced.push({ slot: slot.id, end });
     this.#reportSoon();
@@ -114,13 +136,19 @@ export class Tail {
   }
 
   /** @returns false if nothing was appended: a Fetch gets the same records, and finds out why */
-  #append({ one, role, reported }: TailSlot, records: Uint8Array, highWatermark: number): boolean {
+  #append(slot: TailSlot, records: Uint8Array, highWatermark: number): boolean {
+    const { one, role } = slot;
     const { world, coordination, nodeId, directories } = this.parts;
     const { log, rules } = one.replica;
-    if (log.end !== reported || !takesRecords(coordination, nodeId, log)) return false;
+    if (log.end !== slot.appended || !takesRecords(coordination, nodeId, log)) return false;
     try {
-      const options = { fetchEpoch: role.epoch, highWatermark, nowMs: world.clock.wallMs(), awaitsSync: rules.durable };
-      if (log.appendAsFollower(records, options) === reported) return false;
+      slot.appended = log.appendAsFollower(records, {
+        fetchEpoch: role.epoch,
+        highWatermark,
+        nowMs: world.clock.wallMs(),
+        awaitsSync: rules.durable,
+        isAllOrNothing: true, // the next delivery may be on its way, and must not follow a gap
+      });
     } catch (error) {
       if (error instanceof LogError || directories.absorbs(log, error)) return false;
       throw error;
@@ -138,8 +166,8 @@ export class Tail {
   }
 }
 
-function knowsTail(image: Coordination["image"], leader: NodeId): boolean {
-  return (image.broker(leader)?.features.max ?? 0) >= TAIL_LEVEL;
+function buildLevel({ coordination }: TailParts, broker: NodeId): number {
+  return coordination.image.broker(broker)?.features.max ?? 0;
 }
 
 /** It is in the ISR, has what its leader has committed in this epoch and a durable log start, and has room for more. */
@@ -155,6 +183,8 @@ function holds({ one: { replica }, role, logStart }: TailSlot): boolean {
   return replica.role === role && !replica.busy && !replica.isCorrupt && replica.log.start <= logStart;
 }
 
-function emptyReport(): { [list in keyof TailReport]: TailReport[list][number][] } {
-  return { detached: [], attached: [], synced: [] };
+function emptyReport() {
+  const attached: TailReport["attached"][number][] = [];
+  const synced: TailReport["synced"][number][] = [];
+  return { detached: [] as number[], attached, synced, windowBytes: 0 };
 }

@@ -1,9 +1,10 @@
 /**
- * The leader's side of a follower's tail (follower/tail.ts): sends the new records and high watermarks of partitions in which that follower is in sync. Whatever is
- * not plain detaches the slot, and the follower's next Fetch finds out what it is.
+ * The leader's side of tail replication (follower/tail.ts). It sends an in-sync follower the new records and high
+ * watermarks, within the follower's window. On any error or epoch change, the partition falls back to Fetch.
  *
  *   report: synced end ──▶ leader-view.ts raises the high watermark       replica moves ──▶ changed ──pass──▶ delivery
  */
+import { bytesTotal } from "../../../platform/base/bytes.js";
 import { nodeId, offset, type Epoch, type NodeId } from "../../../platform/base/ids.js";
 import { LogError, type LentBytes } from "../../log/partition-log.js";
 import { encodeDelivery, type TailReport } from "../../../protocol/wire/internal/tail.js";
@@ -22,6 +23,7 @@ import {
 } from "./leader-view.js";
 import { replicationBytes } from "../transfer-size.js";
 import { RESPONSE_MAX_BYTES } from "./read.js";
+import { InFlight, type TailWindow } from "./tail-window.js";
 
 /** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
 const DELIVERY_BYTES = 1024 * 1024;
@@ -59,9 +61,10 @@ interface Slot {
   readonly logStart: number;
   readonly maxBytes: number;
   readonly unsubscribe: () => void;
-  /** As the follower has reported it. */
+  readonly inFlight: InFlight;
+  /** The end that the follower has reported. Only this counts for the high watermark. */
   synced: number;
-  /** Nothing more is sent before the follower has reported this end. */
+  /** The offset at which the next delivery starts. */
   sent: number;
   sentHighWatermark: number;
 }
@@ -70,6 +73,7 @@ export class TailFeed {
   readonly #slots = new Map<number, Slot>();
   /** Slots that may have news, longest waiting first. */
   readonly #changed = new Set<Slot>();
+  readonly #window: TailWindow = { grantedBytes: 0, usedBytes: 0 };
   #detached: number[] = [];
   /** When the high watermarks of those are sent without records. */
   #dueMs = Infinity;
@@ -84,14 +88,16 @@ export class TailFeed {
     this.#feedSoon = parts.world.pass.step("feed", () => this.#feed());
   }
 
-  onReport({ detached, attached, synced }: TailReport): void {
+  onReport({ detached, attached, synced, windowBytes }: TailReport): void {
+    this.#window.grantedBytes = windowBytes;
     this.#reportedMs = this.parts.world.clock.nowMs();
     for (const id of detached) this.#forget(this.#slots.get(id));
     for (const one of attached) this.#attach(one);
     for (const { slot: id, end } of synced) {
       const slot = this.#slots.get(id);
       if (slot === undefined) continue; // its detachment is on the way
-      if (end !== slot.sent || !holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
+      const wasSent = Number.isInteger(end) && end >= slot.synced && end <= slot.sent;
+      if (!wasSent || !holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
     }
   }
 
@@ -119,6 +125,7 @@ export class TailFeed {
       logStart,
       maxBytes: Math.min(asked.maxBytes, RESPONSE_MAX_BYTES),
       unsubscribe: this.parts.signal.on(followed.replica.key, () => this.#onMove(slot)),
+      inFlight: new InFlight(this.#window),
       synced: followed.follower.end,
       sent: end,
       sentHighWatermark: -1,
@@ -134,6 +141,7 @@ export class TailFeed {
     if (registered !== from.brokerEpoch) return false;
     const at = { offset: end, logStart, leaderEnd: replica.log.writtenEnd, nowMs: this.#reportedMs };
     onFollowerFetch(slot.view, { id: from.id, brokerEpoch: registered, registered }, at);
+    slot.follower.caughtUpMs = Math.max(slot.follower.caughtUpMs, slot.inFlight.release(end));
     slot.synced = end; // first: the move that follows asks whether the slot holds
     replica.progressed();
     return true;
@@ -167,6 +175,7 @@ export class TailFeed {
     if (this.link.isCongested()) return;
     const partitions: { slot: number; highWatermark: number; records: readonly Uint8Array[] }[] = [];
     const lent: LentBytes[] = [];
+    const unfinished: Slot[] = [];
     let bytes = 0;
     for (const slot of this.#changed) {
       if (bytes >= DELIVERY_BYTES) break;
@@ -178,10 +187,12 @@ export class TailFeed {
         continue;
       }
       if (read !== null) lent.push(read);
+      if (wantsRecords(slot)) unfinished.push(slot);
       for (const part of read?.parts ?? NO_RECORDS) bytes += part.length;
       slot.sentHighWatermark = slot.view.highWatermark;
       partitions.push({ slot: slot.id, highWatermark: slot.sentHighWatermark, records: read?.parts ?? NO_RECORDS });
     }
+    for (const slot of unfinished) if (this.#slots.has(slot.id)) this.#changed.add(slot);
     if (this.#changed.size > 0) this.#feedSoon();
     this.#dueMs = Infinity;
     if (partitions.length === 0 && this.#detached.length === 0) return;
@@ -210,6 +221,8 @@ export class TailFeed {
       if (plan.bytes === 0 || plan.ranges[0]?.hot !== true) return null;
       const read = log.readNow(plan);
       slot.sent = plan.next;
+      const caughtUpMs = slot.sent >= log.writtenEnd ? this.parts.world.clock.nowMs() : -Infinity;
+      slot.inFlight.onSent({ end: slot.sent, bytes: bytesTotal(read.parts), caughtUpMs });
       return read;
     } catch (error) {
       if (error instanceof LogError || this.parts.directories.absorbs(log, error)) return null;
@@ -230,6 +243,7 @@ export class TailFeed {
   #forget(slot: Slot | undefined): void {
     if (slot === undefined) return;
     slot.unsubscribe();
+    slot.inFlight.release(Infinity);
     this.#slots.delete(slot.id);
     this.#changed.delete(slot);
   }
@@ -245,9 +259,8 @@ function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }
   return diverges === null ? { replica, role, view: role.view, follower } : null;
 }
 
-/** The follower has synced all that it was sent, and there is more. */
-function wantsRecords({ synced, sent, replica }: Slot): boolean {
-  return synced === sent && sent < replica.log.writtenEnd;
+function wantsRecords({ inFlight, sent, replica }: Slot): boolean {
+  return sent < replica.log.writtenEnd && inFlight.maySend;
 }
 
 /** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */

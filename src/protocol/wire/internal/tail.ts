@@ -4,7 +4,7 @@
  *
  * A slot is a number that the follower gives to one partition in one leader epoch, and never again. Offsets are doubles, which hold them exactly.
  */
-import { array, data, float64, int32, int64, records, struct, uuid, type Infer, type Input, type Message } from "../schema.js";
+import { array, data, float64, int32, int64, records, since, struct, uuid, type Infer, type Input, type Message } from "../schema.js";
 import { Reader } from "../reader.js";
 import { Writer } from "../writer.js";
 
@@ -14,10 +14,11 @@ const REPORT = 31_040 << 16;
 const DELIVERY = -31_040;
 const MARK_BYTES = 4;
 
-const ONE_VERSION = { versions: [0, 0], flexibleSince: null } as const;
+/** The version of the report from feature level 6 on. It has a window, and an end may lie below what was delivered. */
+export const WINDOW_VERSION = 1;
 
 /** From a follower. Each entry of `attached` and `synced` asks for the records from there on. */
-export const TailReport = data(ONE_VERSION, {
+export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: null }, {
   detached: array(int32()),
   attached: array(struct({
     slot: int32(),
@@ -32,32 +33,34 @@ export const TailReport = data(ONE_VERSION, {
     maxBytes: int32(),
   })),
   synced: array(struct({ slot: int32(), end: float64() })),
+  windowBytes: since(WINDOW_VERSION, int32()), // replaces the previous grant (broker/replication/leader/tail-window.ts)
 });
 export type TailReport = Infer<typeof TailReport>;
 
 /** From a leader. */
-export const TailDelivery = data(ONE_VERSION, {
+export const TailDelivery = data({ versions: [0, 0], flexibleSince: null }, {
   partitions: array(struct({ slot: int32(), highWatermark: float64(), records: records() })),
   detached: array(int32()), // a Fetch will tell why
 });
 export type TailDelivery = Infer<typeof TailDelivery>;
 
-export const encodeReport = (report: Input<typeof TailReport>) => encode(REPORT, TailReport, report);
+export const encodeReport = (report: Input<typeof TailReport>, version = 0) => encode(REPORT, TailReport, report, version);
 export const encodeDelivery = (delivery: Input<typeof TailDelivery>) => encode(DELIVERY, TailDelivery, delivery);
 
 /** @param frame without its length. @returns null for a request. @throws ProtocolError */
-export const decodeReport = (frame: Uint8Array) => decode(REPORT, TailReport, frame);
+export const decodeReport = (frame: Uint8Array) => decode(REPORT, TailReport, frame, WINDOW_VERSION);
 /** The same. @returns null for a response */
 export const decodeDelivery = (frame: Uint8Array) => decode(DELIVERY, TailDelivery, frame);
 
-function encode<T, In>(mark: number, message: Message<T, In>, value: In): readonly Uint8Array[] {
+function encode<T, In>(mark: number, message: Message<T, In>, value: In, version = 0): readonly Uint8Array[] {
   const writer = Writer.ofFrame();
-  writer.int32(mark);
-  message.write(writer, value, 0);
+  writer.int32(mark + version);
+  message.write(writer, value, version);
   return writer.finishFrame();
 }
 
-function decode<T, In>(mark: number, message: Message<T, In>, frame: Uint8Array): T | null {
+function decode<T, In>(mark: number, message: Message<T, In>, frame: Uint8Array, maxVersion = 0): T | null {
   const reader = new Reader(frame);
-  return frame.length >= MARK_BYTES && reader.int32() === mark ? message.read(reader, 0) : null;
+  const version = frame.length >= MARK_BYTES ? reader.int32() - mark : -1;
+  return version >= 0 && version <= maxVersion ? message.read(reader, version) : null;
 }

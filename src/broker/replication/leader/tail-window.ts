@@ -1,0 +1,63 @@
+/**
+ * Flow control of tail replication. A follower grants one window of bytes for all partitions on its connection.
+ *
+ * A partition with nothing in flight may always get one delivery, so partitions on a stalled disk cannot block the
+ * others. Further deliveries need a free part of the window, which the last one may exceed. A partition that has to
+ * wait therefore always has a report pending, and that report resumes it.
+ */
+
+/** Small deliveries count as this many bytes, which bounds their number. */
+export const DELIVERY_MIN_BYTES = 512;
+
+export interface TailWindow {
+  /** The follower's latest grant. Followers below feature level 6 grant nothing. */
+  grantedBytes: number;
+  usedBytes: number;
+}
+
+interface Delivery {
+  readonly end: number;
+  readonly bytes: number;
+  /** The time of sending if the delivery reached the leader's log end; otherwise -Infinity. */
+  readonly caughtUpMs: number;
+}
+
+/** The deliveries of one partition that the follower has not reported as synced, oldest first. */
+export class InFlight {
+  readonly #deliveries: Delivery[] = [];
+  #bytes = 0;
+
+  constructor(private readonly window: TailWindow) {}
+
+  /** One partition may use half of the window, so that a busy one leaves the others their pipelining. */
+  get maySend(): boolean {
+    const { grantedBytes, usedBytes } = this.window;
+    return this.#bytes === 0 || (usedBytes < grantedBytes && this.#bytes < grantedBytes / 2);
+  }
+
+  onSent({ end, bytes, caughtUpMs }: Delivery): void {
+    const delivery = { end, bytes: Math.max(bytes, DELIVERY_MIN_BYTES), caughtUpMs };
+    this.#deliveries.push(delivery);
+    this.#count(delivery.bytes);
+  }
+
+  /**
+   * Frees the deliveries up to this offset. Under steady load, a follower is always several reports behind the log end,
+   * so Kafka's comparison with the previous fetch would remove it from the ISR. The time of sending is used instead.
+   * @returns the latest time at which the leader had no more than this, or -Infinity if these deliveries do not tell
+   */
+  release(end: number): number {
+    let caughtUpMs = -Infinity;
+    for (let first = this.#deliveries[0]; first !== undefined && first.end <= end; first = this.#deliveries[0]) {
+      caughtUpMs = Math.max(caughtUpMs, first.caughtUpMs);
+      this.#count(-first.bytes);
+      this.#deliveries.shift();
+    }
+    return caughtUpMs;
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.window.usedBytes += bytes;
+  }
+}
