@@ -18,6 +18,7 @@ import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/give-up-pa
 import type { AdminReply, CommandOf } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed } from "./partition-change.js";
+import { Racks } from "../../../platform/base/racks.js";
 import { place } from "./placement.js";
 
 /** "down" may come back; "gone" was unregistered. */
@@ -111,12 +112,12 @@ function replicasAfter(
     .brokers()
     .filter(({ id }) => isAlive(image, id) && !isCordoned(image, id) && !p.replicas.includes(id));
   const count = Math.max(replicationFactor(p), survivors.length);
-  const wanted = {
-    partitions: 1,
-    replicas: Math.min(count - survivors.length, others.length),
-    firstPartition: p.index,
-  };
-  const able = [...survivors, ...(wanted.replicas === 0 ? [] : (place(others, wanted, below)[0] ?? []))];
+  const missing = Math.min(count - survivors.length, others.length);
+  const wanted = { partitions: 1, replicas: others.length, firstPartition: p.index };
+  const order = missing === 0 ? [] : (place(others, wanted, below)[0] ?? []);
+  const racks = new Racks(image.brokers());
+  const able = [...survivors];
+  for (let i = 0; i < missing; i++) able.push(...racks.bestFor(able, order).slice(0, 1));
   const leader = able[0] ?? null;
   return { replicas: [...able, ...having("failed disk")].slice(0, leader === null ? 1 : count), leader };
 }

@@ -5,6 +5,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { registeredBroker } from "../../metadata/image.js";
 import { REPLICAS_MAX } from "../../metadata/partition-columns.js";
+import { rackCount, Racks } from "../../../platform/base/racks.js";
 import { isAlive } from "./context.js";
 
 export interface Placeable {
@@ -23,13 +24,14 @@ export function place(
   want: { readonly partitions: number; readonly replicas: number; readonly firstPartition: number },
   below: (end: number) => number,
 ): NodeId[][] {
-  const ring = interleaved(brokers);
+  const ring = interleaved(brokers).map(({ id }) => id);
+  const racks = new Racks(brokers);
   const start = below(ring.length);
   const shift = below(Math.max(1, ring.length - 1));
   return Array.from({ length: want.partitions }, (_, i) => {
     const index = want.firstPartition + i;
     const lap = Math.floor(index / ring.length);
-    const chosen: Placeable[] = [];
+    const chosen: NodeId[] = [];
     const first = (start + index) % ring.length;
     for (let step = 0; chosen.length < want.replicas && step < ring.length; step++) {
       // Followers begin elsewhere in each lap, so that one broker's partitions do not all share the same followers.
@@ -37,15 +39,33 @@ export function place(
         step === 0 || ring.length === 1
           ? first
           : (first + 1 + ((step - 1 + shift + lap) % (ring.length - 1))) % ring.length;
-      const candidate = ring[at] as Placeable;
-      const racks = new Set(chosen.map((broker) => broker.rack));
-      const left = ring.filter((broker) => !chosen.includes(broker) && !racks.has(broker.rack));
-      if (candidate.rack !== null && racks.has(candidate.rack) && left.length > 0) continue;
-      if (!chosen.includes(candidate)) chosen.push(candidate);
+      const candidate = ring[at] as NodeId;
+      if (racks.sharing(candidate, chosen) < 1 || racks.bestFor(chosen, ring).includes(candidate))
+        chosen.push(candidate);
     }
-    for (const broker of ring) if (chosen.length < want.replicas && !chosen.includes(broker)) chosen.push(broker);
-    return chosen.map((broker) => broker.id);
+    while (chosen.length < Math.min(want.replicas, ring.length)) chosen.push(racks.bestFor(chosen, ring)[0] as NodeId);
+    return chosen;
   });
+}
+
+/**
+ * As in Kafka, a fenced broker gets a replica if too few brokers are up, or if that adds a rack. Otherwise a topic that
+ * is created during the outage of one rack would not survive the outage of another. The leader is always up.
+ */
+export function placeWithFenced(
+  up: readonly Placeable[],
+  fenced: readonly Placeable[],
+  want: Parameters<typeof place>[1],
+  below: (end: number) => number,
+): NodeId[][] {
+  const inDownRacks = fenced.filter(({ rack }) => rack !== null && !up.some((broker) => broker.rack === rack));
+  const separate = rackCount(up) + up.filter(({ rack }) => rack === null).length;
+  const forRacks = Math.max(0, Math.min(want.replicas - separate, rackCount(inDownRacks)));
+  const missing = Math.max(forRacks, want.replicas - up.length);
+  const held = place(up, { ...want, replicas: want.replicas - missing }, below);
+  if (missing === 0) return held;
+  const rest = place(missing === forRacks ? inDownRacks : fenced, { ...want, replicas: missing }, below);
+  return held.map((ids, i) => [...ids, ...(rest[i] ?? [])]);
 }
 
 /** Brokers so ordered that neighbours are in different racks where that can be. */

@@ -5,6 +5,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { isCordoned } from "../../metadata/cordon.js";
 import { defaultReplicationFactor, tooFewBrokers } from "../../metadata/default-replication-factor.js";
 import { REPLICAS_MAX, type PartitionState } from "../../metadata/partition-columns.js";
+import { rackCount } from "../../../platform/base/racks.js";
 import { replay } from "../../metadata/replay.js";
 import type { MetadataRecord } from "../../metadata/records.js";
 import {
@@ -18,7 +19,7 @@ import {
 import { schemasDeletedRecord } from "../../metadata/schema-ids.js";
 import { brokerLayers, layeredValues } from "../../metadata/setting-layers.js";
 import { TOPIC_SETTINGS, topicSettingText } from "../../metadata/topic-settings.js";
-import { checkAssignment, place, Refused } from "./placement.js";
+import { checkAssignment, placeWithFenced, Refused } from "./placement.js";
 import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
@@ -170,10 +171,7 @@ function defaultFactor(image: ClusterImage, context: DecideContext): number {
   return defaultReplicationFactor(image.brokers(), { factor, expected });
 }
 
-/**
- * On brokers that are up while there are enough; else the missing replicas go to registered ones that are away, as in Kafka, so that topics can be made
- * while a node is down. Those are not in the ISR until they have caught up. None go to a broker that is cordoned.
- */
+/** Replicas on fenced brokers are not in the ISR until they have caught up. Cordoned brokers get none. */
 function placed(
   image: ClusterImage,
   want: {
@@ -201,10 +199,13 @@ function placed(
           : `Replication factor: ${replicas} larger than available brokers: ${up.length === 0 ? 0 : open.length}`,
     );
   }
-  const held = place(up, { ...want, replicas: Math.min(replicas, up.length) }, context.below);
-  if (replicas <= up.length) return held;
-  const rest = place(away, { ...want, replicas: replicas - up.length }, context.below);
-  return held.map((ids, i) => [...ids, ...(rest[i] ?? [])]);
+  const racksNeeded = Math.min(replicas, Number(context.setting("kontiki.min.racks")));
+  if (racksNeeded > 1 && rackCount(open) < racksNeeded)
+    throw new Refused(
+      "INVALID_REPLICATION_FACTOR",
+      `${replicas} replicas need ${racksNeeded} racks (kontiki.min.racks), and the brokers that accept new partitions are in ${rackCount(open)}: start or uncordon brokers with another broker.rack`,
+    );
+  return placeWithFenced(up, away, want, context.below);
 }
 
 function namedTwice(names: readonly string[]): ReadonlySet<string> {
