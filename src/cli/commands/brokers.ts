@@ -85,7 +85,7 @@ export function brokersCommands(program: Command): void {
     .command("balance")
     .summary("Spread replicas evenly over all brokers")
     .description(
-      'Spread replicas evenly over all brokers, for instance after adding some. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
+      'Spread replicas evenly over all brokers, for instance after adding some. Racks come first: replicas that share a rack move to other racks, and no move makes the spread over racks worse. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
     )
     .addOption(throttleOption())
     .option("--dry-run", "Show what would move, and move nothing")

@@ -176,7 +176,7 @@ async function movesFor(cluster: ClusterClient, changes: readonly Change[]) {
   const seen = await clusterState(cluster);
   const factors = new Map(wanted.map(({ name, to }) => [name, to]));
   const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
-  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => factors.get(topic) ?? 0);
+  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => factors.get(topic) ?? 0, seen.brokers);
   const moves = possibleMoves(planned, seen);
   for (const change of wanted) {
     const short = seen.partitions.filter(

@@ -35,6 +35,7 @@ import {
 import type { Layout, Placement, TopicLayout } from "./layout.js";
 import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
+import { quorumRack, quorumRackNote, sharedRacks, sharedRacksNote, sharedRacksText } from "./rack-spread.js";
 import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
 import {
   deletesByStoredDefault,
@@ -90,6 +91,7 @@ export function assess(layout: Layout, conditions: Conditions) {
     skew: conditions.hasQuorum
       ? leaderSkew(layout, new Set(brokers.filter((one) => one.state === "up").map((one) => one.id)))
       : null,
+    sharedRacks: sharedRacks(layout, brokers),
     stranded: firstStranded(unhealthy),
     moving: layout.filter(({ moving }) => moving > 0),
     internal: layout.map(({ name }) => name).filter((name) => INTERNAL.some(({ topic }) => topic === name)),
@@ -169,10 +171,11 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     adviser = adviserFor(null),
     replication = NOTHING_REPORTED,
   } = reports;
-  const { layout, disks, infos, brokers, partitions, stranded } = assessment;
+  const { layout, disks, infos, brokers, partitions, stranded, sharedRacks: shared } = assessment;
   const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
   const memory = memoryPressures(states);
+  const criticalRack = quorumRack(quorum?.members ?? [], brokers);
   const problems = [
     ...brokerStateProblems(brokers, refused),
     ...(answer.kind === "leaderless" ? [answer.why] : brokerProblems(states)), // without a leader, brokers report only that
@@ -191,6 +194,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ),
     ...replicationNotes(assessment.stalled, replication.catchUps, adviser),
     ...(assessment.skew === null ? [] : [leaderSkewNote(assessment.skew, adviser)]),
+    ...(shared.length === 0 ? [] : [sharedRacksNote(shared, adviser)]),
+    ...(criticalRack === null ? [] : [quorumRackNote(criticalRack, adviser)]),
     ...learnerNotes(quorum?.members ?? [], adviser),
     ...deletedEarlyNotes(disks.deletedEarly, adviser),
     ...(storedDefault ? [storedDefaultNote(adviser)] : []),
@@ -204,10 +209,18 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const caveats = [
     ...missing.map((one) => one.stopped),
     ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early for lack of room`]),
+    ...(shared.length === 0 ? [] : [sharedRacksText(shared.length)]),
+    ...(criticalRack === null ? [] : [`the quorum depends on rack ${criticalRack.rack}`]),
   ];
   const but = caveats.length === 0 ? "" : `, but ${caveats.join(" and ")}`;
   const healthy = `${counted(partitions, "partition")} of ${counted(layout.length, "topic")}, all healthy${but}`;
-  return { quorum, problems, notes, sentence: problems.length === 0 ? healthy : unhealthyText(problems) };
+  return {
+    quorum,
+    quorumRack: criticalRack,
+    problems,
+    notes,
+    sentence: problems.length === 0 ? healthy : unhealthyText(problems),
+  };
 }
 
 export const unhealthyText = (problems: readonly string[]): string => `not healthy: ${problems.join("; ")}`;

@@ -65,6 +65,8 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
     stalled: [],
     catchUps: [],
     leaderSkew: null,
+    sharedRacks: [],
+    quorumRack: null,
     memory: [],
     disks: [],
     notes: [],
@@ -97,7 +99,7 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
   const settings = await settingFindings(clients, assessment);
   const adviser = adviserFor(bootstrap ?? null);
   const reports = { answer, states, refused, settings, revive, adviser, replication };
-  const { quorum, problems, sentence, notes } = diagnose(assessment, reports);
+  const { quorum, quorumRack, problems, sentence, notes } = diagnose(assessment, reports);
   const disks = found.statuses;
   const rows = brokers.map((one) => [one.id, one.address ?? "-", one.rack ?? "-", one.state]);
   const text = [
@@ -127,6 +129,8 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     stalled: assessment.stalled,
     catchUps: replication.catchUps,
     leaderSkew: assessment.skew,
+    sharedRacks: assessment.sharedRacks,
+    quorumRack,
     memory: memoryPressures(states),
     disks,
     notes,

@@ -92,7 +92,7 @@ export function drainMoves({ brokers, partitions }: ClusterState, leaving: Reado
       `${someNames(leaderless.map(partitionKey))} cannot move without a leader: start the brokers that hold ${leaderless.length === 1 ? "it" : "them"} ("kontiki status" shows which), or see "kontiki topics give-up --help"`,
     );
   const candidates = brokers.filter(({ id, isUp, isCordoned }) => isUp && !isCordoned && !leaving.has(id));
-  const planned = planDrain(partitions, candidates, leaving);
+  const planned = planDrain(partitions, candidates, leaving, brokers);
   const replanned = new Set(planned.map(partitionKey));
   const seen = new Map(touched.map((one) => [partitionKey(one), one]));
   // An earlier run began these, and their targets are right: this run waits for them, under its own throttle.

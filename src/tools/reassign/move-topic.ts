@@ -7,6 +7,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
+import { Racks } from "../../platform/base/racks.js";
 import { existingTopic } from "../cluster/topics.js";
 import type { CommandResult } from "../common/result.js";
 import { cancelDiskMoves } from "../disks/move.js";
@@ -102,12 +103,12 @@ export async function plannedMoves(
     throw new UserError(`${name} has no partition ${missing}: it has ${all.length}, numbered from 0`);
   const chosen = new Set(only);
   const now = all.filter(({ partition }) => only === null || chosen.has(partition));
-  const targets = targetsOf(now.map(beforeOf), to, replicas);
+  const targets = targetsOf(now.map(beforeOf), to, replicas, new Racks(brokers));
   return now.map((one, i) => ({ ...one, before: beforeOf(one), replicas: targets[i] ?? [] }));
 }
 
 /**
- * The replicas of each partition after the move. Brokers of `to` that have a replica keep it; the others are chosen so that all hold and lead about as many.
+ * The replicas of each partition after the move. Brokers of `to` that have a replica keep it; the others are chosen by rack, then so that all hold and lead about as many.
  *
  * @param now replicas by partition, the preferred leader first
  * @throws UserError
@@ -116,6 +117,7 @@ export function targetsOf(
   now: readonly (readonly number[])[],
   to: readonly number[],
   replicas: number | null,
+  racks = new Racks([]),
 ): readonly (readonly NodeId[])[] {
   const brokers = [...new Set(to)];
   const held = new Map(brokers.map((id) => [id, 0]));
@@ -130,11 +132,12 @@ export function targetsOf(
       throw new UserError(
         `${counted(wanted, "replica")} need as many brokers, and --to names only ${brokers.length}: name more, or use --replicas ${brokers.length}`,
       );
-    const chosen = before.filter((id) => brokers.includes(id)).slice(0, wanted);
+    const present = before.filter((id) => brokers.includes(id));
+    const chosen = present.length <= wanted ? present : [];
+    while (chosen.length < Math.min(wanted, present.length)) chosen.push(...racks.bestFor(chosen, present).slice(0, 1));
     for (const id of chosen) count(held, id);
     while (chosen.length < wanted) {
-      const others = brokers.filter((id) => !chosen.includes(id));
-      const next = least(held, others);
+      const next = least(held, racks.bestFor(chosen, brokers));
       chosen.push(next);
       count(held, next);
     }

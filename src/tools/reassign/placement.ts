@@ -4,6 +4,7 @@
  */
 import { groupBy } from "../../platform/base/group-by.js";
 import { UserError } from "../../client/cluster/errors.js";
+import { type RackedBroker, Racks } from "../../platform/base/racks.js";
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
@@ -84,18 +85,22 @@ class Loads {
 /**
  * Moves all replicas of the brokers in `leaving` to `candidates`.
  *
+ * @param brokers all brokers, for the racks of those that are not candidates
  * @throws UserError with the numbers, where a partition has more replicas than brokers are left, or a disk would be too full
  */
 export function planDrain(
   held: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
   leaving: ReadonlySet<number>,
+  brokers: readonly RackedBroker[] = candidates,
 ): readonly Move[] {
   const concerned = held
     .filter(({ replicas }) => replicas.some((id) => leaving.has(id)))
     .sort((a, b) => b.bytes - a.bytes);
   refuseFactors(concerned, candidates, leaving);
-  const tries = [byReplicas, byDiskUsage].map((order) => drainedBy(held, concerned, candidates, leaving, order));
+  const tries = [byReplicas, byDiskUsage].map((order) =>
+    drainedBy(held, concerned, candidates, new Racks(brokers), leaving, order),
+  );
   const found = tries.find((one) => one.stuck === null);
   if (found !== undefined) return found.moves;
   throw tooFull(concerned, candidates, leaving, tries[0]?.stuck ?? null);
@@ -115,6 +120,7 @@ function drainedBy(
   held: readonly PlacedPartition[],
   concerned: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
+  racks: Racks,
   leaving: ReadonlySet<number>,
   order: Order,
   factor = ({ replicas }: PlacedPartition) => replicas.length,
@@ -124,12 +130,13 @@ function drainedBy(
   for (const one of concerned) {
     const replicas = one.replicas.filter((id) => !leaving.has(id));
     while (replicas.length < factor(one)) {
-      const open = inOtherRacks(
-        candidates.filter(({ id }) => !replicas.includes(id)),
-        candidates,
-        replicas,
-      ).filter((candidate) => loads.fits(candidate, one.bytes));
-      const next = least(open, (candidate) => order(candidate, one.topic, loads));
+      const free = candidates.filter(({ id }) => !replicas.includes(id));
+      const unused = free.filter(({ id }) => racks.sharing(id, replicas) === 0);
+      const open = (unused.length > 0 ? unused : free).filter((candidate) => loads.fits(candidate, one.bytes));
+      const next = least(open, (candidate) => [
+        racks.sharing(candidate.id, replicas),
+        ...order(candidate, one.topic, loads),
+      ]);
       if (next === null) return { moves, stuck: one };
       replicas.push(next.id);
     }
@@ -147,30 +154,17 @@ export function planMoreReplicas(
   held: readonly PlacedPartition[],
   candidates: readonly CandidateBroker[],
   factor: (one: PlacedPartition) => number,
+  brokers: readonly RackedBroker[] = candidates,
 ): readonly Move[] {
   return drainedBy(
     held,
     held.filter((one) => one.replicas.length < factor(one)),
     candidates,
+    new Racks(brokers),
     new Set(),
     byReplicas,
     factor,
   ).moves;
-}
-
-/** Brokers in racks where the partition has no replica; all brokers where there is no such rack. */
-function inOtherRacks(
-  open: readonly CandidateBroker[],
-  candidates: readonly CandidateBroker[],
-  replicas: readonly number[],
-): readonly CandidateBroker[] {
-  const taken = racksOf(candidates, replicas);
-  const others = open.filter(({ rack }) => rack !== null && !taken.has(rack));
-  return others.length > 0 ? others : open;
-}
-
-function racksOf(candidates: readonly CandidateBroker[], replicas: readonly number[]): ReadonlySet<string> {
-  return new Set(candidates.flatMap(({ id, rack }) => (rack !== null && replicas.includes(id) ? [rack] : [])));
 }
 
 /** The one with the lowest numbers; the first that differs decides. */
@@ -231,21 +225,65 @@ function tooFull(
 }
 
 /**
- * Moves replicas from brokers that have more to brokers that have fewer, until no two differ by more than one, or nothing more can move.
- * Then balances leadership where that moves no data.
+ * Moves replicas out of shared racks. Then moves replicas from brokers that have more to brokers that have fewer, until
+ * no two differ by more than one, or racks and disks allow no move. Then balances leadership, which moves no data.
+ *
+ * @param brokers all brokers, for the racks of those that are not candidates
  */
-export function planBalance(held: readonly PlacedPartition[], candidates: readonly CandidateBroker[]): readonly Move[] {
-  const loads = new Loads(held);
+export function planBalance(
+  held: readonly PlacedPartition[],
+  candidates: readonly CandidateBroker[],
+  brokers: readonly RackedBroker[] = candidates,
+): readonly Move[] {
   const now = held.map((one): Planned => ({ before: one, replicas: one.replicas }));
-  const racks = new Map(candidates.map(({ id, rack }) => [id, rack]));
-  /** Replicas that each broker had at first and still has: each moves at most once. */
+  const plan = { now, candidates, loads: new Loads(held), racks: new Racks(brokers) };
+  // One move can enable another. The loop ends because each improves the spread, or keeps it and evens the counts.
+  do repairRacks(plan);
+  while (balanceReplicas(plan));
+  balanceLeaders(plan);
+  return now.flatMap(({ before, replicas }) =>
+    replicas.every((id, i) => id === before.replicas[i]) ? [] : [{ ...before, before: before.replicas, replicas }],
+  );
+}
+
+interface Plan {
+  readonly now: readonly Planned[];
+  readonly candidates: readonly CandidateBroker[];
+  readonly loads: Loads;
+  readonly racks: Racks;
+}
+
+function replace(loads: Loads, one: Planned, from: number, to: number): void {
+  const replicas = one.replicas.map((id) => (id === from ? to : id));
+  loads.move({ ...one.before, replicas: one.replicas }, replicas);
+  one.replicas = replicas;
+}
+
+/** Moves from the fullest rack of a partition to its emptiest, which takes the fewest moves. */
+function repairRacks({ now, candidates, loads, racks }: Plan): void {
+  const ids = new Set(candidates.map(({ id }) => id));
+  const next = ({ before: { topic, bytes }, replicas }: Planned) =>
+    least(
+      racks.repairs(replicas, candidates).filter(({ to }) => loads.fits(to, bytes)),
+      ({ from, to }) => [
+        racks.sharing(to.id, replicas) - racks.sharing(from, replicas),
+        Number(ids.has(from)), // a broker that is down or cordoned gives up its replica first
+        loads.held(to.id) - loads.held(from),
+        loads.of(to.id, topic) - loads.of(from, topic),
+        Number(from === replicas[0]),
+      ],
+    );
+  for (const one of now)
+    for (let move = next(one); move !== null; move = next(one)) replace(loads, one, move.from, move.to.id);
+}
+
+/** @returns whether a replica moved */
+function balanceReplicas({ now, candidates, loads, racks }: Plan): boolean {
+  /** Replicas that each broker had at the start of this pass and still has: each moves at most once in it. */
   const own = new Map(candidates.map(({ id }) => [id, byTopic(now.filter(({ replicas }) => replicas.includes(id)))]));
   const give = (from: CandidateBroker, to: CandidateBroker): boolean => {
     const able = ({ before, replicas }: Planned) =>
-      !replicas.includes(to.id) &&
-      !before.replicas.includes(to.id) &&
-      loads.fits(to, before.bytes) &&
-      keepsRacks(racks, replicas, from.id, to.id);
+      !replicas.includes(to.id) && loads.fits(to, before.bytes) && racks.keepsSpread(replicas, from.id, to.id);
     const leads = loads.led(from.id) > loads.led(to.id);
     const more = (topic: string) => loads.of(to.id, topic) - loads.of(from.id, topic);
     const movable: Planned[] = []; // at most one per topic, since there may be many thousands of partitions
@@ -261,14 +299,15 @@ export function planBalance(held: readonly PlacedPartition[], candidates: readon
       bytes,
     ]);
     if (chosen === null) return false;
-    const replicas = chosen.replicas.map((id) => (id === from.id ? to.id : id));
-    loads.move({ ...chosen.before, replicas: chosen.replicas }, replicas);
-    chosen.replicas = replicas;
+    replace(loads, chosen, from.id, to.id);
     const rest = own.get(from.id)?.get(chosen.before.topic);
     rest?.splice(rest.indexOf(chosen), 1);
     return true;
   };
-  balance(candidates, loads.held, give);
+  return balance(candidates, loads.held, give);
+}
+
+function balanceLeaders({ now, candidates, loads }: Plan): void {
   const handOver = (from: CandidateBroker, to: CandidateBroker): boolean => {
     const chosen = now.find(({ replicas }) => replicas[0] === from.id && replicas.includes(to.id));
     if (chosen === undefined) return false;
@@ -278,9 +317,6 @@ export function planBalance(held: readonly PlacedPartition[], candidates: readon
     return true;
   };
   balance(candidates, loads.led, handOver);
-  return now.flatMap(({ before, replicas }) =>
-    replicas.every((id, i) => id === before.replicas[i]) ? [] : [{ ...before, before: before.replicas, replicas }],
-  );
 }
 
 interface Planned {
@@ -294,34 +330,22 @@ function byTopic(some: readonly Planned[]): ReadonlyMap<string, Planned[]> {
   return groupBy(sorted, ({ before }) => before.topic);
 }
 
-/** Is the partition in as many racks once `to` has the replica of `from`? */
-function keepsRacks(
-  racks: ReadonlyMap<number, string | null>,
-  replicas: readonly number[],
-  from: number,
-  to: number,
-): boolean {
-  const adds = (id: number): boolean => {
-    const rack = racks.get(id) ?? null;
-    return rack !== null && replicas.every((other) => other === from || racks.get(other) !== rack);
-  };
-  return adds(to) || !adds(from);
-}
-
 /** Moves from the broker that has most to the one that has least, or between the next pair, until no pair differs by two or more. */
 function balance(
   candidates: readonly CandidateBroker[],
   has: (id: number) => number,
   give: (from: CandidateBroker, to: CandidateBroker) => boolean,
-): void {
+): boolean {
+  let hasMoved = false;
   for (let moved = true; moved;) {
     moved = false;
     const stuck = new Set<string>(); // the search is expensive: a pair without a move is tried again only once no others are left
     for (let pair = widestGap(candidates, has, stuck); pair !== null; pair = widestGap(candidates, has, stuck)) {
-      if (give(pair.from, pair.to)) moved = true;
+      if (give(pair.from, pair.to)) hasMoved = moved = true;
       else stuck.add(pairKey(pair.from, pair.to));
     }
   }
+  return hasMoved;
 }
 
 function widestGap(

@@ -29,7 +29,7 @@ export async function raiseInternalFactors(
   const candidates = seen.brokers.filter(({ isUp, isCordoned }) => isUp && !isCordoned);
   const ids = candidates.map(({ id }) => id);
   const wanted = await factors(cluster, ids);
-  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => wanted.get(topic) ?? 0);
+  const planned = planMoreReplicas(seen.partitions, candidates, ({ topic }) => wanted.get(topic) ?? 0, seen.brokers);
   const moves = possibleMoves(planned, seen);
   const widened = [...new Set(moves.map(({ topic }) => topic))];
   if (moves.length > 0) {

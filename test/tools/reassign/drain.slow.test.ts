@@ -5,6 +5,8 @@ import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { drainBrokers, drainMoves, uncordon } from "../../../src/tools/reassign/drain.js";
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { moveTopic } from "../../../src/tools/reassign/move-topic.js";
+import { status } from "../../../src/tools/cluster/status.js";
+import { setVoters } from "../../../src/tools/voters/set-voters.js";
 import { operated, plan, producer, shape, throttles } from "../../cli/operated.js";
 import { clusterState } from "../../../src/tools/reassign/cluster-state.js";
 
@@ -150,4 +152,34 @@ test("what has no leader cannot move, and what an earlier run has begun is not p
   expect(() => drainMoves({ brokers, partitions: [{ ...one, leader: -1 }] }, new Set([3]))).toThrow(
     "t-0 cannot move without a leader: start the brokers that hold it",
   );
+});
+
+test("status reports replicas and voters that share a rack, and its advice repairs both", async () => {
+  const topics = [{ name: "t", partitions: 4, replicas: 3, configs: {} }];
+  const racked = {
+    ...plan("shared racks", 4, { topics, clients: [producer("t")] }, 40_000),
+    racks: ["a", "a", "b", "c"],
+  };
+  await operated(racked, async (client) => {
+    await moveTopic(client, "t", { to: [1, 2, 3], replicas: null });
+    await drainBrokers(client, [4]);
+    const before = await status(client);
+    expect(before).toMatchObject({
+      exitCode: 0,
+      data: { sharedRacks: { length: 4 }, quorumRack: { rack: "a", voters: [1, 2] } },
+    });
+    expect(before.text).toContain("but replicas of 4 partitions share a rack and the quorum depends on rack a");
+    expect(before.text).toContain('"kontiki brokers balance" moves them');
+    const blocked = await balanceBrokers(client);
+    expect(blocked.data).toMatchObject({ replicas: 0, unrepaired: { length: 4 } });
+    expect(blocked.text).toMatch(/cannot move now.*drain 4 --cancel/s);
+
+    await uncordon(client, [4]);
+    expect((await balanceBrokers(client)).data).toMatchObject({ replicas: 4, unrepaired: [] });
+    await setVoters(client, [1, 3, 4], { waitMs: 20_000, note: () => undefined });
+    expect((await status(client)).data).toMatchObject({ sharedRacks: [], quorumRack: null });
+    expect((await balanceBrokers(client)).data).toMatchObject({ moves: [] });
+    // The simulator checks at the end that the voters are those of the plan.
+    await setVoters(client, [1, 2, 3, 4], { waitMs: 20_000, note: () => undefined });
+  });
 });

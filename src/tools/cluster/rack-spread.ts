@@ -1,0 +1,64 @@
+/** Finds partitions and quorums that depend too much on one rack. */
+import { counted } from "../../platform/base/counted.js";
+import { groupBy } from "../../platform/base/group-by.js";
+import { named, someNames } from "../../platform/format/lists.js";
+import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { rackCount, type RackedBroker, Racks } from "../../platform/base/racks.js";
+import type { Adviser } from "../common/advice.js";
+import type { QuorumMember } from "../voters/members.js";
+import type { BrokerInfo } from "./brokers.js";
+import type { Layout } from "./layout.js";
+
+export interface SharedRack extends TopicPartition {
+  readonly replicas: readonly number[];
+  /** The rack of each replica. */
+  readonly racks: readonly (string | null)[];
+}
+
+/** Partitions that a running broker could spread better. A reassignment has extra replicas, so it is not judged. */
+export function sharedRacks(layout: Layout, brokers: readonly BrokerInfo[]): readonly SharedRack[] {
+  if (rackCount(brokers) < 2) return [];
+  const racks = new Racks(brokers);
+  const up = brokers.filter(({ state }) => state === "up");
+  const byReplicas = new Map<string, SharedRack["racks"] | null>();
+  return layout.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap(({ replicaNodes: replicas, adding }, partition) => {
+      const key = replicas.join();
+      if (!byReplicas.has(key))
+        byReplicas.set(key, racks.repairs(replicas, up).length === 0 ? null : replicas.map((id) => racks.of(id)));
+      const found = byReplicas.get(key) ?? null;
+      return found === null || adding.length > 0 ? [] : [{ topic, partition, replicas, racks: found }];
+    }),
+  );
+}
+
+export const sharedRacksText = (count: number): string => `replicas of ${counted(count, "partition")} share a rack`;
+
+export function sharedRacksNote(shared: readonly SharedRack[], { offer }: Adviser): string {
+  const which = `${sharedRacksText(shared.length)} and can fail together: ${someNames(shared.map(partitionKey), 3)}`;
+  return `${which}. ${offer("kontiki brokers balance")} moves them to other racks`;
+}
+
+/** A rack without whose voters the quorum has no majority. */
+export interface QuorumRack {
+  readonly rack: string;
+  readonly voters: readonly number[];
+}
+
+/** Only brokers register a rack, so a voter that is not a broker counts as being in a rack of its own. */
+export function quorumRack(
+  members: readonly Pick<QuorumMember, "id" | "role">[],
+  brokers: readonly RackedBroker[],
+): QuorumRack | null {
+  if (rackCount(brokers) < 2) return null;
+  const racks = new Racks(brokers);
+  const all = members.filter(({ role }) => role !== "learner").map(({ id }) => id);
+  for (const [rack, voters] of groupBy(all, (id) => racks.of(id)))
+    if (rack !== null && voters.length > 1 && 2 * voters.length >= all.length) return { rack, voters };
+  return null;
+}
+
+export function quorumRackNote({ rack, voters }: QuorumRack, { offer }: Adviser): string {
+  const risk = `${named("voter", voters)} are in rack ${rack}: if it fails, the metadata quorum has no majority`;
+  return `${risk}. Run a controller in each of three racks, and make those the voters: see ${offer("kontiki voters set --help")}`;
+}
