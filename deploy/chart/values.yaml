@@ -177,6 +177,7 @@ pdb:
 
 scheduling:
   antiAffinity: soft # spread nodes over machines: soft, hard, none
+  brokersPerMachine: 1 # more: brokers fill machines in groups of this size, see values-large-machines.yaml
   zoneSpread: true
   nodeSelector: {}
   tolerations: []

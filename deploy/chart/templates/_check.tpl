@@ -8,6 +8,7 @@
 {{- include "kontiki.checkSecurity" . -}}
 {{- include "kontiki.checkVolumes" . -}}
 {{- include "kontiki.checkBackup" . -}}
+{{- include "kontiki.checkSharedMachines" . -}}
 {{- if and (not .Values.controller.combined) (lt (int .Values.broker.replicas) 1) -}}
 {{- fail "broker.replicas: with controller.combined=false there is no broker: set it to 1 or more, 3 for replication" -}}
 {{- end -}}
@@ -28,6 +29,27 @@
 {{- end -}}
 {{- if lt (int .Values.stop.graceSeconds) (add 30 .Values.stop.waitSeconds | int) -}}
 {{- fail (printf "stop.graceSeconds: %d is too short: a node can wait for stop.waitSeconds=%d and then needs up to 30 s, so give at least %d" (int .Values.stop.graceSeconds) (int .Values.stop.waitSeconds) (add 30 .Values.stop.waitSeconds)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* With several brokers per machine, the loss of one machine must cost neither the quorum nor min.insync.replicas. */}}
+{{- define "kontiki.checkSharedMachines" -}}
+{{- $each := int .Values.scheduling.brokersPerMachine -}}
+{{- $brokers := int .Values.broker.replicas -}}
+{{- if gt $each 1 -}}
+{{- if or .Values.controller.combined (lt (int .Values.controller.replicas) 3) (ne .Values.scheduling.antiAffinity "hard") -}}
+{{- fail "scheduling.brokersPerMachine: the quorum needs separate controllers on three machines: set controller.combined=false, controller.replicas to 3 or more, and scheduling.antiAffinity=hard" -}}
+{{- end -}}
+{{- if or (lt $brokers (mul 3 $each)) (mod $brokers $each) -}}
+{{- fail (printf "broker.replicas: %d brokers do not fill three or more machines with scheduling.brokersPerMachine=%d: set it to %d, %d or a higher multiple, and pass values-large-machines.yaml after values-production.yaml" $brokers $each (mul 3 $each) (mul 4 $each)) -}}
+{{- end -}}
+{{- $rack := .Values.rack -}}
+{{- if or (eq $rack.from "none") (and (eq $rack.from "value") (not (regexMatch "^[^{]*(\\{(hostIP|zone)\\}[^{]*)+$" (toString $rack.value)))) -}}
+{{- fail "rack: brokers that share a machine need the machine or its zone as their rack: set rack: {from: value, value: \"{hostIP}\"}" -}}
+{{- end -}}
+{{- if gt (int .Values.pdb.maxUnavailable) 1 -}}
+{{- fail "pdb.maxUnavailable: more than 1 allows evictions on two machines at the same time: set it to 1, and see \"Large machines\" in deploy/README.md for how to drain a machine" -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 

@@ -60,6 +60,9 @@ broker.rack={zone}
 {{- else if eq $values.rack.from "value" }}
 broker.rack={{ required "rack.value: set it, or choose another rack.from" $values.rack.value }}
 {{- end }}
+{{- if and (gt (int $values.scheduling.brokersPerMachine) 1) (not (hasKey $values.config "kontiki.min.racks")) }}
+kontiki.min.racks=3
+{{- end }}
 {{- if not (hasKey $values.config "min.insync.replicas") }}
 min.insync.replicas=2
 {{- end }}

@@ -176,11 +176,25 @@ Node limits each thread's heap to half of the container's memory, but not below 
 {{- end -}}
 {{- end -}}
 
-{{/* Spreads pods over machines and zones. */}}
+{{/*
+Spreads pods over machines and zones.
+Brokers that share machines fill them up to a limit. A restarted broker then finds no free place next to the other replicas of its partitions, and prefers its former neighbors.
+The limit is a maxSkew whose minDomains is never reached, so Kubernetes compares each machine with zero. A plain maxSkew of 1 would keep a broker from returning to its volume once an empty machine exists.
+*/}}
 {{- define "kontiki.spread" -}}
 {{- $scheduling := .root.Values.scheduling -}}
 {{- $labels := printf "%s\napp.kubernetes.io/component: %s" (include "kontiki.selectorLabels" .root) .pool -}}
-{{- if eq $scheduling.antiAffinity "hard" }}
+{{- $shares := and (eq .pool "broker") (gt (int $scheduling.brokersPerMachine) 1) -}}
+{{- if $shares }}
+affinity:
+  podAffinity:
+    preferredDuringSchedulingIgnoredDuringExecution:
+      - weight: 100
+        podAffinityTerm:
+          topologyKey: kubernetes.io/hostname
+          labelSelector:
+            matchLabels: {{- $labels | nindent 14 }}
+{{- else if eq $scheduling.antiAffinity "hard" }}
 affinity:
   podAntiAffinity:
     requiredDuringSchedulingIgnoredDuringExecution:
@@ -197,8 +211,18 @@ affinity:
           labelSelector:
             matchLabels: {{- $labels | nindent 14 }}
 {{- end }}
-{{- if $scheduling.zoneSpread }}
+{{- if or $shares $scheduling.zoneSpread }}
 topologySpreadConstraints:
+{{- end }}
+{{- if $shares }}
+  - topologyKey: kubernetes.io/hostname
+    maxSkew: {{ int $scheduling.brokersPerMachine }}
+    minDomains: 100000
+    whenUnsatisfiable: DoNotSchedule
+    labelSelector:
+      matchLabels: {{- $labels | nindent 8 }}
+{{- end }}
+{{- if $scheduling.zoneSpread }}
   - topologyKey: topology.kubernetes.io/zone
     maxSkew: 1
     whenUnsatisfiable: ScheduleAnyway

@@ -11,6 +11,7 @@ import { checkApplied } from "./applied.mjs";
 import { checkBackup } from "./backup.mjs";
 import { checkConsole } from "./console.mjs";
 import { checkDisks } from "./disks.mjs";
+import { checkLargeMachines } from "./large-machines.mjs";
 import { SLIPS, WISHES } from "./refused.mjs";
 import { layOutElsewhere } from "./processors.mjs";
 import { commandsOf, podOf, templateOf, violations } from "./restricted.mjs";
@@ -80,6 +81,10 @@ const files = ["values-production.yaml", ...readdirSync(join(chart, "ci")).map((
 const USES = {
   "default values": [],
   ...Object.fromEntries(files.map((file) => [file, ["--values", join(chart, file)]])),
+  "large machines": ["production", "large-machines"].flatMap((name) => [
+    "--values",
+    join(chart, `values-${name}.yaml`),
+  ]),
 };
 const set = (...pairs) => pairs.flatMap((pair) => ["--set", pair]);
 const render = (major, ...values) => helm(major, "template", "r", chart, "--namespace", "shop", ...values);
@@ -518,6 +523,10 @@ await checkApplied({
   check,
   folder: app.folder,
   objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["ci/applied.yaml"], ...set(...pairs))),
+});
+await checkLargeMachines({
+  check,
+  objectsWith: async (...pairs) => objectsOf(await render(4, ...USES["large machines"], ...set(...pairs))),
 });
 await checkDisks({ check, chart, folder: app.folder, objectsOf, rendered });
 await checkSchemas({ check, chart, objectsOf, rendered });

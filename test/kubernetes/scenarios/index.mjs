@@ -8,6 +8,7 @@
  *   isByName   true if it only runs when it is named
  *   play       runs it, and returns its figures
  */
+import { LARGE_MACHINES } from "./large-machines.mjs";
 import { LIFECYCLE } from "./lifecycle.mjs";
 import { NAMES } from "./names.mjs";
 import { PORT_SCENARIOS } from "./ports.mjs";
@@ -31,6 +32,7 @@ export const SCENARIOS = {
   ...PORT_SCENARIOS,
   ...TEAMS,
   ...NAMES,
+  ...LARGE_MACHINES,
   ...RUNBOOKS,
   ...SCHEMAS,
   ...TAKEOVERS,

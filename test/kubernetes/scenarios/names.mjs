@@ -31,7 +31,7 @@ async function dnsMachines() {
 }
 
 /** Where a pod finds all brokers without a DNS server: what a client's own questions cost it is not the cluster's doing. */
-async function brokersByHostsFile(pods, machine) {
+export async function brokersByHostsFile(pods, machine) {
   const names = pods.map(({ name, ip }) => ({
     ip,
     hostnames: [`${name}.kontiki-nodes.${NAMESPACE}.svc.cluster.local`],

@@ -1,0 +1,9 @@
+# Several brokers on each of three machines, with the machine as their rack. See "Large machines" in deploy/README.md.
+# This file must come after the production values:
+#
+#   helm install kontiki deploy/chart -n kontiki -f deploy/chart/values-production.yaml -f deploy/chart/values-large-machines.yaml --set image.repository=REGISTRY/kontiki
+controller: {combined: false}
+broker: {replicas: 9} # machines times brokersPerMachine
+scheduling: {antiAffinity: hard, brokersPerMachine: 3}
+rack: {from: value, value: "{hostIP}"}
+pdb: {maxUnavailable: 1} # a budget counts pods, so a larger one would allow evictions on two machines
