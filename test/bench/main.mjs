@@ -28,6 +28,7 @@ const BENCHMARKS = {
     restart: "from the death of all nodes until every ISR is full",
     "slow-follower": "how soon a broker behind a slow link is in sync again, also for Apache Kafka",
     compaction: "compaction of a topic while a producer writes to it",
+    "background-io": "latency of acks=all during compaction, catch-up, retention and topic deletion",
     "disk-move": "moving a partition between two folders while a producer writes to it",
     backup: "backup, verification and restore of a busy node",
     "large-topic": "memory and broker stalls of backup, restore and copy, in cgroups",
