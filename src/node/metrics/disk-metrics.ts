@@ -71,6 +71,19 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
     () => samples(directories.online.map(({ path, services }) => [{ logdirectory: path }, services.journal.frames])),
   );
 
+  meter.observe(
+    "kontiki_log_dir_background_pause_seconds_total",
+    "Time for which deletion, compaction, moves and catch-up have paused to keep fsyncs fast.",
+    () =>
+      samples(
+        directories.online.flatMap(({ path, services }) =>
+          Object.entries(services.pacer.pausedMs).map(
+            ([work, ms]) => [{ logdirectory: path, work }, ms / 1000] as const,
+          ),
+        ),
+      ),
+  );
+
   for (const of of ["segments", "bytes"] as const)
     meter.observe(
       `kontiki_deleted_under_pressure_${of}_total`,

@@ -57,6 +57,11 @@ export interface Disk {
   setModified?(path: string, modifiedMs: number): Promise<void>;
   /** A missing file is no error. */
   unlink(path: string): Promise<void>;
+  /**
+   * Keeps a file's space allocated after its unlink, so that it can be freed in steps. Null if the file is missing or
+   * no larger than `aboveBytes`, or if the system does not support this.
+   */
+  pin?(path: string, aboveBytes: number): PinnedFile | null;
   /** Removes a folder with all below it. A missing folder is no error. */
   removeTree(path: string): Promise<void>;
   /** Makes names created, renamed and removed in the folder durable. */
@@ -95,6 +100,15 @@ export interface DiskEntry {
   readonly modifiedMs: number;
   /** The file has another name too, under which each change of it would show. */
   readonly isLinked?: true;
+}
+
+/** Neither method rejects. One call runs at a time. */
+export interface PinnedFile {
+  /** The size when the file was pinned. */
+  readonly bytes: number;
+  /** Frees the space beyond `bytes`. @returns false, and changes nothing, while the file has a name or a reader */
+  shrink(bytes: number): Promise<boolean>;
+  release(): Promise<void>;
 }
 
 export interface DiskLock {

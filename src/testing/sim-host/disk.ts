@@ -1,5 +1,12 @@
 /** A World's view of its machine's disk. */
-import { DiskFault, type Disk, type DiskEntry, type DiskFile, type DiskLock } from "../../platform/world/disk.js";
+import {
+  DiskFault,
+  type Disk,
+  type DiskEntry,
+  type DiskFile,
+  type DiskLock,
+  type PinnedFile,
+} from "../../platform/world/disk.js";
 import { bytesTotal } from "../../platform/base/bytes.js";
 import type { FileContent } from "./file-content.js";
 import { never } from "../../platform/world/lifetime.js";
@@ -120,6 +127,25 @@ export class SimDisk implements Disk {
 
   unlink(name: string): Promise<void> {
     return this.#change(name, (path) => this.machine.tree.unlink(path));
+  }
+
+  pin(name: string, aboveBytes: number): PinnedFile | null {
+    const path = resolvePath(this.#root, name);
+    const content = path === null ? null : this.machine.tree.findFile(path);
+    if (content === null || content.volume.failed || content.size <= aboveBytes) return null;
+    const file = this.open(name);
+    const shrink = (bytes: number) => {
+      if (content.links > 0 || content.handles > 1 || content.volume.failed) return false;
+      content.volume.usedBytes -= content.size - bytes;
+      content.truncate(bytes);
+      content.completeSync(content.beginSync());
+      return true;
+    };
+    return {
+      bytes: content.size,
+      shrink: (bytes) => this.#later("sync", name, () => shrink(bytes)),
+      release: () => this.#later("names", name, () => undefined).then(() => file.close()),
+    };
   }
 
   removeTree(name: string): Promise<void> {

@@ -82,6 +82,7 @@ export class LogAppender {
       leaderEpoch: options.epoch,
     };
     this.#accept(header, batch, options.nowMs, marker);
+    this.services.pacer.onAppend(batch.length, options.awaitsSync === true);
     if (options.awaitsSync !== true) this.writer.holdNothing();
     this.#afterAccept();
     return {
@@ -110,6 +111,8 @@ export class LogAppender {
     }
     const isCatchingUp = this.state.end < (options.highWatermark ?? 0);
     if (isCatchingUp) this.writer.bulkEnd = this.state.end;
+    if (isCatchingUp) this.services.syncs.markBulk(this.writer);
+    else this.services.pacer.onAppend(at, options.awaitsSync === true);
     if (options.awaitsSync !== true || isCatchingUp) this.writer.holdNothing();
     if (atOnce) this.writer.writeNow();
     this.#afterAccept();

@@ -9,6 +9,7 @@ import type { RoomWatch } from "../directory/room-watch.js";
 import type { DerivedFiles } from "../files/derived-files.js";
 import { SEGMENT_KINDS, segmentName } from "../files/file-names.js";
 import { writeSmallFile, writeTail } from "../files/small-files.js";
+import { PacedJob } from "../pace/pacer.js";
 import type { AbortedTransaction } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
 import { hasRoomToCompact } from "./compaction-room.js";
@@ -33,6 +34,7 @@ export class CleanedSegment {
   /** The suffixes of the index files that `finish` has written. */
   readonly indexKinds: string[] = [];
   readonly #file: DiskFile;
+  readonly #job: PacedJob;
   #unsynced = 0;
   #closed = false;
 
@@ -42,6 +44,8 @@ export class CleanedSegment {
     readonly base: number,
     readonly indexIntervalBytes: number,
   ) {
+    const { pacer } = services;
+    this.#job = new PacedJob(pacer, "compaction", () => pacer.appendedBytes);
     const path = this.#path("log");
     this.#file = services.disk.open(path, { create: true });
     if (this.#file.size() > 0) this.#file.truncate(0);
@@ -76,7 +80,8 @@ export class CleanedSegment {
       await this.services.world.clock.yield();
     }
     this.#unsynced += batches.length;
-    if (this.#unsynced >= UNSYNCED_MAX_BYTES) await this.#sync(this.#file.path, this.#file.sync());
+    if (this.#unsynced >= Math.min(UNSYNCED_MAX_BYTES, this.#job.stepBytes))
+      await this.#job.step(this.#unsynced, () => this.#sync(this.#file.path, this.#file.sync()));
   }
 
   /** Durable when it resolves, still under names that recovery deletes. */
@@ -139,7 +144,9 @@ export class CleanedSegment {
 
   async discard(): Promise<void> {
     this.close();
-    for (const kind of SEGMENT_KINDS) await this.services.disk.unlink(this.#path(kind));
+    await this.services.reclaimer.remove(this.#path("log"), async () => {
+      for (const kind of SEGMENT_KINDS) await this.services.disk.unlink(this.#path(kind));
+    });
   }
 
   #path(kind: string): string {

@@ -23,7 +23,7 @@ export async function swapIn(
   old: readonly Segment[],
   cleaned: CleanedSegment,
 ): Promise<void> {
-  const { disk } = services;
+  const { disk, reclaimer } = services;
   const move = ({ file }: Segment, to: string) => lane.patiently(() => file.moveTo(to, disk));
   const { base } = cleaned;
   const unique = ++state.swaps;
@@ -66,15 +66,16 @@ export async function swapIn(
   for (const index of [fresh.offsets, fresh.times]) index.markSaved(services.indexes.cache);
 
   for (const { file } of old) state.leaving.add(file);
-  const remove = async () => {
+  const remove = async (mayPause: boolean) => {
     for (const { file } of old) {
+      if (mayPause) await reclaimer.ready();
       file.retire();
       state.leaving.delete(file);
-      if (!state.abandoned) await disk.unlink(file.path); // else the folder may belong to another log by now
+      if (!state.abandoned) await reclaimer.remove(file.path); // else the folder may belong to another log by now
     }
   };
-  if (services.room.level === "ample") services.removeLater(remove, state.settings.fileDeleteDelayMs);
-  else await remove(); // the next new segment needs their room
+  if (services.room.level === "ample") services.removeLater(() => remove(true), state.settings.fileDeleteDelayMs);
+  else await remove(false); // the next new segment needs their room
 }
 
 function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {

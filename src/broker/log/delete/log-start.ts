@@ -88,7 +88,7 @@ export class LogStart {
       this.#dropped.add(segment);
       this.state.leaving.add(segment.file);
     }
-    this.services.removeLater(() => this.#remove(gone), this.state.settings.fileDeleteDelayMs);
+    this.services.removeLater(() => this.#removePaced(gone), this.state.settings.fileDeleteDelayMs);
   }
 
   async closeSegment(roll: () => void): Promise<void> {
@@ -108,6 +108,27 @@ export class LogStart {
     return this.#remove([...this.#dropped]);
   }
 
+  /** Waits outside `#removing`, so that a truncation or a move never waits for a pause. */
+  async #removePaced(gone: readonly Segment[]): Promise<void> {
+    for (const segment of gone) {
+      if (!this.services.pacer.isPacing) break;
+      await this.services.reclaimer.ready();
+      await this.#remove(this.#droppedThrough(segment));
+    }
+    await this.#remove(this.#droppedThrough(gone.at(-1)));
+  }
+
+  /** Includes older segments, whose own removal may still be waiting. */
+  #droppedThrough(last: Segment | undefined): readonly Segment[] {
+    const segments: Segment[] = [];
+    if (last === undefined || !this.#dropped.has(last)) return segments;
+    for (const segment of this.#dropped) {
+      segments.push(segment);
+      if (segment === last) break;
+    }
+    return segments;
+  }
+
   #remove(gone: readonly Segment[]): Promise<void> {
     return (this.#removing = this.#removing.then(() => this.#removeNow(gone)));
   }
@@ -119,7 +140,7 @@ export class LogStart {
       segment.file.retire();
       this.state.leaving.delete(segment.file);
       if (this.state.abandoned) continue;
-      await this.files.removeSegment(segment.base);
+      await this.services.reclaimer.remove(segment.file.path, () => this.files.removeSegment(segment.base));
       // No checkpoint has it below the start: if it came back without the next one, the log would have a hole.
       if (segment.next > this.state.durableStart && !this.state.abandoned) await this.#syncFolder();
     }

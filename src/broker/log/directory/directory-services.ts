@@ -5,6 +5,8 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
+import type { Pacer } from "../pace/pacer.js";
+import type { Reclaimer } from "../pace/reclaimer.js";
 import type { Searches } from "../read/search.js";
 import type { IndexFiles } from "../read/index-files.js";
 import type { Checkpoints } from "./checkpoints.js";
@@ -47,6 +49,8 @@ export interface DirectoryServices {
   readonly cacheTraffic: CacheTraffic;
   readonly searches: Searches;
   readonly syncs: SyncScheduler;
+  readonly pacer: Pacer;
+  readonly reclaimer: Reclaimer;
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;
   readonly room: RoomWatch;

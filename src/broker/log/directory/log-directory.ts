@@ -18,16 +18,12 @@ import { startDirectory, writeCleanShutdown, type DirectoryState } from "./direc
 import { PartitionLog } from "../partition-log.js";
 import { FilePool } from "../files/file-pool.js";
 import { DelayedRemovals } from "./delayed-removals.js";
-import {
-  confirmTopicId,
-  createPartitionFolder,
-  FolderNames,
-  hasRecords,
-  listStrays,
-  readTopicId,
-} from "./partition-folder.js";
+import { confirmTopicId, createPartitionFolder, FolderNames } from "./partition-folder.js";
+import { hasRecords, listStrays, readTopicId } from "./partition-folder.js";
 import { LogDirectoryRefused } from "./folder-owner.js";
 import { Journal } from "../journal/journal.js";
+import { Pacer } from "../pace/pacer.js";
+import { Reclaimer } from "../pace/reclaimer.js";
 import { IndexFiles } from "../read/index-files.js";
 import { writeMetaProperties, type MetaProperties } from "./meta-properties.js";
 import { SYNC_FAILED, retiredFolderName, folderName, isDeleted, PARTITION_METADATA } from "../files/file-names.js";
@@ -94,15 +90,18 @@ export class LogDirectory {
     this.#unrecovered = state.unrecovered;
     this.#checkpoints = new Checkpoints(state.room, state.checkpoints, options.checkpointMs ?? 5000);
     this.#syncRoot = new Coalesced(() => disk.syncDirectory(this.path));
-    this.#removals = new DelayedRemovals(world, state.room);
+    const pacer = new Pacer(world.clock, state.room);
+    const reclaimer = new Reclaimer(world, state.room, pacer);
+    this.#removals = new DelayedRemovals(world, state.room, reclaimer);
     this.#folders = new FolderNames(disk);
     const cache = world.memoryBudget.shares["record-cache"];
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
-    const syncs = new SyncScheduler(world, SYNCS_MAX);
+    const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
     const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
-    const base = { world, disk, files, syncs, room: state.room, syncFailed: this.#syncFailed.bind(this) };
+    const base = { world, disk, files, syncs, pacer, room: state.room, syncFailed: this.#syncFailed.bind(this) };
     this.services = {
       ...base,
+      reclaimer,
       buffers: new BufferPool({
         keepMaxBytes: Math.min(READ_BUFFERS_MAX_BYTES, cache.limitBytes / 2),
         largestBytes: READ_MAX_BYTES,
@@ -142,6 +141,7 @@ export class LogDirectory {
   /** The node stops: see `PartitionLog.stopWaiting`. */
   stopWaiting(): void {
     this.#mayWait = false;
+    this.services.reclaimer.stop();
   }
 
   /**
@@ -233,7 +233,7 @@ export class LogDirectory {
     this.#checkpoints.abandon(own);
     const isAside = await ifRoom(async () => {
       const aside = await this.moveAside(own.key, "delete");
-      this.#removals.add(() => this.disk.removeTree(`${this.path}/${aside}`), own.fileDeleteDelayMs);
+      this.#removals.addDirectory(`${this.path}/${aside}`, own.fileDeleteDelayMs);
     });
     if (!isAside) await this.removeInPlace(own.key);
     this.#logs.delete(own.key);
@@ -297,7 +297,7 @@ export class LogDirectory {
     for (const entry of await disk.list(this.path)) {
       if (entry.kind !== "directory") continue;
       if (isDeleted(entry.name)) {
-        await disk.removeTree(`${this.path}/${entry.name}`);
+        await this.#removals.removeLeftover(`${this.path}/${entry.name}`);
         continue;
       }
       const name = partitionOf(entry.name);

@@ -68,6 +68,11 @@ export class RoomWatch implements Room {
     });
   }
 
+  /** Bytes written by logs, compaction and moves since the directory was opened. */
+  get writtenBytes(): number {
+    return this.#writtenBytes;
+  }
+
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);

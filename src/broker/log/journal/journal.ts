@@ -18,6 +18,7 @@ import { never } from "../../../platform/world/lifetime.js";
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
+import type { Pacer } from "../pace/pacer.js";
 import { HeldRoom } from "./held-room.js";
 import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";
@@ -48,6 +49,7 @@ export interface JournalMember {
 
 interface Services extends JournalPlace {
   readonly files: Pick<FilePool, "limit">;
+  readonly pacer: Pick<Pacer, "onSync">;
   syncFailed(path: string, cause: unknown): void;
 }
 
@@ -332,7 +334,9 @@ export class Journal {
         this.frames++;
         this.#isSyncing = false;
         this.#commitSoon();
-        this.#slow.onSync(beganMs, clock.nowMs());
+        const endedMs = clock.nowMs();
+        this.#slow.onSync(beganMs, endedMs);
+        this.services.pacer.onSync(beganMs, endedMs);
       },
       (error: unknown) => {
         this.services.syncFailed(file.path, error);

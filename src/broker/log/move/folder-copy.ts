@@ -4,6 +4,7 @@
  */
 import { DiskFault, type DiskFile } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
+import type { PacedJob } from "../pace/pacer.js";
 import type { PartitionLog } from "../partition-log.js";
 import { READ_MAX_BYTES } from "../read/log-reads.js";
 import { planCopyInSteps, type CopyPlan, type FileState } from "./plan-copy.js";
@@ -61,7 +62,7 @@ export class FolderCopy {
   }
 
   /** Files that have changed since the plan are left to the next one. @throws MoveEnded, DiskFault */
-  async pass(plan: CopyPlan, pace: Pace): Promise<void> {
+  async pass(plan: CopyPlan, pace: Pace, job: PacedJob | null = null): Promise<void> {
     const { disk } = this.target.services;
     const buffer = this.target.services.buffers.take(READ_MAX_BYTES);
     try {
@@ -70,7 +71,7 @@ export class FolderCopy {
         await this.target.wait(disk.unlink(`${this.folder}/${name}`));
       }
       for (const file of plan.copy) {
-        await this.#copy(file, buffer, pace);
+        await this.#copy(file, buffer, pace, job);
         if (this.#open.length >= SYNCS_MAX) await this.#syncAndClose();
       }
       await Promise.all([this.#syncAndClose(), this.target.wait(disk.syncDirectory(this.folder))]);
@@ -89,7 +90,12 @@ export class FolderCopy {
       throw new MoveEnded(`${this.log.parts.files.path(short.name)} is missing, or shorter than it was written`);
   }
 
-  async #copy({ name, from, bytes, version }: CopyPlan["copy"][number], buffer: Buffer, pace: Pace): Promise<void> {
+  async #copy(
+    { name, from, bytes, version }: CopyPlan["copy"][number],
+    buffer: Buffer,
+    pace: Pace,
+    job: PacedJob | null,
+  ): Promise<void> {
     const copy = this.target.services.disk.open(`${this.folder}/${name}`, { create: true });
     this.#open.push(copy);
     if (copy.size() > from) copy.truncate(from);
@@ -100,7 +106,8 @@ export class FolderCopy {
       await this.#write(copy, at, chunk);
       at += chunk.length;
       this.#copied.set(name, { name, bytes: at, version });
-      if (this.#unsyncedBytes >= UNSYNCED_MAX_BYTES) await this.#sync();
+      if (job !== null && this.#unsyncedBytes >= job.stepBytes) await job.step(this.#unsyncedBytes, () => this.#sync());
+      else if (this.#unsyncedBytes >= UNSYNCED_MAX_BYTES) await this.#sync();
       await pace(chunk.length);
     }
   }

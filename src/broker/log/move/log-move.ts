@@ -14,8 +14,10 @@ import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { isFull } from "../../../platform/world/disk.js";
 import { tryRenameFolder } from "../../../platform/world/move-folder.js";
 import { CompactedMark } from "../compact/compacted-mark.js";
-import { segmentName } from "../files/file-names.js";
+import { isDeleted, segmentName } from "../files/file-names.js";
 import { markFolder, writeSmallFile } from "../files/small-files.js";
+import { KEEP_UP } from "../pace/pace.js";
+import { PacedJob } from "../pace/pacer.js";
 import type { PartitionLog } from "../partition-log.js";
 import { FolderCopy, type Pace } from "./folder-copy.js";
 import { futureName, makeFuture, MOVING_IN, MOVING_OUT, strayFuture } from "./move-names.js";
@@ -80,12 +82,16 @@ export class LogMove {
   /** Copies until little is left, which is never if the log grows faster than `pace` allows. */
   async catchUp(pace: Pace): Promise<void> {
     const { clock } = this.source.services.world;
+    // The copy has to outrun the log's growth, which is a part of what the source directory ingests.
+    const job = new PacedJob(this.target.services.pacer, "move", () => this.source.services.pacer.appendedBytes);
+    let pacedMaxBytes = Infinity;
     for (let isFirst = true; ; isFirst = false) {
       const sinceMs = clock.nowMs();
       const plan = await this.#alone(() => this.#copy.plan());
       if (!isFirst && plan.bytes <= REST_MAX_BYTES) return;
       await pace(0);
-      await this.#copy.pass(plan, pace);
+      pacedMaxBytes = plan.bytes <= pacedMaxBytes ? plan.bytes / KEEP_UP : 0; // pacing ends unless passes shrink
+      await this.#copy.pass(plan, pace, pacedMaxBytes > 0 ? job : null);
       if (clock.nowMs() - sinceMs <= SHORT_PASS_MS) return;
     }
   }
@@ -148,8 +154,8 @@ export class LogMove {
   }
 
   async #remove(side: Side, name: string): Promise<void> {
-    const { disk, room } = side.services;
-    await side.wait(disk.removeTree(side.path(name)));
+    const { disk, room, reclaimer } = side.services;
+    await side.wait(isDeleted(name) ? reclaimer.removeDeleted(side.path(name)) : disk.removeTree(side.path(name)));
     await side.wait(disk.syncDirectory(side.directory.path));
     await side.wait(room.measure());
   }

@@ -3,7 +3,14 @@
  * its Disk throws a DiskFault. So a disk can be unmounted, and nothing is written to the one that takes its place.
  */
 import { errorMessage } from "../../../platform/base/realm.js";
-import { DiskFault, spaceOf, type Disk, type DiskFile, type DiskLock } from "../../../platform/world/disk.js";
+import {
+  DiskFault,
+  spaceOf,
+  type Disk,
+  type DiskFile,
+  type DiskLock,
+  type PinnedFile,
+} from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 
 export class DiskGuard {
@@ -122,6 +129,7 @@ export class DiskGuard {
       link: (from, to) => this.#await(async () => (await disk.link?.(from, to)) ?? false),
       setModified: (path, modifiedMs) => this.#await(async () => disk.setModified?.(path, modifiedMs)),
       unlink: (path) => this.#await(() => disk.unlink(path)),
+      pin: (path, aboveBytes) => (this.failure === null ? this.#pinned(disk.pin?.(path, aboveBytes) ?? null) : null),
       removeTree: (path) => this.#await(() => disk.removeTree(path)),
       syncDirectory: (path) => this.#await(() => disk.syncDirectory(path)),
       lock: async (path) => this.#lock(await this.#await(() => disk.lock(path))),
@@ -129,6 +137,11 @@ export class DiskGuard {
       space: (path) => this.#await(() => spaceOf(disk, path)),
       bootId: () => disk.bootId(),
     };
+  }
+
+  /** The owner releases a file that does not shrink, so a failed disk can be unmounted. */
+  #pinned(file: PinnedFile | null): PinnedFile | null {
+    return file && { ...file, shrink: async (bytes) => this.failure === null && file.shrink(bytes) };
   }
 
   #lock(lock: DiskLock | null): DiskLock | null {

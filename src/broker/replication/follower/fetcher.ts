@@ -18,9 +18,10 @@ import { NetworkFault } from "../../../platform/world/network.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica } from "../replica.js";
+import { CatchUpPace, type CatchUpParts } from "./catch-up-pace.js";
 import type { FetchReply, PartitionReply } from "./fetch-messages.js";
 import { FetchMemory } from "./fetch-memory.js";
-import { FetchSessionHandler, type FetchSessionParts } from "./fetch-session-handler.js";
+import { FetchSessionHandler } from "./fetch-session-handler.js";
 import { FollowedPartition } from "./followed-partition.js";
 import { DeliveredBytes, PeerTimeouts } from "./link-limits.js";
 import { UNCOUNTED, UNREADY_WAIT_MS, type FetchPosition } from "./next-fetch.js";
@@ -43,7 +44,7 @@ const REDIAL_HURRIED_MS = 5;
 const SYNC_WAIT_MS = 500;
 const BYTES_PER_STEP = 256;
 
-export interface FetcherParts extends FetchSessionParts {
+export interface FetcherParts extends CatchUpParts {
   /** Listener that brokers use among themselves. */
   readonly listener: string;
   readonly tls?: PeerTls;
@@ -58,6 +59,7 @@ export class Fetcher {
   #client: ReplicaClient | null = null;
   #tail: Tail | null = null;
   readonly #backlog: WriteBacklog;
+  readonly #catchUp: CatchUpPace;
   readonly #timeouts = new PeerTimeouts();
   #running = false;
   #stopped = false;
@@ -80,6 +82,7 @@ export class Fetcher {
     readonly memory = new FetchMemory(parts.world, () => 1),
   ) {
     this.#backlog = new WriteBacklog(memory.share);
+    this.#catchUp = new CatchUpPace(parts, this.#partitions);
     this.#session = new FetchSessionHandler(parts, this.#partitions);
   }
 
@@ -140,6 +143,7 @@ export class Fetcher {
 
   /** A leader that has a tail ends a waiting fetch at once, so there is no reason to give up the connection. */
   #onDetached(one: FollowedPartition): void {
+    this.#catchUp.forget(one);
     this.#session.mark(one);
     if (this.#fetching && !this.#hasHurried) this.#client?.hurry();
     this.#hasHurried = this.#fetching;
@@ -253,7 +257,7 @@ export class Fetcher {
     let reply: FetchReply;
     try {
       const silenceMs = this.#timeouts.silenceMs(this.parts.settings.number("replica.socket.timeout.ms"));
-      const maxBytes = Math.min(request.maxBytes, this.memory.responseMaxBytes);
+      const maxBytes = Math.min(request.maxBytes, this.memory.responseMaxBytes, this.#catchUp.beginFetch());
       reply = await client.fetch({ ...request, maxBytes }, boundedDelayMs(request.maxWaitMs + silenceMs));
     } finally {
       this.#fetching = this.#hasHurried = false;
@@ -272,6 +276,8 @@ export class Fetcher {
     client.recycle(); // the logs have copied the records
     if (pending.length > 0) await this.#syncedSoon(Promise.all(pending));
     this.#session.onProcessed();
+    const pauseMs = this.#catchUp.onFetched(reply, client.roundTripMs);
+    if (pauseMs > 0 && !this.#stopped) await this.#pause(pauseMs);
     return true;
   }
 

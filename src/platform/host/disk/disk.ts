@@ -11,6 +11,7 @@ import {
   type DiskFile,
   type DiskLock,
   type DiskSpace,
+  type PinnedFile,
 } from "../../world/disk.js";
 import { diskFault } from "./fault.js";
 import { HostFile } from "./file.js";
@@ -18,6 +19,7 @@ import { isLockedByOther } from "./foreign-lock.js";
 import { lockFile } from "./lock.js";
 import { FileDescriptors } from "./file-descriptors.js";
 import { mayLink } from "./may-link.js";
+import { pinFile } from "./pinned-file.js";
 import { space } from "./space.js";
 import { DiskTraffic, type DiskWork, type SyncClass } from "./traffic.js";
 import { isCaseInsensitive, resolvePath, withSlashes, type DiskRoot } from "./paths.js";
@@ -162,6 +164,11 @@ export class HostDisk implements Disk {
         undefined,
       ),
     );
+  }
+
+  pin(name: string, aboveBytes: number): PinnedFile | null {
+    this.life.check();
+    return loopTime.inDiskCall(() => pinFile(this.life, this.#traffic, this.#at(name), aboveBytes));
   }
 
   /** One file at a time: `fs.rm` would queue them all in the thread pool, ahead of every sync. */

@@ -157,6 +157,11 @@ export function kernelQueueBytes(descriptor: number): number | null {
   return systemCalls()?.ioctl(descriptor, UNACKNOWLEDGED, bytes) === 0 ? (bytes[0] ?? 0) : null;
 }
 
+/** Whether a connection has bytes of this file from `from` on in flight. */
+export function hasReaders(inode: number, from: number): boolean {
+  return [...sendfileSockets.values()].some((pages) => pages.hasAfter(inode, from));
+}
+
 /** Resets connections with bytes of this file from `from` on in flight, before these change. Their clients retry. */
 export function resetReaders(inode: number, from: number): void {
   for (const [socket, pages] of sendfileSockets) {
