@@ -12,10 +12,11 @@ interface Bench {
   generatedFiles(scenarios: Scenarios): Record<string, string | null>;
   whyUnpublishable(results: object): string | null;
   planOf(options: object, names: string[]): object;
+  relayedMetric(relayedBytes: number, producedBytes: number): unknown[];
 }
 
 async function load(): Promise<Bench> {
-  const files = ["report/results.mjs", "report/pages.mjs", "comparison/plan.mjs"];
+  const files = ["report/results.mjs", "report/pages.mjs", "comparison/plan.mjs", "comparison/load.mjs"];
   const modules = await Promise.all(files.map((file) => import(pathToFileURL(join(__dirname, file)).href)));
   return Object.assign({}, ...modules) as Bench;
 }
@@ -50,6 +51,46 @@ test("runs combine into rounds, ratios are per round, and the warm-up does not c
   expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.45/);
   expect(files["docs/images/performance.svg"]).toBeNull();
   expect(() => bench.byScenario([run(1, 1), run(1, 1, { commit: "def" })])).toThrow("cannot combine");
+});
+
+test.each([
+  [5, false],
+  [6, true],
+])("with %i percent of Kafka's CPU in the JIT compiler, the pages warn: %s", async (value, warns) => {
+  const bench = await load();
+  const results = run(1, 1);
+  const jit = { ...CASE, system: "kafka", metric: "JVM compiler threads", unit: "%" };
+  results.rows.push({ ...jit, value: 50, warmUp: true }, { ...jit, value });
+  const files = bench.generatedFiles(bench.byScenario([results]));
+  expect(files["docs/concepts/performance.md"]).toMatch(new RegExp(`JVM compiler threads, % +\\| +- \\| +${value} `));
+  expect(files["docs/concepts/performance.md"]?.includes("not fully warm")).toBe(warns);
+  expect(files["README.md"]?.includes("JIT compilation still took")).toBe(warns);
+});
+
+test("the README shows steady and both codecs of production, also where Kafka is ahead", async () => {
+  const bench = await load();
+  const steady = bench.committedResults().get("steady") as ReturnType<typeof run>;
+  const variant = (scenario: string, prefix: string, ratio: number) =>
+    steady.rows.map((row) => ({
+      ...row,
+      scenario,
+      case: prefix + row.case,
+      value: row.system === "kafka" ? 1 : ratio,
+    }));
+  const rows = [
+    ...variant("steady", "", 2),
+    ...variant("production", "zstd, ", 0.5),
+    ...variant("production", "lz4, ", 3),
+  ];
+  const files = bench.generatedFiles(bench.byScenario([{ ...steady, rows }]));
+  expect(files["README.md"]).toMatch(/throughput, 12 partitions +\| +2.00.*\| +0.50.*\| +3.00/);
+  expect(files["docs/images/performance-production.svg"]).toContain("lz4, 500 records/s");
+});
+
+test("a case fails if replication bypasses the relays, or if clients use them", async () => {
+  const bench = await load();
+  expect(bench.relayedMetric(205, 100)).toContain(2.05);
+  for (const bytes of [0, 100, 300]) expect(() => bench.relayedMetric(bytes, 100)).toThrow("replication needs 2");
 });
 
 test.each([

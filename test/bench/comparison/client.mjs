@@ -20,8 +20,11 @@ export function compileClients() {
   return { classPath: `${classes}:${jars}`, javaVersion };
 }
 
+export const optionArguments = (options) =>
+  Object.entries(options).flatMap(([key, value]) => (value === undefined ? [] : [`--${key}`, value]));
+
 export function javaArguments(classPath, name, options) {
-  const args = Object.entries(options).flatMap(([key, value]) => (value === undefined ? [] : [`--${key}`, value]));
+  const args = optionArguments(options);
   return ["-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", classPath, name, ...args];
 }
 

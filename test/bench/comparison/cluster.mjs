@@ -1,11 +1,11 @@
 /** A cluster under test, with the benchmark's clients and topics. `nodes` is null for an existing cluster. */
 import { randomBytes } from "node:crypto";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { writeSettings } from "../../node-files.mjs";
 import { KafkaNodes } from "../lib/kafka-processes.mjs";
 import { Nodes, sleep } from "../lib/processes.mjs";
-import { Client, javaArguments } from "./client.mjs";
+import { Client, javaArguments, optionArguments } from "./client.mjs";
 
 class FloorNodes extends Nodes {
   async launch(id) {
@@ -20,14 +20,19 @@ class FloorNodes extends Nodes {
 const LAUNCHERS = { kontiki: Nodes, kafka: KafkaNodes, floor: FloorNodes };
 /** Deleted topics must free their disk space and page cache before the next case. */
 const SETTINGS = { "log.segment.delete.delay.ms": 1000 };
+const TOPIC_PREFIX = "kontiki-bench-";
+const REMOVAL_TIMEOUT_MS = 120_000;
 
 export class Cluster {
   nodes = null;
+  /** The relays between the brokers, if replication is delayed. */
+  links = null;
   #plan;
   #system;
   #onCrash;
   #connection;
   #control;
+  #loads;
   #clients = [];
   /** The topics that this object has created, or may have created. No other topic is ever deleted. */
   #topics = new Set();
@@ -43,13 +48,19 @@ export class Cluster {
   /**
    * @param configure receives the local nodes before they are formatted, and returns `{ broker(id), client }`:
    *   additional settings for each broker and for all Java clients
+   * @param roundTripMs delays the traffic between brokers
    */
-  async prepare({ count = 3, configure }) {
+  async prepare({ count = 3, configure, roundTripMs }) {
     const { kind, dist } = this.#system;
     if (kind !== undefined) {
       const nodes = (this.nodes = await LAUNCHERS[kind].make(count, dist));
+      if (roundTripMs !== undefined) {
+        const { Links } = await import("./links.mjs"); // This import loads the TypeScript compiler.
+        this.links = await new Links().start(count, roundTripMs);
+      }
       const { broker, client = {} } = (await configure?.(nodes)) ?? {};
-      for (const id of nodes.ids) nodes.overrides.set(id, { ...SETTINGS, ...broker?.(id) });
+      for (const id of nodes.ids)
+        nodes.overrides.set(id, { ...SETTINGS, ...this.links?.settings(nodes, id), ...broker?.(id) });
       this.#connection = {
         bootstrap: nodes.brokers.join(),
         config: join(nodes.data, "client.properties"),
@@ -101,6 +112,22 @@ export class Cluster {
     return this.client("java", javaArguments(this.#plan.classPath, name, { ...options, ...this.#connection }));
   }
 
+  /** Runs a load in the JVM that all loads share. `read` receives that client, and must consume the load's events. */
+  async load(name, options, read) {
+    this.#assertOpen();
+    const client = (this.#loads ??= new Client("java", javaArguments(this.#plan.classPath, "Loads", this.#connection)));
+    try {
+      client.send([name, ...optionArguments(options)].join(" "));
+      const result = await read(client);
+      await client.next();
+      return result;
+    } catch (error) {
+      this.#loads = undefined;
+      await client.kill();
+      throw error;
+    }
+  }
+
   client(command, args) {
     this.#assertOpen();
     this.#clients.push(new Client(command, args));
@@ -110,7 +137,7 @@ export class Cluster {
   /** Creates a topic with a unique name, and waits until all replicas are in sync and all leaders respond. */
   async createTopic({ partitions = 12, replicas = this.#plan.replicas, settings = [] } = {}) {
     this.#assertOpen();
-    const topic = `kontiki-bench-${randomBytes(8).toString("hex")}`;
+    const topic = TOPIC_PREFIX + randomBytes(8).toString("hex");
     this.#topics.add(topic);
     await this.ask(["create", topic, partitions, replicas, ...settings].join(" ")).catch((error) => {
       if (error.isRejection) this.#topics.delete(topic);
@@ -121,7 +148,7 @@ export class Cluster {
     return topic;
   }
 
-  async withTopic(options, work) {
+  async withTopic({ awaitsRemoval = true, ...options }, work) {
     const topic = await this.createTopic(options);
     try {
       return await work(topic);
@@ -129,8 +156,19 @@ export class Cluster {
       await this.#stopClients();
       await this.ask(`delete ${topic}`);
       this.#topics.delete(topic);
-      await sleep(this.#plan.quick ? 1000 : 2500); // The brokers remove the files in the background.
+      if (awaitsRemoval) await this.awaitRemoval();
     }
+  }
+
+  /** Waits until the brokers have removed the files of deleted topics, which would disturb the next measurement. */
+  async awaitRemoval() {
+    if (this.#plan.quick) return sleep(1000);
+    if (!["kafka", "kontiki"].includes(this.#system.kind)) return sleep(2500);
+    const isDeleted = (name) =>
+      name.startsWith(TOPIC_PREFIX) && ![...this.#topics].some((topic) => name.startsWith(topic));
+    const hasFiles = (id) => readdirSync(join(this.nodes.data, `node-${id}`)).some(isDeleted);
+    for (const deadlineMs = performance.now() + REMOVAL_TIMEOUT_MS; this.nodes.ids.some(hasFiles); await sleep(100))
+      if (performance.now() > deadlineMs) throw new Error("the files of a deleted topic were not removed");
   }
 
   /** Clients stop before a topic is deleted, because their metadata requests could recreate it. */
@@ -145,7 +183,7 @@ export class Cluster {
 
   async close() {
     this.#isClosed = true;
-    await this.#stopClients();
+    await Promise.all([this.#stopClients(), this.#loads?.kill()]);
     const topics = [...this.#topics].join(" ");
     try {
       if (this.nodes === null && topics !== "") await this.#control.ask(`delete ${topics}`);
@@ -154,6 +192,7 @@ export class Cluster {
     } finally {
       await this.#control?.kill();
       await this.nodes?.end();
+      this.links?.close();
     }
   }
 }

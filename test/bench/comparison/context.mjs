@@ -1,4 +1,4 @@
-/** One scenario on one system. The context owns the clusters that the scenario uses, and always closes them. */
+/** One scenario on one system. The context owns the clusters that the scenario uses. */
 import { Cluster } from "./cluster.mjs";
 
 const PROGRESS_TIMEOUT_MS = 600_000;
@@ -16,12 +16,27 @@ export class Context {
     this.#emit = emit;
   }
 
-  async run(scenario) {
+  /** Runs a scenario or one of its rounds, and returns its result. A failure is recorded, and closes the context. */
+  async run(work) {
+    if (this.#isClosed) return undefined;
     this.#watchdog = setTimeout(() => this.abort(new Error("no measurement for ten minutes")), PROGRESS_TIMEOUT_MS);
-    await Promise.race([scenario(this), this.#aborted]).catch((error) => this.#emit({ case: "scenario", error }));
+    try {
+      return await Promise.race([work(this), this.#aborted]);
+    } catch (error) {
+      this.#emit({ case: "scenario", error });
+      return await this.close();
+    } finally {
+      clearTimeout(this.#watchdog);
+    }
+  }
+
+  get nodePids() {
+    return this.#clusters.flatMap(({ nodes }) => [...(nodes?.children.values() ?? [])].map((child) => child.pid));
+  }
+
+  async close() {
     this.#isClosed = true; // An aborted scenario is still running, and must not start or record anything.
-    clearTimeout(this.#watchdog);
-    for (const cluster of this.#clusters)
+    for (const cluster of this.#clusters.splice(0))
       await cluster.close().catch((error) => this.#emit({ case: "cleanup", error }));
   }
 
@@ -48,6 +63,7 @@ export class Context {
   /**
    * Measures a case if it is selected. A failure is recorded, and the scenario continues.
    * @param work returns a list of [metric, unit, value, samples]. Metrics with a null value are omitted.
+   * @returns that list, unless the case was skipped or failed
    */
   async measure(name, work, { warmUp } = {}) {
     if (!this.plan.only.test(name)) return;
@@ -60,6 +76,7 @@ export class Context {
         if (!Number.isFinite(value)) throw new Error(`${metric} has no value`);
         this.#emit({ case: name, metric, unit, value, samples, ...(warmUp && { warmUp }) });
       }
+      return metrics;
     } catch (error) {
       if (this.#isClosed) throw error;
       this.#emit({ case: name, error });

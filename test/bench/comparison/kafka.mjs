@@ -1,16 +1,17 @@
 // Runs Apache Kafka and Kontiki alternately under the same clients, and writes raw results, tables and a plot.
 //
-//   npm run bench -- kafka [SCENARIO...] [OPTIONS]     default: steady footprint. `all` selects every scenario.
+//   npm run bench -- kafka [SCENARIO...] [OPTIONS]     default: steady production distance footprint; or `all`
 //   npm run bench -- SCENARIO [OPTIONS]                the same with Kontiki alone; see `npm run bench -- --list`
 //
-//   --quick                  small volumes, one round, no warm-up: three minutes instead of an hour
+//   --quick                  small volumes, one round, no warm-up: minutes instead of an hour
 //   --rounds N               default: 3
+//   --max-warm-up SECONDS    how long steady and production wait for Kafka's JIT compiler; default: 480
 //   --systems LIST           kafka, kontiki, floor; default: kafka,kontiki. Name one twice to see the noise.
 //   --against LIST           also measures other Kontiki commits or dist directories
 //   --only PATTERN           only the cases whose name matches
 //   --out FILE.jsonl         default: a new file in bench-results
 //
-// To measure existing clusters instead of starting local ones (scenarios steady, produce and consume):
+// To measure existing clusters instead of starting local ones (scenarios steady, steady-zstd, produce and consume):
 //
 //   --cluster NAME=HOST:PORT[,HOST:PORT]   repeatable. The results contain NAME, but no address.
 //   --client-config NAME=FILE              Java client properties for that cluster, for TLS and SASL

@@ -1,13 +1,39 @@
 /** The loads that scenarios share. Each returns metrics for `Context.measure`, and fails if a record is missing. */
+import { CONDITIONS } from "../report/results.mjs";
+import { compilerThreads, sum } from "./procfs.mjs";
 
 const NODE_CPU = "CPU of the nodes";
 
-/** Waits for a client's start event and its result. `nodeCpu` is in seconds, and null for an existing cluster. */
-export async function observe({ nodes }, client) {
+/** Waits for a client's start event and its result. CPU times are in seconds, and null where they do not apply. */
+export async function observe({ nodes, links }, client) {
+  const compilers = () => [...(nodes?.children.values() ?? [])].flatMap((child) => compilerThreads(child.pid));
   await client.next();
   const [cpuBefore, beganMs] = [nodes?.cpuSeconds(), performance.now()];
-  const result = await client.next();
-  return { seconds: (performance.now() - beganMs) / 1000, ...result, nodeCpu: nodes && nodes.cpuSeconds() - cpuBefore };
+  const [compilersBefore, ownCpuBefore] = [new Map(compilers()), process.cpuUsage()];
+  const measured = client.next().then((event) => ({
+    seconds: (performance.now() - beganMs) / 1000,
+    ...event,
+    nodeCpu: nodes && nodes.cpuSeconds() - cpuBefore,
+    relayCpu: links && sum(Object.values(process.cpuUsage(ownCpuBefore))) / 1e6,
+    jitCpu:
+      compilersBefore.size === 0 ? null : sum(compilers().map(([id, cpu]) => cpu - (compilersBefore.get(id) ?? 0))),
+  }));
+  const [result, roundTripMs] = await Promise.all([measured, links && links.roundTripMsDuring(measured)]);
+  return { ...result, roundTripMs };
+}
+
+export const conditionMetrics = ({ jitCpu, nodeCpu, roundTripMs, relayCpu, seconds }) => [
+  [CONDITIONS.jit, "% of the nodes' CPU", jitCpu && (100 * jitCpu) / nodeCpu],
+  [CONDITIONS.roundTrip, "ms", roundTripMs],
+  [CONDITIONS.relayCpu, "% of a core", relayCpu && (100 * relayCpu) / seconds],
+];
+
+/** Two followers copy each byte. Fewer copies mean that replication bypasses the relays, three that clients use them. */
+export function relayedMetric(relayedBytes, producedBytes) {
+  const copies = relayedBytes / producedBytes;
+  if (!(copies > 1.8 && copies < 2.9))
+    throw new Error(`the relays carried ${copies.toFixed(2)} times the produced bytes, but replication needs 2`);
+  return [CONDITIONS.relayed, undefined, copies];
 }
 
 export const throughputMetrics = ({ bytes, seconds, nodeCpu, cpuSeconds = null }) => [
@@ -22,20 +48,28 @@ export const latencyMetrics = ({ p50, p99, seconds, nodeCpu }) => [
   [NODE_CPU, "% of a core", nodeCpu && (100 * nodeCpu) / seconds],
 ];
 
-export async function fullSpeed(cluster, options, client = "Produce") {
-  const result = await observe(cluster, cluster.java(client, options));
+export async function fullSpeed(cluster, options, name = "Produce") {
+  const { links } = cluster;
+  const relayedBefore = links?.bytes;
+  const result = await cluster.load(name, options, (client) => observe(cluster, client));
   const { records } = await cluster.ask(`records ${options.topic}`);
   if (records < result.acked)
     throw new Error(`${result.acked} records were acknowledged, but the topic has ${records}`);
-  return throughputMetrics(result);
+  const relayed = links === null ? [] : [relayedMetric(links.bytes - relayedBefore, result.sentBytes)];
+  return [...throughputMetrics(result), ...conditionMetrics(result), ...relayed];
 }
 
+export const observeFixedRate = (cluster, options) =>
+  cluster.load("Latency", options, async (client) => {
+    const result = await observe(cluster, client);
+    const { missing } = await client.next();
+    if (missing > 0) throw new Error(`${missing} acknowledged records did not reach the consumer`);
+    return result;
+  });
+
 export async function fixedRate(cluster, options) {
-  const client = cluster.java("Latency", options);
-  const result = await observe(cluster, client);
-  const { missing } = await client.next();
-  if (missing > 0) throw new Error(`${missing} acknowledged records did not reach the consumer`);
-  return latencyMetrics(result);
+  const result = await observeFixedRate(cluster, options);
+  return [...latencyMetrics(result), ...conditionMetrics(result)];
 }
 
 /** @param beforeStart runs between the client's warm-up and the measurement */

@@ -2,14 +2,23 @@
 
 /**
  * `existing` marks scenarios that need only a client connection. `module` is the file in scenarios/ that exports a
- * function with the scenario's name in camel case.
+ * function with the scenario's name in camel case. With `warmsOnce`, that function only warms up a cluster, and returns
+ * a function that measures one round on it.
  */
 export const SCENARIOS = {
   steady: {
     module: "steady",
     existing: true,
+    warmsOnce: true,
     about: "throughput, CPU and latency of a warm cluster with default clients",
   },
+  "steady-zstd": { module: "steady", existing: true, warmsOnce: true, about: "the same with compression.type=zstd" },
+  production: {
+    module: "steady",
+    warmsOnce: true,
+    about: "the same with SASL_SSL, JSON in zstd and lz4, and TLS and 2 ms RTT between brokers",
+  },
+  distance: { module: "distance", warmsOnce: true, about: "latency and throughput of one partition at 20 ms RTT" },
   produce: {
     module: "throughput",
     existing: true,
@@ -45,6 +54,7 @@ export const ALIASES = {
 export const OPTIONS = {
   quick: { type: "boolean" },
   rounds: { type: "string" },
+  "max-warm-up": { type: "string" },
   systems: { type: "string" },
   "default-systems": { type: "string" }, // set by main.mjs
   against: { type: "string" },
@@ -104,7 +114,10 @@ function localSystems(options, scenarios) {
 }
 
 export function planOf(options, names) {
-  const defaults = options.cluster || options.systems?.includes("floor") ? ["steady"] : ["steady", "footprint"];
+  const defaults =
+    options.cluster || options.systems?.includes("floor")
+      ? ["steady"]
+      : ["steady", "production", "distance", "footprint"];
   const expanded = names.flatMap((name) => (Object.hasOwn(ALIASES, name) ? ALIASES[name] : name));
   const scenarios = names.length === 0 ? defaults : [...new Set(expanded)];
   for (const name of scenarios)
@@ -114,6 +127,7 @@ export function planOf(options, names) {
     systems: (options.cluster ? existingClusters : localSystems)(options, scenarios),
     quick: options.quick === true,
     rounds: positive("rounds", options.rounds ?? (options.quick ? 1 : 3)),
+    maxWarmUpMs: 1000 * positive("max-warm-up", options["max-warm-up"] ?? 480),
     replicas: positive("replicas", options.replicas ?? 3),
     only: new RegExp(options.only ?? ""),
   };

@@ -26,10 +26,20 @@ export const wakeUps = (pid) =>
     field(`${pid}/task/${task}/status`, "voluntary_ctxt_switches"),
   ]);
 
+/** Returns pairs of thread id and CPU seconds for a JVM's JIT compilers. V8 has no threads that only compile. */
+export const compilerThreads = (pid) =>
+  readdirSync(`/proc/${pid}/task`).flatMap((task) => {
+    const fields = read(`${pid}/task/${task}/stat`)
+      .split(/\(C[12] CompilerThre\) /)[1]
+      ?.split(" ");
+    return fields === undefined ? [] : [[task, sum(fields.slice(11, 13)) / TICKS_PER_SECOND]];
+  });
+
 /** Returns the machine's CPU time without this process, its children, and kernel threads, which mostly do its I/O. */
-function otherCpuSeconds() {
+function otherCpuSeconds(waitingPids) {
   let ticks = sum(read("stat").split(/\s+/).slice(1, 4));
   for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
+    if (waitingPids.includes(pid)) continue;
     const fields = read(`${pid}/stat`).split(") ").at(-1).split(" ");
     // The four fields are user and system time of the process, and of its children that have exited.
     if (pid === process.pid || [process.pid, KTHREADD].includes(Number(fields[1]))) ticks -= sum(fields.slice(11, 15));
@@ -37,14 +47,17 @@ function otherCpuSeconds() {
   return ticks / TICKS_PER_SECOND;
 }
 
-/** Returns a function that reports the cores that other programs used since its last call, over at least a second. */
-export function watchOtherPrograms() {
-  let [cpuSeconds, sinceMs, cores] = [otherCpuSeconds(), performance.now(), 0];
+/**
+ * Returns a function that reports the cores that other programs used since its last call, over at least a second.
+ * @param waitingPids the nodes of clusters that wait for their turn, which count as other programs
+ */
+export function watchOtherPrograms(waitingPids = []) {
+  let [cpuSeconds, sinceMs, cores] = [otherCpuSeconds(waitingPids), performance.now(), 0];
   return () => {
     const seconds = (performance.now() - sinceMs) / 1000;
     if (seconds < 1) return cores;
     const before = cpuSeconds;
-    [cpuSeconds, sinceMs] = [otherCpuSeconds(), performance.now()];
+    [cpuSeconds, sinceMs] = [otherCpuSeconds(waitingPids), performance.now()];
     return (cores = Number((Math.max(0, cpuSeconds - before) / seconds).toFixed(2)));
   };
 }

@@ -7,9 +7,8 @@ import { watchOtherPrograms } from "./procfs.mjs";
 
 /** Returns the exit code. */
 export async function run(plan) {
-  const otherCores = watchOtherPrograms();
   let [measurements, failures, isInterrupted] = [0, 0, false];
-  let context;
+  let context, otherCores;
   process.stderr.on("error", () => undefined); // A closed terminal must not prevent the cleanup.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
     process.on(signal, () => {
@@ -30,16 +29,46 @@ export async function run(plan) {
     }
   }
 
-  for (const scenario of plan.scenarios) {
-    const functions = await import(`./scenarios/${SCENARIOS[scenario].module}.mjs`);
-    const measure = functions[scenario.replace(/-(.)/g, (_, letter) => letter.toUpperCase())];
+  const open = (place, system) => new Context(plan, system, (row) => record({ ...place, system: system.name }, row));
+
+  async function turn(title, next, work, waiting = []) {
+    if (isInterrupted) return undefined;
+    console.error(`${title}: ${next.system.name}`);
+    context = next;
+    otherCores = watchOtherPrograms(waiting.flatMap((other) => (other === next ? [] : other.nodePids)));
+    return next.run(work);
+  }
+
+  async function withNewClusters(scenario, measure) {
     for (let round = 1; round <= plan.rounds; round++)
       for (const system of plan.systems) {
-        if (isInterrupted) return 130;
-        console.error(`${scenario}, round ${round} of ${plan.rounds}: ${system.name}`);
-        context = new Context(plan, system, (row) => record({ scenario, system: system.name, round }, row));
-        await context.run(measure);
+        const next = open({ scenario, round }, system);
+        await turn(`${scenario}, round ${round} of ${plan.rounds}`, next, measure);
+        await next.close();
       }
+  }
+
+  /** Each system warms up once, and its cluster is idle during the turns of the others. */
+  async function withWarmClusters(scenario, warmUp) {
+    const place = { scenario, round: 1 };
+    const contexts = plan.systems.map((system) => open(place, system));
+    const rounds = new Map();
+    for (const next of contexts) rounds.set(next, await turn(`${scenario}, warm-up`, next, warmUp, contexts));
+    for (; place.round <= plan.rounds; place.round++)
+      for (const [next, measure] of rounds) {
+        await turn(`${scenario}, round ${place.round} of ${plan.rounds}`, next, measure, contexts);
+      }
+    place.round = plan.rounds;
+    for (const next of contexts) await next.close();
+  }
+
+  for (const scenario of plan.scenarios) {
+    const { module, warmsOnce } = SCENARIOS[scenario];
+    const functions = await import(`./scenarios/${module}.mjs`);
+    const start = functions[scenario.replace(/-(.)/g, (_, letter) => letter.toUpperCase())];
+    if (!warmsOnce) await withNewClusters(scenario, start);
+    else if (plan.quick) await withNewClusters(scenario, async (next) => (await start(next))());
+    else await withWarmClusters(scenario, start);
   }
   if (isInterrupted) return 130;
   await new Promise((resolve) => process.stdout.write(plan.recorder.finish(), resolve));

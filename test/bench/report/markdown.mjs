@@ -1,5 +1,16 @@
 /** Formats the results of one scenario as Markdown. */
-import { entriesOf, labelOf, median, systemsOf, titleOf, unique } from "./results.mjs";
+import {
+  CONDITIONS,
+  entriesOf,
+  isCondition,
+  labelOf,
+  median,
+  range,
+  systemsOf,
+  titleOf,
+  unique,
+  WARM_JIT_PERCENT,
+} from "./results.mjs";
 import { short, table } from "./table.mjs";
 
 export const NOT_WARM = "Quick run: the systems are not warm, which penalizes Kafka's JVM. Do not quote these figures.";
@@ -7,8 +18,8 @@ export const plural = (count, noun) => `${count.toLocaleString("en")} ${noun}${c
 
 export function ratioText(ratios) {
   if (ratios === undefined) return "-";
-  const range = ratios.count > 1 ? ` (${ratios.min.toFixed(2)} to ${ratios.max.toFixed(2)})` : "";
-  return `${ratios.median.toFixed(2)}${range}`;
+  const spread = ratios.count > 1 ? ` (${ratios.min.toFixed(2)} to ${ratios.max.toFixed(2)})` : "";
+  return `${ratios.median.toFixed(2)}${spread}`;
 }
 
 export function roundsText({ rows }) {
@@ -32,6 +43,27 @@ function conditionsText(results) {
     .join("\n");
 }
 
+function conditionsTable(results) {
+  const rows = results.rows.filter((row) => isCondition(row) && !row.warmUp);
+  const cell = (label, system) => {
+    const values = range(rows.filter((row) => labelOf(row) === label && row.system === system).map((row) => row.value));
+    return values?.count > 1
+      ? `${short(values.median)} (${short(values.min)} to ${short(values.max)})`
+      : short(values?.median);
+  };
+  const systems = systemsOf(results);
+  const lines = unique(rows.map(labelOf)).map((label) => [label, ...systems.map((system) => cell(label, system))]);
+  return lines.length > 0 && table([["Conditions in all counted cases", ...systems.map(titleOf)], ...lines]);
+}
+
+/** Returns the cases in which a JVM was still compiling, with the compilers' median share of its CPU. */
+export function coldCases({ rows }) {
+  const counted = rows.filter((row) => row.metric === CONDITIONS.jit && !row.warmUp);
+  return unique(counted.map((row) => row.case))
+    .map((name) => ({ name, percent: median(counted.filter((row) => row.case === name).map((row) => row.value)) }))
+    .filter(({ percent }) => percent > WARM_JIT_PERCENT);
+}
+
 export function markdown(results) {
   const [first, ...others] = systemsOf(results);
   const head = ["", titleOf(first), ...others.map(titleOf).flatMap((other) => [other, `${titleOf(first)} / ${other}`])];
@@ -40,11 +72,15 @@ export function markdown(results) {
     short(entry.values(first)?.median),
     ...others.flatMap((other) => [short(entry.values(other)?.median), ratioText(entry.ratios(first, other))]),
   ]);
+  const cold = coldCases(results).map(({ name, percent }) => `${name} (${Math.round(percent)} %)`);
   const failures = results.rows.filter((row) => row.failed);
   return [
     results.conditions.quick && `**${NOT_WARM}**`,
     !results.complete && "**The run was interrupted.**",
     lines.length > 0 && table([head, ...lines]),
+    conditionsTable(results),
+    cold.length > 0 &&
+      `**Kafka was not fully warm.** JIT compilation took over ${WARM_JIT_PERCENT} % of its CPU in: ${cold.join("; ")}.`,
     ...failures.map((row) => `**FAILED**: ${row.case}, ${row.system}, round ${row.round}.`),
     conditionsText(results),
   ]

@@ -1,25 +1,40 @@
 /** Generates the figures of the README and the manual from the committed results. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { markdown, plural, ratioText, roundsText } from "./markdown.mjs";
+import { coldCases, markdown, plural, ratioText, roundsText } from "./markdown.mjs";
 import { plot } from "./plot.mjs";
-import { byScenario, entriesOf, parseResults, systemsOf, unique } from "./results.mjs";
+import { byScenario, entriesOf, parseResults, systemsOf } from "./results.mjs";
 import { table } from "./table.mjs";
 
 export const ROOT = join(import.meta.dirname, "../../..");
 export const RESULTS = join(ROOT, "test/bench/results");
 const PAGE = "docs/concepts/performance.md";
 /** These scenarios have their own section in the page. All others share the last one. */
-const SECTIONS = ["steady", "wire", "consume", "failover-kill", "footprint"];
-/** The README's rows: title, scenario, case, metric. */
-const HEADLINE = [
-  ["throughput, 12 partitions", "steady", "full speed, 12 partitions", "throughput"],
-  ["throughput, 100 partitions", "steady", "full speed, 100 partitions", "throughput"],
-  ["CPU at 10,000 records/s", "steady", "10,000 records/s", "CPU of the nodes"],
-  ["p99 latency at 10,000 records/s", "steady", "10,000 records/s", "end-to-end p99"],
-  ["median latency at 500 records/s", "steady", "500 records/s", "end-to-end p50"],
-  ["memory when idle", "footprint", "idle, 1 partition", "memory"],
+const SECTIONS = ["steady", "production", "distance", "wire", "consume", "failover-kill", "footprint"];
+const PLOTS = {
+  steady: "performance.svg",
+  production: "performance-production.svg",
+  distance: "performance-distance.svg",
+};
+/** The README's columns: title, scenario, prefix of the cases. */
+const COLUMNS = [
+  ["steady", "steady", ""],
+  ["production, zstd", "production", "zstd, "],
+  ["production, lz4", "production", "lz4, "],
 ];
+/** The README's rows: title, case, metric. They cover every figure of the nodes, whichever system is ahead. */
+const HEADLINE = [
+  ...["12 partitions", "100 partitions"].flatMap((size) => [
+    [`throughput, ${size}`, `full speed, ${size}`, "throughput"],
+    [`CPU per byte, ${size}`, `full speed, ${size}`, "CPU of the nodes"],
+  ]),
+  ...["10,000 records/s", "500 records/s"].flatMap((rate) => [
+    [`median latency at ${rate}`, rate, "end-to-end p50"],
+    [`p99 latency at ${rate}`, rate, "end-to-end p99"],
+    [`CPU at ${rate}`, rate, "CPU of the nodes"],
+  ]),
+];
+const SUBJECTS = { steady: "Steady", production: "Production", footprint: "Memory" };
 
 export function committedResults() {
   const files = readdirSync(RESULTS).filter((name) => name.endsWith(".jsonl"));
@@ -48,19 +63,28 @@ export function replaceBlock(page, name, content) {
 }
 
 function headline(scenarios) {
-  const available = HEADLINE.filter(([, scenario]) => scenarios.has(scenario));
-  if (available.length === 0) return "No results are committed.";
-  const rows = available.map(([title, scenario, name, metric]) => {
+  const ratio = (scenario, name, metric) => {
     const entry = entriesOf(scenarios.get(scenario)).find((entry) => entry.case === name && entry.metric === metric);
     if (entry === undefined) throw new Error(`the results of ${scenario} lack "${name}: ${metric}"`);
-    return [title, ratioText(entry.ratios("kontiki", "kafka"))];
-  });
-  const notes = unique(available.map(([, scenario]) => scenario)).map((scenario) => {
+    return ratioText(entry.ratios("kontiki", "kafka"));
+  };
+  const columns = COLUMNS.filter(([, scenario]) => scenario === "steady" || scenarios.has(scenario));
+  const cells = (name, metric) =>
+    columns.map(([, scenario, prefix]) => (scenarios.has(scenario) ? ratio(scenario, prefix + name, metric) : ""));
+  const memory = scenarios.has("footprint") ? ratio("footprint", "idle, 1 partition", "memory") : "";
+  const rows = [
+    ...HEADLINE.map(([title, name, metric]) => [title, ...cells(name, metric)]),
+    ["memory when idle", ...columns.map((_, i) => (i === 0 ? memory : ""))],
+  ].filter((row) => row.slice(1).some(Boolean));
+  if (rows.length === 0) return "No results are committed.";
+  const notes = Object.entries(SUBJECTS).flatMap(([scenario, subject]) => {
     const results = scenarios.get(scenario);
-    const subject = scenario === "steady" ? "Load" : "Memory";
-    return `${subject}: ${roundsText(results).toLowerCase()} on ${plural(results.conditions.hardware.cores, "core")}.`;
+    if (results === undefined) return [];
+    const jit = Math.max(0, ...coldCases(results).map(({ percent }) => Math.round(percent)));
+    const cold = jit > 0 ? `; JIT compilation still took up to ${jit} % of Kafka's CPU` : "";
+    return `${subject}: ${roundsText(results).toLowerCase()} on ${plural(results.conditions.hardware.cores, "core")}${cold}.`;
   });
-  return `${table([["", "Kontiki / Kafka"], ...rows])}\n\n${notes.join(" ")}`;
+  return `${table([["Kontiki / Kafka", ...columns.map(([title]) => title)], ...rows])}\n\n${notes.join("\n")}`;
 }
 
 /** Returns the content of each generated file by path. Null means that the file must not exist. */
@@ -69,15 +93,15 @@ export function generatedFiles(scenarios) {
   const section = (name) => {
     const command = `\`npm run bench -- kafka ${name}\``;
     if (!scenarios.has(name)) return `No results are committed for this scenario. ${command} measures it.`;
-    const image = name === "steady" ? "![The following table as bar charts](../images/performance.svg)\n\n" : "";
+    const image = name in PLOTS ? `![The following table as bar charts](../images/${PLOTS[name]})\n\n` : "";
     return `${image}${markdown(scenarios.get(name))}\nRepeat it with ${command}.`;
   };
   const page = SECTIONS.reduce((text, name) => replaceBlock(text, name, section(name)), read(PAGE));
   const others = [...scenarios.keys()].filter((name) => !SECTIONS.includes(name)).sort();
-  const steady = scenarios.get("steady");
+  const plotOf = (name) => (scenarios.has(name) ? plot(new Map([[name, scenarios.get(name)]])) : null);
   return {
     "README.md": replaceBlock(read("README.md"), "headline", headline(scenarios)),
     [PAGE]: replaceBlock(page, "others", others.map((name) => `## Scenario ${name}\n\n${section(name)}`).join("\n\n")),
-    "docs/images/performance.svg": steady === undefined ? null : plot(new Map([["steady", steady]])),
+    ...Object.fromEntries(Object.entries(PLOTS).map(([name, file]) => [`docs/images/${file}`, plotOf(name)])),
   };
 }

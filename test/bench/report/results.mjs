@@ -10,6 +10,18 @@
  * and `otherCores` is the CPU that other programs used at the time. `unit` is absent if `metric` includes it.
  */
 
+/** These metrics describe the conditions of a measurement. Reports summarize them over all cases. */
+export const CONDITIONS = {
+  jit: "JVM compiler threads",
+  fsync: "fsync of the idle disk",
+  roundTrip: "RTT between brokers under load",
+  relayCpu: "CPU of the relays",
+  relayed: "relayed bytes per produced byte",
+};
+export const isCondition = (row) => Object.values(CONDITIONS).includes(row.metric);
+/** A JVM counts as warm if its compiler threads take at most this share of its CPU time. */
+export const WARM_JIT_PERCENT = 5;
+
 export const unique = (values) => [...new Set(values)];
 
 export function median(values) {
@@ -48,14 +60,14 @@ export function byScenario(runs) {
   return merged;
 }
 
-const range = (values) =>
+export const range = (values) =>
   values.length === 0
     ? undefined
     : { median: median(values), min: Math.min(...values), max: Math.max(...values), count: values.length };
 
 /** Returns one entry per case and metric. A round counts with its median, and ratios are calculated per round. */
 export function entriesOf({ rows }) {
-  const counted = rows.filter((row) => row.metric !== undefined && !row.warmUp);
+  const counted = rows.filter((row) => row.metric !== undefined && !row.warmUp && !isCondition(row));
   const keyOf = (row) => JSON.stringify([row.case, row.metric, row.unit]);
   return unique(counted.map(keyOf)).map((key) => {
     const matching = counted.filter((row) => keyOf(row) === key);

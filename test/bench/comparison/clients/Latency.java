@@ -2,6 +2,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -19,13 +20,11 @@ public final class Latency {
   private final String topic;
   private final long intervalNanos;
   private final long warmupNanos;
-  private final long measureNanos;
-  private final int recordBytes;
+  private final long expected;
   private final Histogram endToEnd = new Histogram(); // touched by the consumer thread only
   private volatile long measuredFrom = Long.MAX_VALUE;
   private volatile boolean subscribed;
   private volatile boolean sent;
-  private volatile long expected = Long.MAX_VALUE;
   private volatile long failed;
   private volatile String error = "";
 
@@ -34,8 +33,7 @@ public final class Latency {
     topic = options.text("topic");
     intervalNanos = 1_000_000_000L / options.number("rate", 500);
     warmupNanos = options.number("warmup-ms", 10_000) * 1_000_000;
-    measureNanos = options.number("measure-ms", 30_000) * 1_000_000;
-    recordBytes = (int) options.number("record-bytes", 1024);
+    expected = options.number("measure-ms", 30_000) * 1_000_000 / intervalNanos;
   }
 
   public static void main(String[] args) throws Exception {
@@ -46,41 +44,42 @@ public final class Latency {
     Thread reader = new Thread(this::read);
     reader.start();
     while (!subscribed) Thread.sleep(10);
-    send();
+    List<KafkaProducer<byte[], byte[]>> producers =
+        Stream.generate(this::connect).limit(options.number("producers", 1)).toList();
+    send(producers);
     sent = true;
-    reader.join(20_000);
-    Events.emit("end-to-end", endToEnd.fields());
+    reader.join();
+    producers.forEach(KafkaProducer::close);
     Events.emit("end", "failed", failed, "error", error, "missing", expected - endToEnd.count());
-    System.exit(0);
   }
 
-  private void send() {
-    try (KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(Settings.producer(options))) {
-      producer.partitionsFor(topic);
-      byte[][] ring = Payload.ring(recordBytes);
-      long begin = System.nanoTime();
-      long from = begin + warmupNanos;
-      long until = from + measureNanos;
-      long measured = 0;
-      measuredFrom = from;
-      boolean started = false;
-      for (long due = begin, i = 0; due < until; due += intervalNanos, i++) {
-        if (!started && due >= from) {
-          Events.emit("start");
-          started = true;
-        }
-        for (long now; (now = System.nanoTime()) < due; ) LockSupport.parkNanos(due - now);
-        if (due >= from) measured++;
-        byte[] value = ring[(int) (i & 1023)].clone();
-        ByteBuffer.wrap(value).putLong(due);
-        producer.send(new ProducerRecord<>(topic, value), (metadata, failure) -> onAck(failure));
-      }
-      producer.flush();
-      expected = measured;
+  /** Writes to every partition first: Kafka's followers can take a second to start fetching a new topic. */
+  private KafkaProducer<byte[], byte[]> connect() {
+    KafkaProducer<byte[], byte[]> producer = new KafkaProducer<>(Settings.producer(options));
+    byte[] unmeasured = ByteBuffer.allocate(8).putLong(Long.MIN_VALUE).array();
+    for (int i = 0; i < producer.partitionsFor(topic).size(); i++)
+      producer.send(new ProducerRecord<>(topic, i, null, unmeasured), (metadata, failure) -> onAck(failure));
+    producer.flush();
+    return producer;
+  }
+
+  private void send(List<KafkaProducer<byte[], byte[]>> producers) {
+    byte[][] ring = Payload.ring(options);
+    long unmeasured = warmupNanos / intervalNanos;
+    long begin = System.nanoTime();
+    measuredFrom = begin + unmeasured * intervalNanos;
+    for (long due = begin, i = 0; i < unmeasured + expected; due += intervalNanos, i++) {
+      if (i == unmeasured) Events.emit("start");
+      for (long now; (now = System.nanoTime()) < due; ) LockSupport.parkNanos(due - now);
+      byte[] value = ring[(int) (i & 1023)].clone();
+      ByteBuffer.wrap(value).putLong(due);
+      producers.get((int) (i % producers.size()))
+          .send(new ProducerRecord<>(topic, value), (metadata, failure) -> onAck(failure));
     }
+    producers.forEach(KafkaProducer::flush);
   }
 
-  private void onAck(Exception failure) {
+  private synchronized void onAck(Exception failure) {
     if (failure != null) {
       failed++;
       error = failure.toString();
@@ -103,6 +102,7 @@ public final class Latency {
         }
         if (sent && deadline == Long.MAX_VALUE) deadline = System.nanoTime() + 15_000_000_000L;
       }
+      Events.emit("end-to-end", endToEnd.fields()); // The time that closing takes must not dilute the nodes' CPU.
     }
   }
 }

@@ -19,6 +19,7 @@ public final class Produce {
   private final byte[][] ring;
   private final LongAdder acked = new LongAdder();
   private final LongAdder failed = new LongAdder();
+  private final LongAdder sentBytes = new LongAdder();
   private volatile String firstError = "";
   private volatile long startNanos;
   private long ackedAtStart;
@@ -32,7 +33,7 @@ public final class Produce {
     recordsEach = options.number("bytes", 100_000_000) / recordBytes / producers;
     warmupNanos = options.number("warmup-ms", 3000) * 1_000_000;
     maxNanos = options.number("max-ms", 30_000) * 1_000_000;
-    ring = Payload.ring(recordBytes);
+    ring = Payload.ring(options);
   }
 
   public static void main(String[] args) throws Exception {
@@ -52,6 +53,10 @@ public final class Produce {
       send(producer, Long.MAX_VALUE, warmupNanos);
       start.await();
       send(producer, recordsEach, maxNanos);
+      producer.metrics().forEach((name, metric) -> {
+        if (name.group().equals("producer-metrics") && name.name().equals("outgoing-byte-total"))
+          sentBytes.add(((Number) metric.metricValue()).longValue());
+      });
       end.await();
     } catch (InterruptedException | BrokenBarrierException failure) {
       throw new IllegalStateException(failure);
@@ -85,6 +90,7 @@ public final class Produce {
     double seconds = (System.nanoTime() - startNanos) / 1e9;
     long records = acked.sum() - ackedAtStart;
     Events.emit("end", "seconds", seconds, "records", records, "bytes", records * ring[0].length, "acked", acked.sum(),
-        "failed", failed.sum(), "error", firstError, "cpuSeconds", Cpu.seconds() - cpuAtStart);
+        "failed", failed.sum(), "error", firstError, "cpuSeconds", Cpu.seconds() - cpuAtStart,
+        "sentBytes", sentBytes.sum());
   }
 }

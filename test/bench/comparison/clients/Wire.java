@@ -151,6 +151,7 @@ public final class Wire {
     double seconds = (System.nanoTime() - begunNanos) / 1e9;
     long count = records.sum() - recordsAtStart;
     Events.emit("end", "seconds", seconds, "records", count, "bytes", count * options.number("record-bytes", 1024),
-        "acked", records.sum(), "failed", 0, "error", "", "cpuSeconds", Cpu.seconds() - cpuAtStart);
+        "acked", records.sum(), "failed", 0, "error", "", "cpuSeconds", Cpu.seconds() - cpuAtStart,
+        "sentBytes", records.sum() * options.number("record-bytes", 1024));
   }
 }

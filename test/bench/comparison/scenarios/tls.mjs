@@ -1,11 +1,12 @@
 /** The cost of TLS for clients and between brokers. Both systems use the same key type, version and cipher. */
 import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fullSpeed, readTopic, warmUp } from "../load.mjs";
 
-/** A `configure` function for `Cluster.prepare`. Needs openssl. */
-export function withTls(nodes) {
+/** Creates certificates with openssl. Returns the settings of clients (`trust`) and of brokers (`identity`). */
+function certificates(nodes) {
   const path = (name) => join(nodes.data, name);
   const certify = (name, options = "") => {
     const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
@@ -21,6 +22,12 @@ export function withTls(nodes) {
     "ssl.enabled.protocols": "TLSv1.3",
     "ssl.cipher.suites": "TLS_AES_256_GCM_SHA384",
   };
+  return { trust, identity: { "ssl.keystore.type": "PEM", "ssl.keystore.location": path("node.pem"), ...trust } };
+}
+
+/** A `configure` function for `Cluster.prepare`. */
+export function withTls(nodes) {
+  const { trust, identity } = certificates(nodes);
   return {
     client: { "security.protocol": "SSL", ...trust },
     broker: (id) => ({
@@ -28,9 +35,29 @@ export function withTls(nodes) {
       "advertised.listeners": `SSL://${nodes.brokers[id - 1]}`,
       "listener.security.protocol.map": "SSL:SSL,CONTROLLER:PLAINTEXT",
       "inter.broker.listener.name": "SSL",
-      "ssl.keystore.type": "PEM",
-      "ssl.keystore.location": path("node.pem"),
+      ...identity,
+    }),
+  };
+}
+
+/** A `configure` function for a cluster with `Links`: SASL_SSL for clients, and mutual TLS between nodes. */
+export function withSaslSsl(nodes) {
+  const { trust, identity } = certificates(nodes);
+  const [login, password] = ["org.apache.kafka.common.security.plain.PlainLoginModule required", randomUUID()];
+  return {
+    client: {
+      "security.protocol": "SASL_SSL",
+      "sasl.mechanism": "PLAIN",
+      "sasl.jaas.config": `${login} username="bench" password="${password}";`,
       ...trust,
+    },
+    broker: () => ({
+      "listener.security.protocol.map": "CLIENT:SASL_SSL,REPLICATION:SSL,CONTROLLER:SSL",
+      "sasl.enabled.mechanisms": "PLAIN",
+      "listener.name.client.plain.sasl.jaas.config": `${login} user_bench="${password}";`,
+      "listener.name.replication.ssl.client.auth": "required",
+      "listener.name.controller.ssl.client.auth": "required",
+      ...identity,
     }),
   };
 }
