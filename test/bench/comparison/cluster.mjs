@@ -6,6 +6,7 @@ import { writeSettings } from "../../node-files.mjs";
 import { KafkaNodes } from "../lib/kafka-processes.mjs";
 import { Nodes, sleep } from "../lib/processes.mjs";
 import { Client, javaArguments, optionArguments } from "./client.mjs";
+import { hasUnlinkedSegments } from "./procfs.mjs";
 
 class FloorNodes extends Nodes {
   async launch(id) {
@@ -166,7 +167,9 @@ export class Cluster {
     if (!["kafka", "kontiki"].includes(this.#system.kind)) return sleep(2500);
     const isDeleted = (name) =>
       name.startsWith(TOPIC_PREFIX) && ![...this.#topics].some((topic) => name.startsWith(topic));
-    const hasFiles = (id) => readdirSync(join(this.nodes.data, `node-${id}`)).some(isDeleted);
+    // Kontiki unlinks a segment first, and then frees its blocks in steps.
+    const isFreeing = (id) => this.#system.kind === "kontiki" && hasUnlinkedSegments(this.nodes.children.get(id).pid);
+    const hasFiles = (id) => readdirSync(join(this.nodes.data, `node-${id}`)).some(isDeleted) || isFreeing(id);
     for (const deadlineMs = performance.now() + REMOVAL_TIMEOUT_MS; this.nodes.ids.some(hasFiles); await sleep(100))
       if (performance.now() > deadlineMs) throw new Error("the files of a deleted topic were not removed");
   }

@@ -1,14 +1,14 @@
 /** Process statistics from /proc. A process that has exited counts as zero. */
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 
 const TICKS_PER_SECOND = 100;
 const KTHREADD = 2;
 
 export const sum = (values) => values.reduce((total, value) => total + Number(value), 0);
 
-function read(path) {
+function read(path, reader = readFileSync) {
   try {
-    return readFileSync(`/proc/${path}`, "utf8");
+    return reader(`/proc/${path}`, "utf8");
   } catch {
     return "";
   }
@@ -18,6 +18,9 @@ const field = (path, name) => Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec
 
 /** Returns the proportional set size, which divides shared pages among the processes that map them. */
 export const pssBytes = (pid) => field(`${pid}/smaps_rollup`, "Pss") * 1024;
+
+export const hasUnlinkedSegments = (pid) =>
+  readdirSync(`/proc/${pid}/fd`).some((fd) => read(`${pid}/fd/${fd}`, readlinkSync).endsWith(".log (deleted)"));
 
 /** Returns pairs of thread id and number of wake-ups. */
 export const wakeUps = (pid) =>

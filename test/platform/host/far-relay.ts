@@ -118,8 +118,9 @@ class Direction {
   /** @param sent the link has room again; @param arrived later than that */
   pass(bytes: number, sent: () => void, arrived: () => void): void {
     const { bytesPerSecond = Infinity, roundTripMs } = this.link;
-    this.#freeAtMs = Math.max(this.#freeAtMs, performance.now()) + (bytes * 1000) / bytesPerSecond;
-    const waitMs = this.#freeAtMs - performance.now();
+    const nowMs = performance.now(); // A second reading would turn 10 ms into 9.999, which timers truncate to 9.
+    this.#freeAtMs = Math.max(this.#freeAtMs, nowMs) + (bytes * 1000) / bytesPerSecond;
+    const waitMs = this.#freeAtMs - nowMs;
     if (waitMs < 1) sent();
     else setTimeout(sent, waitMs);
     this.#underWay.push(arrived);
