@@ -22,8 +22,9 @@ export async function observe({ nodes, links }, client) {
   return { ...result, roundTripMs };
 }
 
-export const conditionMetrics = ({ jitCpu, nodeCpu, roundTripMs, relayCpu, seconds }) => [
+export const conditionMetrics = ({ jitCpu, nodeCpu, roundTripMs, relayCpu, seconds, sendDelayMs = null }) => [
   [CONDITIONS.jit, "% of the nodes' CPU", jitCpu && (100 * jitCpu) / nodeCpu],
+  [CONDITIONS.sendDelay, "ms", sendDelayMs],
   [CONDITIONS.roundTrip, "ms", roundTripMs],
   [CONDITIONS.relayCpu, "% of a core", relayCpu && (100 * relayCpu) / seconds],
 ];
@@ -62,9 +63,9 @@ export async function fullSpeed(cluster, options, name = "Produce") {
 export const observeFixedRate = (cluster, options) =>
   cluster.load("Latency", options, async (client) => {
     const result = await observe(cluster, client);
-    const { missing } = await client.next();
+    const { missing, sendDelayMs } = await client.next();
     if (missing > 0) throw new Error(`${missing} acknowledged records did not reach the consumer`);
-    return result;
+    return { ...result, sendDelayMs };
   });
 
 export async function fixedRate(cluster, options) {

@@ -13,6 +13,7 @@
 /** These metrics describe the conditions of a measurement. Reports summarize them over all cases. */
 export const CONDITIONS = {
   jit: "JVM compiler threads",
+  sendDelay: "p50 of the client's delay in sending",
   fsync: "fsync of the idle disk",
   roundTrip: "RTT between brokers under load",
   relayCpu: "CPU of the relays",

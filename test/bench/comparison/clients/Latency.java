@@ -22,6 +22,7 @@ public final class Latency {
   private final long warmupNanos;
   private final long expected;
   private final Histogram endToEnd = new Histogram(); // touched by the consumer thread only
+  private final Histogram sendDelay = new Histogram(); // touched by the main thread only
   private volatile long measuredFrom = Long.MAX_VALUE;
   private volatile boolean subscribed;
   private volatile boolean sent;
@@ -50,7 +51,8 @@ public final class Latency {
     sent = true;
     reader.join();
     producers.forEach(KafkaProducer::close);
-    Events.emit("end", "failed", failed, "error", error, "missing", expected - endToEnd.count());
+    Events.emit("end", "failed", failed, "error", error, "missing", expected - endToEnd.count(),
+        "sendDelayMs", sendDelay.ms(0.5));
   }
 
   /** Writes to every partition first: Kafka's followers can take a second to start fetching a new topic. */
@@ -75,6 +77,7 @@ public final class Latency {
       ByteBuffer.wrap(value).putLong(due);
       producers.get((int) (i % producers.size()))
           .send(new ProducerRecord<>(topic, value), (metadata, failure) -> onAck(failure));
+      if (i >= unmeasured) sendDelay.record(System.nanoTime() - due);
     }
     producers.forEach(KafkaProducer::flush);
   }
