@@ -1,7 +1,7 @@
 /** Followers behind slow links and on slow disks, in virtual time. Broker 1 leads, and broker 3 is the slow one. */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { BACKLOG_MAX_BYTES } from "../../../src/broker/replication/follower/write-backlog.js";
-import { TAIL_LEVEL } from "../../../src/controller/metadata/records.js";
+import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { nodeId, type Uuid } from "../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { HandCluster } from "./brokers.js";
@@ -23,7 +23,7 @@ const delaySyncs = (ms: number) => (cluster.sim.machine("n3").disk.syncDelayMs =
 async function stage(partitions = 1): Promise<void> {
   await initCodecs();
   cluster = new HandCluster();
-  cluster.featureLevel = TAIL_LEVEL;
+  cluster.featureLevel = FEATURE_LEVEL;
   cluster.sim.network.windowBytes = 4 * MB;
   for (const id of [1, 2, 3]) await cluster.start(id);
   topic = cluster.topic("t", { replicas: [1, 2, 3], partitions });
