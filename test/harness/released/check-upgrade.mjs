@@ -4,8 +4,10 @@
 // committed offsets shrinks, and the released build is refused from then on. Every acknowledged record must be there at the end.
 // --share: it comes here to stay, too, and the first share consumer raises the level; as long as one node is older, that consumer is refused.
 // If the released build has a journal, one node is killed on each way while it has one, and the other build replays it.
+// If it has tail replication, the mixed cluster gets concurrent writes on each way (mixed-load.mjs).
+// --raise: finally the cluster runs this build, its rollback period is ended, and the released build must exit with an error.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
-//   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
+//   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--raise] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -13,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { collectLogsUntilExit, openLogFile } from "../../node-logs.mjs";
 import { builtClone } from "./build.mjs";
+import { MixedLoad } from "./mixed-load.mjs";
 
 const [commit, ...options] = process.argv.slice(2);
 const port = options.includes("--port") ? Number(options[options.indexOf("--port") + 1]) : 28092; // below the ports that Linux gives to outgoing connections
@@ -22,7 +25,9 @@ const stays = forGood || withShare;
 const onZooKeeper = options.includes("--zookeeper");
 const here = process.cwd();
 if (!commit || !existsSync("dist/main.js")) {
-  console.error("usage, in a built checkout: check-upgrade COMMIT [--back] [--for-good] [--share] [--port N]");
+  console.error(
+    "usage, in a built checkout: check-upgrade COMMIT [--back] [--for-good] [--share] [--raise] [--port N]",
+  );
   process.exit(2);
 }
 const { Kafka, logLevel } = createRequire(resolve("package.json"))("kafkajs");
@@ -31,6 +36,7 @@ const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 
 const old = builtClone(commit);
 const hasJournal = ["dist/log/journal", "dist/broker/log/journal"].some((path) => existsSync(join(old, path)));
+const hasTail = existsSync(join(old, "dist/broker/replication/follower/tail.js"));
 collectLogsUntilExit(`upgrade-${commit}`);
 
 const SEGMENT_BYTES = 1 << 20;
@@ -70,6 +76,14 @@ for (const id of ids)
       "",
     ].join("\n"),
   );
+const mixedLoad = new MixedLoad(
+  ids.map((id) => ({
+    id,
+    logDirectory: join(folder, String(id)),
+    logFile: join(folder, `${id}.log`),
+    metricsUrl: `http://127.0.0.1:${port + 20 + id}/metrics`,
+  })),
+);
 
 async function start(id, build) {
   const log = openLogFile(join(folder, `${id}.log`));
@@ -129,6 +143,7 @@ async function roll(kafka, to, refusesShare = false) {
       if (i === 100) throw new Error(`not healthy again after node ${id}`);
       await sleep(200);
     }
+    if (hasTail && id === 2) await mixedLoad.write(kafka); // one leader's followers both run the other build
   }
 }
 
@@ -241,8 +256,16 @@ async function refuses(id, build) {
   if (!reason.includes("run a newer build"))
     throw new Error(`a node of ${commit} should be told to run a newer build: ${reason}`);
   const node = nodes.get(id);
-  if (node.exitCode === null && node.signalCode === null) await stop(id);
+  if (!node.exitCode) throw new Error(`a node of ${commit} should exit with an error: ${reason}`);
   await start(id, here);
+}
+
+async function raiseFeatureLevel() {
+  const alter = ["brokers", "alter", "--config", "kontiki.upgrade.undo.ms=0", "--bootstrap", bootstrap.join(",")];
+  execFileSync("node", [join(here, "dist/main.js"), ...alter]);
+  const hasRaised = (id) => readFileSync(join(folder, `${id}.log`)).includes("feature level raised");
+  for (const until = Date.now() + 60_000; !ids.some(hasRaised); await sleep(100))
+    if (Date.now() > until) throw new Error("the feature level does not rise");
 }
 
 const zookeeper = onZooKeeper
@@ -345,6 +368,18 @@ try {
   console.log(
     `${commit} to this build${options.includes("--back") ? " and back" : ""}${stays ? ", then for good" : ""}${withShare ? " with a share group" : ""}${onZooKeeper ? ", on ZooKeeper" : ""}: ${acknowledged.size} records acknowledged, ${lost.length} lost, ${twice.length} twice; longest gap ${longest} ms; errors shown to the client: ${[...errors].map(([what, count]) => `${count} x ${what}`).join("; ") || "none"}`,
   );
+  if (options.includes("--raise")) {
+    if (last === old) await roll(kafka, here);
+    await raiseFeatureLevel();
+    await refuses(3, old);
+    console.log(`${commit} exits with "run a newer build" at the new feature level`);
+  }
+  if (hasTail) {
+    await Promise.all(ids.map((id) => stop(id)));
+    console.log(
+      `mixed with ${commit}: all replicas have the ${mixedLoad.checkReplicas()} records of concurrent producers`,
+    );
+  }
   code = lost.length === 0 && twice.length === 0 && acknowledged.size > 100 ? 0 : 1;
 } catch (error) {
   console.log(`FAILED: ${error.message}`);

@@ -34,6 +34,7 @@ for release in "${releases[@]}"; do
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
     forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
     [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups
+    [[ $release == f12a120e && $* != newest ]] && forgood=(--raise) # no client raises level 5; the gate has no time for a third roll
     check 300 "$here/check-upgrade.mjs" "$release" --back "${forgood[@]}"
   else
     skipped=$((skipped + 1)); echo "skipped: check-upgrade $release: this clone does not hold that commit (git fetch --unshallow)"
