@@ -7,6 +7,7 @@ import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 import { decodeBlock, encodeBlock } from "./lz4-block.js";
 import { Scratch } from "./scratch.js";
+import { wasmLz4Block } from "./wasm-blocks.js";
 
 const MAGIC = 0x184d2204;
 const BLOCK_BYTES = 64 * 1024;
@@ -54,12 +55,10 @@ export const nativeLz4 = lazy((): Lz4Blocks | null => {
 
 const best = lazy((): Lz4Blocks => nativeLz4() ?? plainLz4);
 
-/** @param blocks a decoder, or the memory to decode into, which only the decoder in JavaScript can do */
+/** @param blocks a decoder, or the memory to decode into, which the native package cannot do */
 export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Blocks | Scratch = best()): Uint8Array {
   const decode: Lz4Blocks["decompress"] = (block, limit, over) =>
-    blocks instanceof Scratch
-      ? decodeBlock(block, limit, over, blocks.reserve(limit))
-      : blocks.decompress(block, limit, over);
+    blocks instanceof Scratch ? decodeInto(block, blocks.reserve(limit), over) : blocks.decompress(block, limit, over);
   const input = asBuffer(bytes);
   const out: Uint8Array[] = [];
   let total = 0;
@@ -114,6 +113,11 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Bl
   } while (at < input.length);
   if (blocks instanceof Scratch) return blocks.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
+}
+
+function decodeInto(block: Buffer, output: Buffer, over: () => CodecError): Uint8Array {
+  const length = wasmLz4Block(block, output);
+  return length === null ? decodeBlock(block, output.length, over, output) : output.subarray(0, length);
 }
 
 export function lz4Compress(bytes: Uint8Array, blocks: Lz4Blocks = best()): Uint8Array {

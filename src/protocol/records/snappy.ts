@@ -6,6 +6,7 @@ import { lazy } from "../../platform/base/lazy.js";
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 import { Scratch } from "./scratch.js";
+import { wasmSnappyBlock } from "./wasm-blocks.js";
 
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
@@ -39,7 +40,7 @@ export const plainSnappy = lazy((): SnappyBlocks => {
   return { compress: (b) => plain.compress(b), decompress: decodeBlock };
 });
 
-/** @param blocks a decoder, or the memory to decode into, which only the decoder in JavaScript can do */
+/** @param blocks a decoder, or the memory to decode into, which the native package cannot do */
 export function snappyDecompress(
   bytes: Uint8Array,
   maxBytes: number,
@@ -68,13 +69,14 @@ export function snappyDecompress(
 
 /** Checks the length that a block claims before it allocates memory for it. */
 function block(input: Buffer, maxBytes: number, blocks: SnappyBlocks | Scratch): Uint8Array {
-  const { claimed } = readLength(input);
+  const { claimed, at } = readLength(input);
   if (claimed > maxBytes)
     throw new CodecError("too-large", `more than the ${maxBytes} bytes that are allowed when decompressed`);
   if (claimed > input.length * 64) throw new CodecError("corrupt", "snappy block claims an impossible length"); // 64 bytes take at least 2
   try {
     if (!(blocks instanceof Scratch)) return blocks.decompress(input);
-    const plain = decodeBlock(input, blocks.reserve(claimed));
+    const plain = blocks.reserve(claimed);
+    if (wasmSnappyBlock(input.subarray(at), plain) !== claimed) decodeBlock(input, plain);
     blocks.advance(claimed);
     return plain;
   } catch (error) {
