@@ -3,11 +3,13 @@ import { COMPACT_JOB, compactJob } from "../broker/log/compact/compact-job.js";
 import { PASSWORD_JOB, passwordJob } from "../protocol/security/sasl/password-job.js";
 import { FIND_TIMESTAMP_JOB, findTimestampJob } from "../protocol/records/find-timestamp.js";
 import { VALIDATE_COPIED_JOB, validateCopiedJob } from "../protocol/records/validate-copied.js";
+import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-group.js";
 import { VALIDATE_JOB, validateJob } from "../protocol/records/validate-job.js";
 import type { JobTable } from "../platform/world/world.js";
 
 export const commonJobs: JobTable = {
   [VALIDATE_JOB]: validateJob,
+  [VALIDATE_GROUP_JOB]: validateGroupJob(),
   [VALIDATE_COPIED_JOB]: validateCopiedJob,
   [FIND_TIMESTAMP_JOB]: findTimestampJob,
   [COMPACT_JOB]: compactJob,

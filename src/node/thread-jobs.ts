@@ -1,9 +1,14 @@
 /** The jobs of real nodes. Worker threads load this module, and only the one that parses schemas loads their formats. */
 import { SCHEMA_JOB, schemaJobOf } from "../broker/schemas/parsing/job.js";
+import { zstdDecoder } from "../platform/host/zstd-decoder.js";
 import type { JobTable } from "../platform/world/world.js";
+import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-group.js";
+import { VALIDATE_JOB, validateJobWith } from "../protocol/records/validate-job.js";
 import { commonJobs } from "./common-jobs.js";
 
 export const jobs: JobTable = {
   ...commonJobs,
+  [VALIDATE_JOB]: validateJobWith(zstdDecoder),
+  [VALIDATE_GROUP_JOB]: validateGroupJob(zstdDecoder),
   [SCHEMA_JOB]: async (...given) => schemaJobOf((await import("../protocol/schemas/formats.js")).formatOf)(...given),
 };

@@ -40,6 +40,10 @@ export interface World {
   offload(job: string, input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array>;
   /** Starts a dedicated thread, which lasts until the caller ends it: for jobs that share memory between them. */
   worker(limits?: WorkerLimits): OwnWorker;
+  /** How many busy workers the cores and the memory allow besides the node's other threads. None if left out. */
+  readonly spareThreads?: number;
+  /** This only saves time, and is left out where nodes share a process. */
+  readonly zstdDecoder?: ZstdDecoder;
   /** This is left out where time is simulated, since work takes none there. */
   watchThread?(onPause: (pause: Pause) => void): ThreadWatch;
   /** Takes a promise that is not awaited: its rejection halts this node. */
@@ -51,6 +55,9 @@ export interface World {
   /** True once halted. */
   readonly halted: boolean;
 }
+
+/** Decodes one whole Zstandard frame and returns its length in `output`, or null if it cannot, for whatever reason. */
+export type ZstdDecoder = (frame: Uint8Array, output: Uint8Array) => number | null;
 
 export type OffloadParameters = { readonly [name: string]: string | number | boolean };
 

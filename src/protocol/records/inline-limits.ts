@@ -8,9 +8,12 @@ import { zstdFrames } from "./zstd-frames.js";
 export const INLINE_BYTES = 1024 * 1024;
 const INLINE_FRAMES = 16;
 
-/** Turns a full queue of the worker threads into a retriable error, and rethrows any other failure of a job. */
+/** Turns a full queue or the death of a worker thread into a retriable error, and rethrows any other failure. */
 export function queueFullError(error: unknown) {
-  if (errorCode(error) !== "queue-full") throw error;
+  const code = errorCode(error);
+  if (code === "worker-ended" || code === "ERR_WORKER_OUT_OF_MEMORY")
+    return { error: "REQUEST_TIMED_OUT", message: `the thread that validated the batch has failed: ${code}` } as const;
+  if (code !== "queue-full") throw error;
   return { error: "REQUEST_TIMED_OUT", message: "too many compressed batches are waiting for validation" } as const;
 }
 

@@ -4,10 +4,14 @@
  */
 import { lazy } from "../../platform/base/lazy.js";
 
-const REUSED_BYTES = 1024 * 1024;
+/** Pages become resident as they are used, and the event loop validates no more than 1 MiB at a time. */
+const REUSED_BYTES = 4 * 1024 * 1024;
 const GROWTH = 4;
 
 const reused = lazy(() => Buffer.allocUnsafeSlow(REUSED_BYTES));
+
+/** Up to `bytes` of the memory in which every `Scratch` begins. */
+export const reusedMemory = (bytes: number): Buffer => reused().subarray(0, bytes);
 
 /** A buffer of this size is certainly not part of Node's shared pool. */
 export const unpooledBytes = (): number => 2 * Buffer.poolSize;

@@ -1,7 +1,7 @@
 /**
  * The leader's checks as a job for a worker thread: the batch goes in, a small verdict comes out, with the re-encoded batch if there is one.
  */
-import type { OffloadParameters, World } from "../../platform/world/world.js";
+import type { OffloadParameters, World, ZstdDecoder } from "../../platform/world/world.js";
 import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./codecs.js";
 import { hasManyFrames, INLINE_BYTES, queueFullError } from "./inline-limits.js";
@@ -19,6 +19,7 @@ import {
   type Validated,
   type ProduceCheck,
 } from "./validate.js";
+import type { ValidationPool } from "./validation-pool.js";
 
 /** The name under which app/ registers `validateJob`. */
 export const VALIDATE_JOB = "validate-produce";
@@ -39,7 +40,7 @@ const GROWN_TOO_MUCH: Refused = {
  * @param bytes must not change until the promise settles; stamped in place
  */
 export async function validateBatch(
-  world: Pick<World, "offload">,
+  world: Pick<World, "offload" | "zstdDecoder">,
   bytes: Uint8Array,
   rules: ProduceRules,
 ): Promise<Validated> {
@@ -47,7 +48,7 @@ export async function validateBatch(
   if (!isExpensive(bytes, rules) && !hasManyFrames(bytes)) {
     // Only decompressing shows how much a small batch expands: the sizes in its headers are optional or unverified.
     const memoryBytes = mayRecompress(bytes, rules) ? INLINE_RECOMPRESSED_BYTES : INLINE_BYTES;
-    const validated = validateProduce(bytes, { ...rules, memoryBytes });
+    const validated = validateProduce(bytes, { ...rules, memoryBytes }, world.zstdDecoder);
     if (validated.ok || validated.error !== "MESSAGE_TOO_LARGE") return validated;
   }
   try {
@@ -65,15 +66,16 @@ const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>
  * request can have thousands, which would block the event loop, or overflow the queue of the worker threads.
  */
 export function requestValidator(
-  world: Pick<World, "offload" | "slices" | "memoryBudget">,
+  world: Pick<World, "offload" | "slices" | "memoryBudget" | "zstdDecoder">,
+  pool?: ValidationPool,
 ): (bytes: Uint8Array, rules: ProduceRules) => Promise<Validated> {
   const slice = world.slices.task("batch validation");
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
   let growthLeftBytes = memoryBytes / 4;
   let previous: Promise<unknown> = Promise.resolve();
-  return (bytes, rules) => {
+  const validateAlone = (bytes: Uint8Array, rules: ProduceRules) => {
     const validate = async () => {
-      const result = await validateBatch(world, bytes, { ...rules, memoryBytes });
+      const result = await validateBatch(world, bytes, rules);
       if (!result.ok || result.batch.length <= bytes.length) return result;
       if (growthLeftBytes <= 0) return GROWN_TOO_MUCH;
       growthLeftBytes -= result.batch.length - bytes.length;
@@ -84,13 +86,24 @@ export function requestValidator(
     previous = validated;
     return validated;
   };
+  return (bytes, topicRules) => {
+    const rules = { ...topicRules, memoryBytes };
+    const pooled = needsCodec(bytes) && !mayRecompress(bytes, rules) ? pool?.offer(bytes, rules) : null;
+    if (pooled == null) return validateAlone(bytes, rules);
+    return pooled.then((verdict) => (verdict === null ? validateAlone(bytes, rules) : applyVerdict(bytes, verdict)));
+  };
 }
 
 /** Runs in the worker thread, which has to load the codecs itself. */
-export async function validateJob(input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> {
-  await initCodecs();
-  return writeVerdict(checkProduce(input, parameters as unknown as ProduceRules)); // from validateBatch, of the same build
+export function validateJobWith(zstd?: ZstdDecoder) {
+  return async (input: Uint8Array, parameters: OffloadParameters): Promise<Uint8Array> => {
+    await initCodecs();
+    const rules = parameters as unknown as ProduceRules; // from validateBatch, of the same build
+    return writeVerdict(checkProduce(input, rules, zstd));
+  };
 }
+
+export const validateJob = validateJobWith();
 
 type Facts = Refused | Omit<Accepted, "rebuilt">;
 

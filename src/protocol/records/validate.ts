@@ -4,6 +4,7 @@
  * a worker thread (validate-job.ts); the verdict is applied in this one.
  */
 import type { MemoryLimits } from "../../platform/world/memory-shares.js";
+import type { ZstdDecoder } from "../../platform/world/world.js";
 import type { RecordPart } from "../schemas/framing.js";
 import type { ErrorName } from "../wire/errors.js";
 import {
@@ -24,6 +25,7 @@ import { assembleBatch, Section, varintBytes } from "./builder.js";
 import { CodecError, compress } from "./codecs.js";
 import { DECOMPRESSED_MAX_BYTES, RecordCursor, RecordFault, withRecordsSection } from "./record.js";
 import { schemaUses, type SchemaUse } from "./schema-uses.js";
+import { zstdDecodeReusing } from "./zstd.js";
 
 export interface ProduceRules {
   /** Topic setting max.message.bytes. */
@@ -108,8 +110,8 @@ export function needsCodec(bytes: Uint8Array, rules?: Pick<ProduceRules, "compre
 }
 
 /** Checks the batch, and applies the verdict at once. */
-export function validateProduce(bytes: Uint8Array, rules: ProduceRules): Validated {
-  return applyVerdict(bytes, checkProduce(bytes, rules));
+export function validateProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): Validated {
+  return applyVerdict(bytes, checkProduce(bytes, rules, zstd));
 }
 
 /** Applies a verdict to the checked bytes. */
@@ -121,7 +123,7 @@ export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validate
 }
 
 /** Checks one partition's records of a Produce request. Changes nothing. */
-export function checkProduce(bytes: Uint8Array, rules: ProduceRules): ProduceCheck {
+export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
   const b = asBuffer(bytes);
   const first = nextSize(b, 0);
   if (typeof first !== "number") return first ?? refuse("INVALID_RECORD", "no complete record batch");
@@ -151,7 +153,7 @@ export function checkProduce(bytes: Uint8Array, rules: ProduceRules): ProduceChe
       `the batch has ${first} bytes, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
   if (!isIntact(batch, 0, first)) return refuse("CORRUPT_MESSAGE", "the batch has a wrong checksum");
-  return checkHeader(header, rules) ?? judgeRecords(batch, header, rules);
+  return checkHeader(header, rules) ?? judgeRecords(batch, header, rules, zstd);
 }
 
 /**
@@ -184,11 +186,14 @@ function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
   return null;
 }
 
-function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules): ProduceCheck {
+function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
+  const maxBytes = decompressedMaxBytes(rules);
   try {
-    return withRecordsSection(batch, header, decompressedMaxBytes(rules), (section) =>
-      checkSection(section, header, rules),
-    );
+    if (zstd !== undefined && CODECS[header.codec] === "zstd") {
+      const section = zstdDecodeReusing(batch.subarray(HEADER_BYTES), maxBytes, zstd);
+      if (section !== null) return checkSection(section, header, rules);
+    }
+    return withRecordsSection(batch, header, maxBytes, (section) => checkSection(section, header, rules));
   } catch (error) {
     if (error instanceof RecordFault)
       return refuse("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);

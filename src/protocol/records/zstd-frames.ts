@@ -18,6 +18,8 @@ export interface ZstdFrame {
   readonly claimed: number | null;
   /** Upper bound by its blocks. */
   readonly most: number;
+  /** How far back a match may reach. */
+  readonly window: number;
 }
 
 /** Frames in order, without skippable ones. @throws CodecError "corrupt" for an invalid header, or one that claims more than its blocks can contain */
@@ -76,7 +78,7 @@ function readFrame(b: Buffer, start: number): ZstdFrame {
     need(b, at, 4);
     at += 4;
   }
-  return { at: start, end: at, claimed, most };
+  return { at: start, end: at, claimed, most, window };
 }
 
 function readSize(b: Buffer, at: number, bytes: number): number | null {

@@ -7,9 +7,10 @@
 import * as zlib from "node:zlib";
 import { isErrorNamed } from "../../platform/base/realm.js";
 import { lazy } from "../../platform/base/lazy.js";
+import type { ZstdDecoder } from "../../platform/world/world.js";
 import { asBuffer } from "./batch.js";
 import { CodecError } from "./codec-support.js";
-import { type Scratch, unpooledBytes } from "./scratch.js";
+import { reusedMemory, type Scratch, unpooledBytes } from "./scratch.js";
 import { BLOCK_MAX_BYTES, zstdFrames, type ZstdFrame } from "./zstd-frames.js";
 
 export interface Zstd {
@@ -115,6 +116,22 @@ export function zstdDecompress(
   }
   if (scratch !== undefined) return scratch.bytes;
   return out.length === 1 && out[0] !== undefined ? out[0] : Buffer.concat(out, total);
+}
+
+/**
+ * Decodes what clients send, a single valid frame, into memory that the thread's next decompression overwrites.
+ * @returns null if `zstdDecompress` has to decide
+ * @throws CodecError for invalid headers, as `zstdDecompress` does
+ */
+export function zstdDecodeReusing(bytes: Uint8Array, maxBytes: number, decoder: ZstdDecoder): Uint8Array | null {
+  const [frame] = zstdFrames(bytes);
+  if (frame?.at !== 0 || frame.end !== bytes.length) return null;
+  // A reused context may keep more history than a frame's window, and accept a match that a consumer cannot resolve.
+  const bound = frame.claimed ?? frame.most;
+  if (bound > Math.min(frame.window, maxBytes)) return null;
+  const output = reusedMemory(bound);
+  const length = output.length < bound ? null : decoder(bytes, output);
+  return length === null || length !== (frame.claimed ?? length) ? null : output.subarray(0, length);
 }
 
 function decodeFrame(

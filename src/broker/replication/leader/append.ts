@@ -9,6 +9,7 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { needsCodec, validateProduce, type ProduceRules, type Validated } from "../../../protocol/records/validate.js";
 import { requestValidator } from "../../../protocol/records/validate-job.js";
+import { ValidationPool } from "../../../protocol/records/validation-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import { fullBroker, noRoom } from "../disks/room-rules.js";
 import type { FoundLeader, LocalReplicas } from "../local-replicas.js";
@@ -65,6 +66,7 @@ export class Appender {
   readonly #producers: ProducerAdmission;
   readonly #confirmed: Coalesced<boolean>;
   readonly #isolation: Isolation;
+  readonly #pool: ValidationPool;
 
   constructor(
     readonly world: World,
@@ -78,10 +80,12 @@ export class Appender {
     this.#producers = new ProducerAdmission(world, replicas, parts.coordination);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
     this.#isolation = new Isolation(world, parts.coordination, waiting);
+    this.#pool = new ValidationPool(world);
   }
 
   close(): void {
     this.#isolation.close();
+    this.#pool.close();
   }
 
   append(items: readonly ProduceItem[], options: ProduceOptions): Appended {
@@ -126,7 +130,7 @@ export class Appender {
    * schemas that topics demand. Other batches are validated as they are appended.
    */
   #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
-    const validate = requestValidator(this.world);
+    const validate = requestValidator(this.world, this.#pool);
     return Promise.all(
       batches.map(async (batch) => {
         const { item, leader } = batch;

@@ -6,9 +6,11 @@ import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
 import { workerHere } from "../../world/worker-here.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
+import { usableCores } from "../process/cpu-quota.js";
 import type { Life } from "../process/life.js";
 import { memoryLimits } from "../process/memory-limits.js";
 import { setImmediate } from "../real-timers.js";
+import { zstdDecoder } from "../zstd-decoder.js";
 import { startWorker } from "./start-worker.js";
 
 /**
@@ -26,7 +28,18 @@ export function poolThreads(processBytes: number): number {
   return processBytes < 2 ** 30 ? 1 : 2;
 }
 
-export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "worker"> {
+/**
+ * Two cores are left to the event loop, the quorum, the garbage collector and the kernel. A thread may take a tenth of
+ * the 512 MiB that it requires. One event loop cannot keep more than four busy.
+ */
+export function spareThreads(cores: number, processBytes: number): number {
+  return Math.max(0, Math.floor(Math.min(4, cores - 2, processBytes / 2 ** 29 - 1)));
+}
+
+export function makeOffload(
+  life: Life,
+  jobs: Jobs,
+): Pick<World, "offload" | "worker" | "spareThreads" | "zstdDecoder"> {
   if (isModule(jobs)) {
     const begin = (threads: number, keepsMemory: boolean, limits?: WorkerLimits) => {
       const pool = new JobThreads(jobs.module, threads, keepsMemory, limits);
@@ -34,8 +47,13 @@ export function makeOffload(life: Life, jobs: Jobs): Pick<World, "offload" | "wo
       const run: RunJob = (job, input, parameters) => life.living(() => pool.run(job, input, parameters));
       return { run, end: () => (forget(), pool.end()) };
     };
-    const threads = poolThreads(memoryLimits().processBytes);
-    return { offload: begin(threads, false).run, worker: (limits) => begin(1, true, limits) };
+    const { processBytes } = memoryLimits();
+    return {
+      offload: begin(poolThreads(processBytes), false).run,
+      worker: (limits) => begin(1, true, limits),
+      spareThreads: spareThreads(usableCores(), processBytes),
+      zstdDecoder,
+    };
   }
   const runWith =
     (memory: OffloadMemory): RunJob =>
@@ -141,7 +159,7 @@ class JobThreads {
       this.#next(); // in another thread
     };
     worker.on("error", lost);
-    worker.on("exit", () => lost(new Error("the worker thread has ended")));
+    worker.on("exit", () => lost(Object.assign(new Error("the worker thread has ended"), { code: "worker-ended" })));
     return worker;
   }
 }

@@ -1,0 +1,140 @@
+/**
+ * Moves the validation of compressed batches to spare cores while the event loop is busy.
+ *
+ * The first small batches of a turn stay on the event loop, so a lightly loaded broker never waits for a thread. The
+ * others are divided among the idle threads at the end of the turn. The pool never rejects a batch: if it is full, a
+ * thread fails or a batch is invalid, the caller validates as it would without a pool.
+ *
+ * Verdicts arrive in any order. A request appends once it has all of them, and its connection's next request waits.
+ */
+import { errorMessage } from "../../platform/base/realm.js";
+import type { OwnWorker, World } from "../../platform/world/world.js";
+import { type GroupMember, type GroupVerdict, validateGroup } from "./validate-group.js";
+import { isExpensive, type ProduceRules } from "./validate.js";
+
+/** Validating this many compressed bytes takes about half a millisecond. */
+export const TURN_INLINE_BYTES = 96 * 1024;
+/** Handing a smaller batch over saves the event loop too little. */
+export const BATCH_MIN_BYTES = 2 * 1024;
+/** Less than this is not worth waking a further thread. */
+const GROUP_MIN_BYTES = 64 * 1024;
+/** Each thread works on at most this much, and as much again may wait for it. */
+export const GROUP_MAX_BYTES = 1024 * 1024;
+export const RESTART_DELAY_MS = 60_000;
+const HEAP_MAX_MB = 64;
+
+interface PoolWorld extends Pick<World, "spareThreads" | "worker" | "pass" | "own"> {
+  readonly clock: Pick<World["clock"], "nowMs">;
+  readonly logger: Pick<World["logger"], "warn">;
+}
+
+interface Waiting extends GroupMember {
+  readonly resolve: (verdict: GroupVerdict) => void;
+}
+
+interface Thread {
+  readonly worker: OwnWorker;
+  readonly staging: Uint8Array;
+  state: "starting" | "idle" | "busy";
+}
+
+export class ValidationPool {
+  #threads: Thread[] = [];
+  /** These are views of requests, which the memory budget counts already. */
+  readonly #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  /** The size of the small batches that were offered in this turn. */
+  #turnBytes = 0;
+  /** No thread starts before this time; Infinity once the pool is closed. */
+  #nextStartMs = -Infinity;
+  readonly #atTurnEnd: () => void;
+
+  constructor(private readonly world: PoolWorld) {
+    this.#atTurnEnd = world.pass.step("write", () => {
+      this.#turnBytes = 0;
+      this.#dispatch();
+    });
+  }
+
+  /**
+   * @param bytes a compressed batch, which must not change until the promise settles
+   * @returns null, now or later, if the caller has to validate it
+   */
+  offer(bytes: Uint8Array, rules: ProduceRules): Promise<GroupVerdict> | null {
+    if ((this.world.spareThreads ?? 0) === 0 || bytes.length < BATCH_MIN_BYTES || bytes.length > GROUP_MAX_BYTES)
+      return null;
+    this.#atTurnEnd();
+    if (!isExpensive(bytes) && (this.#turnBytes += bytes.length) <= TURN_INLINE_BYTES) return null;
+    const ready = this.#threads.length - this.#count("starting");
+    if (this.#count("idle") === 0 || this.#waitingBytes > ready * GROUP_MIN_BYTES) this.#grow();
+    if (this.#waitingBytes + bytes.length > ready * GROUP_MAX_BYTES) return null;
+    this.#waitingBytes += bytes.length;
+    return new Promise((resolve) => this.#waiting.push({ bytes, rules, resolve }));
+  }
+
+  /** Threads that have a job end after it. */
+  close(): void {
+    this.#nextStartMs = Infinity;
+    for (const { worker, state } of this.#threads.splice(0)) if (state === "idle") worker.end();
+    this.#returnWaiting();
+  }
+
+  #count(state: Thread["state"]): number {
+    return this.#threads.reduce((sum, thread) => sum + Number(thread.state === state), 0);
+  }
+
+  /** A new thread gets an empty group first, so that no batch waits while it loads its modules. */
+  #grow(): void {
+    const { spareThreads = 0, clock } = this.world;
+    if (this.#threads.length >= spareThreads || this.#count("starting") > 0 || clock.nowMs() < this.#nextStartMs)
+      return;
+    const worker = this.world.worker({ heapMaxMb: HEAP_MAX_MB });
+    const thread: Thread = { worker, staging: new Uint8Array(GROUP_MAX_BYTES), state: "starting" };
+    this.#threads.push(thread);
+    this.world.own(this.#run(thread, []), "starting a validation thread");
+  }
+
+  #dispatch(): void {
+    for (const thread of this.#threads) {
+      if (thread.state !== "idle" || this.#waiting.length === 0) continue;
+      const shares = Math.max(1, Math.min(this.#count("idle"), Math.floor(this.#waitingBytes / GROUP_MIN_BYTES)));
+      thread.state = "busy";
+      this.world.own(this.#run(thread, this.#take(this.#waitingBytes / shares)), "batch validation");
+    }
+  }
+
+  #take(wantedBytes: number): Waiting[] {
+    let [count, takenBytes] = [0, 0];
+    for (const { bytes } of this.#waiting) {
+      if (takenBytes >= wantedBytes || takenBytes + bytes.length > GROUP_MAX_BYTES) break;
+      takenBytes += bytes.length;
+      count++;
+    }
+    this.#waitingBytes -= takenBytes;
+    return this.#waiting.splice(0, count);
+  }
+
+  async #run(thread: Thread, group: readonly Waiting[]): Promise<void> {
+    let verdicts: readonly GroupVerdict[] = [];
+    try {
+      verdicts = await validateGroup(thread.worker, group, thread.staging);
+      thread.state = "idle";
+    } catch (error) {
+      this.#threads = this.#threads.filter((other) => other !== thread);
+      this.#nextStartMs = Math.max(this.#nextStartMs, this.world.clock.nowMs() + RESTART_DELAY_MS);
+      this.#returnWaiting();
+      this.world.logger.warn(
+        { reason: errorMessage(error) },
+        "a validation thread has failed: other threads take over its batches",
+      );
+    }
+    if (!this.#threads.includes(thread)) thread.worker.end();
+    group.forEach(({ resolve }, i) => resolve(verdicts[i] ?? null));
+    this.#dispatch();
+  }
+
+  #returnWaiting(): void {
+    this.#waitingBytes = 0;
+    for (const { resolve } of this.#waiting.splice(0)) resolve(null);
+  }
+}
