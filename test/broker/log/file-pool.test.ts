@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
+import { HeldBytes } from "../../../src/broker/log/files/held-bytes.js";
+import { BufferPool } from "../../../src/platform/base/buffer-pool.js";
 import { FilePool } from "../../../src/broker/log/files/file-pool.js";
 import { MemoryDisk } from "./memory-disk.js";
-import { Incarnation } from "./world.js";
+import { drawsFrom, Incarnation } from "./world.js";
 
 test("a pool keeps no more files open than its share, and gives half of them back when the process can open no more", async () => {
   const owners: (() => void)[] = [];
@@ -22,4 +24,22 @@ test("a pool keeps no more files open than its share, and gives half of them bac
   expect(pool.openFiles).toBeLessThanOrEqual(20);
   for (const file of files) expect(file.readAt(0, new Uint8Array(1))).toBe(1);
   expect(pool.openFiles).toBeLessThanOrEqual(20);
+});
+
+test("held bytes are read correctly from any position, across their chunks", () => {
+  const draw = drawsFrom(1);
+  const all = Buffer.from(Uint8Array.from({ length: 300_000 }, () => draw(256)));
+  const held = new HeldBytes(new BufferPool({ keepMaxBytes: 0, largestBytes: 1 << 20 }), 1000);
+  let end = 1000;
+  for (const bytes of [1, 4095, 1, 10_000, 0, 140_000, 65_536, 7]) {
+    held.append([all.subarray(end, (end += bytes))]);
+    expect(Buffer.concat(held.parts).equals(all.subarray(1000, end))).toBe(true);
+    for (const position of [0, 999, 1000, 5096, end - 1, end, draw(end), draw(end)]) {
+      const into = Buffer.alloc(1 + draw(end));
+      const expected = Buffer.alloc(into.length);
+      const from = Math.max(position, 1000);
+      const count = all.subarray(from, end).copy(expected, from - position);
+      expect([held.copyInto(position, into), into.equals(expected)]).toEqual([count, true]);
+    }
+  }
 });

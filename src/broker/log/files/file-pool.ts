@@ -153,7 +153,7 @@ export class PooledFile implements DiskFile {
     const held = this.#held;
     if (held === null) return;
     this.dirty = true;
-    this.#handle().writeAt(held.position, [held.bytes]);
+    this.#handle().writeAt(held.position, held.parts);
     this.#held = null;
     held.release();
   }
