@@ -1,4 +1,5 @@
 /** The broker role: starts logs, replicas, coordinators and listeners, in the order that safety requires. The coordination with the cluster is passed in, and started here. */
+import { grownMaxBytes } from "../broker/log/journal/sizing.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
 import { Admission } from "../broker/server/admission.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
@@ -116,6 +117,10 @@ export async function startBroker(
     reserve: () => reserveOf(settings),
     journalBytes: () =>
       coordination.image.featureLevel < JOURNAL_LEVEL ? 0 : settings.number("kontiki.log.journal.bytes"),
+    journalGrownMaxBytes: () =>
+      settings.layers("kontiki.log.journal.bytes")[0]?.source === "default"
+        ? grownMaxBytes(world.memoryBudget.limits.processBytes, config.dataDirectories.length)
+        : 0,
     journalHasHalves: () => coordination.image.featureLevel >= JOURNAL_HALVES_LEVEL,
     cordoned: () => listOf(settings.text(CORDONED) ?? ""),
   });

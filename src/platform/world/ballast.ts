@@ -10,7 +10,7 @@ const PIECES = 64;
 const BLOCK_BYTES = 4096;
 
 export class Ballast {
-  readonly wantedBytes: number;
+  wantedBytes: number;
   readonly #path: string;
   #bytes = 0;
 
@@ -48,13 +48,22 @@ export class Ballast {
     const grow = (file: DiskFile) => {
       const from = Math.min(this.#bytes, file.size());
       try {
-        file.writeAt(from, [noise(this.wantedBytes - from)]);
+        file.writeAt(from, [noise(this.wantedBytes - from, this.wantedBytes)]);
         this.#bytes = this.wantedBytes;
       } finally {
         if (!this.isWhole) file.truncate(from);
       }
     };
     return this.#try(() => this.#use(this.#path, true, grow));
+  }
+
+  /** Raises the size of a whole ballast. @returns false if its size is unchanged */
+  grow(bytes: number, freeBytes: number): boolean {
+    if (!this.isWhole) return false;
+    this.wantedBytes += bytes;
+    if (this.refill(freeBytes)) return true;
+    this.wantedBytes -= bytes;
+    return false;
   }
 
   /** Whether a new file can be written beside it. Only trying tells: free bytes say nothing of quotas and inodes. */
@@ -95,9 +104,9 @@ export class Ballast {
 }
 
 /** Zeros would take no room on a file system that compresses. */
-function noise(bytes: number): Uint8Array {
+function noise(bytes: number, seed = bytes): Uint8Array {
   const words = new Int32Array(Math.ceil(bytes / 4));
-  for (let i = 0, x = bytes | 1; i < words.length; i++) {
+  for (let i = 0, x = seed | 1; i < words.length; i++) {
     x ^= x << 13;
     x ^= x >>> 17;
     words[i] = x ^= x << 5;

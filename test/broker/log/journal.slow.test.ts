@@ -5,6 +5,7 @@ import { override } from "../../../src/platform/base/override.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../../src/broker/log/journal/journal-format.js";
+import { grownMaxBytes } from "../../../src/broker/log/journal/sizing.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { sizeAt, stampBase } from "../../../src/protocol/records/batch.js";
 import type { SimWorld } from "../../../src/testing/sim-host/world.js";
@@ -264,6 +265,43 @@ describe("the two halves", () => {
     for (let i = 0; i < 8; i++) await round(logs, 5_000);
     await warmUp(logs);
     expect(shape()).toEqual({ version: 2, files: [SECOND, ROOM], holds: true });
+  });
+});
+
+describe("a journal that may grow", () => {
+  const MIB = 2 ** 20;
+  const growing = { journalBytes: () => MIB, journalGrownMaxBytes: () => 3 * MIB };
+
+  test.each([
+    [1, 1],
+    [2, 2],
+    [3, 3],
+    [20, 3],
+  ])("with %i logs reaches %i MiB, and is replayed after a power loss", async (count, mib) => {
+    const { machine, open } = stage(1, { segmentBytes: 1 << 30 });
+    const { logs } = await open(count, growing);
+    await warmUp(logs);
+    for (let i = 0; i < 45; i++) await round(logs, Math.floor(100_000 / count));
+    const sizes = [JOURNAL, SECOND, ROOM].map((path) => (machine.disk.cached(path)?.length ?? 0) / MIB);
+    expect(sizes).toEqual([mib / 2, mib / 2, mib / 4]);
+    const before = Buffer.concat(logs.map((log) => readAll(log)));
+    machine.powerLoss("none");
+    const after = await open(count);
+    expect(Buffer.concat(after.logs.map((log) => readAll(log))).equals(before)).toBe(true);
+  });
+
+  test("keeps its size on a disk that has no space for the largest one", async () => {
+    const { machine, open, journalFile } = stage(1, { segmentBytes: 1 << 30 });
+    machine.disk.volume("/data").leaveFree(2 ** 33);
+    const { logs } = await open(4, { ...growing, journalGrownMaxBytes: () => 2 ** 32 });
+    await warmUp(logs);
+    for (let i = 0; i < 10; i++) await round(logs, 25_000);
+    expect(journalFile().length).toBe(MIB / 2);
+  });
+
+  test("is limited by the memory that its replay needs", () => {
+    const sizes = [grownMaxBytes(512 * MIB, 1), grownMaxBytes(4096 * MIB, 4), grownMaxBytes(4096 * MIB, 1)];
+    expect(sizes).toEqual([16 * MIB, 32 * MIB, 64 * MIB]);
   });
 });
 
@@ -605,7 +643,7 @@ interface Expected {
   mayReportLoss: boolean;
 }
 
-test.each(Array.from({ length: 150 }, (_, seed) => seed))(
+test.each(Array.from({ length: 180 }, (_, seed) => seed))(
   "what was synced is there after a crash at any call, and what was cut or deleted stays away, seed %i",
   async (seed) => {
     const draw = drawsFrom(seed);
@@ -614,6 +652,7 @@ test.each(Array.from({ length: 150 }, (_, seed) => seed))(
     const options = {
       journalBytes: () => [4096, 16_384, JOURNAL_BYTES, 2 * JOURNAL_BYTES][(seed >> 1) % 4] ?? 0,
       journalHasHalves: () => seed % 5 > 0,
+      journalGrownMaxBytes: () => (seed < 150 ? 0 : JOURNAL_BYTES),
     };
     const expected: Expected[] = Array.from({ length: 4 }, () => ({ values: [], durable: 0, mayReportLoss: false }));
     const crash = () => (draw(4) === 0 ? "kill" : "power");

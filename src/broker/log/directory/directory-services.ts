@@ -37,6 +37,7 @@ export interface LogDirectoryOptions {
   /** Asked at each measurement. */
   readonly reserve?: () => Reserve; // kontiki.disk.reserve.percent
   readonly journalBytes?: () => number; // kontiki.log.journal.bytes; left out: 0
+  readonly journalGrownMaxBytes?: () => number; // left out: it does not grow
   readonly journalHasHalves?: () => boolean; // left out: true
 }
 

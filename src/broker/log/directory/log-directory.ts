@@ -40,7 +40,7 @@ import { Semaphore } from "../../../platform/base/semaphore.js";
 const SMALL_WRITES_MAX = 16;
 const OPENS_MAX = 16;
 const SYNCS_MAX = 8;
-const READ_BUFFERS_MAX_BYTES = 16 * 1024 * 1024;
+const READ_BUFFERS_MAX_BYTES = 32 * 1024 * 1024;
 
 /** An empty folder waits for room. @throws LogDirectoryRefused if another process uses it, or if it belongs to another cluster or node */
 export async function openLogDirectory(world: World, options: LogDirectoryOptions): Promise<LogDirectory> {
@@ -99,6 +99,7 @@ export class LogDirectory {
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
     const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
     const base = { world, disk, files, syncs, pacer, room: state.room, syncFailed: this.#syncFailed.bind(this) };
+    const grownMaxBytes = options.journalGrownMaxBytes ?? (() => 0);
     this.services = {
       ...base,
       reclaimer,
@@ -111,7 +112,7 @@ export class LogDirectory {
       indexes: new IndexFiles(disk, caches.indexPages),
       cacheTraffic: caches.cacheTraffic,
       checkpoints: this.#checkpoints,
-      journal: new Journal(base, { bytes: journalBytes, hasHalves: journalHasHalves }),
+      journal: new Journal(base, { bytes: journalBytes, grownMaxBytes, hasHalves: journalHasHalves }),
       inTurn: (write) => this.#writes.run(write),
       removeLater: (remove, delayMs) => this.#removals.add(remove, delayMs),
       mayWait: () => this.#mayWait,

@@ -26,6 +26,14 @@ export class HeldRoom {
     room.written(this.#ballast.bytes);
   }
 
+  /** Reserves more disk space, if there is enough. */
+  grow(bytes: number): void {
+    const { room } = this.services;
+    if (!this.#ballast.grow(bytes, room.freeBytes)) return;
+    room.take(bytes);
+    room.written(bytes);
+  }
+
   /** Whether a file that holds `from` bytes may hold `to`. */
   fits(from: number, to: number): boolean {
     return this.#takenBytes + roomFor(to) - roomFor(from) <= this.#ballast.bytes && this.#ballast.isWhole;

@@ -33,12 +33,16 @@ export class JournalFile {
   constructor(
     readonly services: JournalPlace,
     name: string,
-    readonly maxBytes: number,
+    public maxBytes: number,
     readonly version: JournalVersion,
   ) {
     this.path = `${services.room.path}/${name}`;
     this.#file = services.disk.open(this.path, { create: true });
     this.#frame = Buffer.allocUnsafeSlow(Math.min(FRAME_MAX_BYTES, maxBytes));
+  }
+
+  get frameMaxBytes(): number {
+    return this.#frame.length;
   }
 
   /** When it resolves, no earlier frame counts any more. @throws DiskFault "full" */
@@ -83,7 +87,9 @@ export class JournalFile {
     const end = this.#position + bytes.length;
     if (end <= this.#size) this.#file.writeAt(this.#position, [bytes]);
     else {
-      const zeros = Buffer.alloc(Math.max(0, Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end)));
+      // Zeros are wasted after a large frame: another one of its size extends the file anyway.
+      const aheadBytes = bytes.length > GROWTH_MAX_BYTES ? 0 : Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end);
+      const zeros = Buffer.alloc(Math.max(0, aheadBytes));
       this.#file.writeAt(this.#position, [bytes, zeros]);
       const more = end + zeros.length - this.#size;
       this.services.room.take(more);

@@ -22,10 +22,11 @@ import type { Pacer } from "../pace/pacer.js";
 import { HeldRoom } from "./held-room.js";
 import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";
+import { growthBytes } from "./sizing.js";
 
 /** More is cheaper to sync in place than to write twice. */
 const RANGE_MAX_BYTES = 128 * 1024;
-/** So much may be held back from the segments: a share of the journal's size, and no more than takes a few milliseconds to keep room for. */
+/** So much may be held back from the segments at first: a share of the journal's size, and no more than takes a few milliseconds to keep room for. */
 const HELD_MAX = { share: 1 / 4, bytes: 4 * 1024 * 1024 } as const;
 /** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
 const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
@@ -56,6 +57,8 @@ interface Services extends JournalPlace {
 export interface JournalSettings {
   /** Of its files together; 0: there is to be none. */
   bytes(): number;
+  /** The size to which it may grow while many logs use it. */
+  grownMaxBytes(): number;
   /** False while an earlier build may have to replay it: then it is one file, and no log holds bytes back. */
   hasHalves(): boolean;
 }
@@ -229,7 +232,10 @@ export class Journal {
     }
     const heldBytes = Math.min(Math.floor(maxBytes * HELD_MAX.share), HELD_MAX.bytes);
     if (hasHalves && !this.#isRemoving) this.#heldRoom = new HeldRoom(this.services, heldBytes);
-    const isCurrent = () => this.settings.bytes() === maxBytes && this.settings.hasHalves() === hasHalves;
+    const { settings } = this;
+    const grownMaxBytes = settings.grownMaxBytes();
+    const isCurrent = () =>
+      settings.bytes() === maxBytes && settings.grownMaxBytes() === grownMaxBytes && settings.hasHalves() === hasHalves;
     await Promise.all(laps.map((lap) => this.#goRound(lap, isCurrent)));
     this.#idle?.cancel();
     await this.#heldRoom?.remove();
@@ -297,7 +303,7 @@ export class Journal {
   /** A log that is alone gains from it too: overwriting costs half as much as appending. @returns the logs in it */
   #writeFrame(lap: Lap): readonly JournalMember[] {
     const { file } = lap;
-    const maxBytes = Math.min(RANGE_MAX_BYTES, file.maxBytes / 2); // or it might fit into no lap
+    const maxBytes = Math.min(RANGE_MAX_BYTES, file.frameMaxBytes / 2); // or it might fit into no frame
     const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
     for (const log of this.#takeWaiting()) {
       const range = log.unsynced();
@@ -309,7 +315,8 @@ export class Journal {
     const taken = left < 0 ? wanted : wanted.slice(0, left);
     for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
     if (taken.length === 0) {
-      this.#endLap(lap);
+      if (this.#grow(lap)) this.#commitSoon();
+      else this.#endLap(lap);
       return [];
     }
     for (const { log } of taken) lap.members.add(log); // also if the write fails: the frame may be whole all the same
@@ -322,6 +329,19 @@ export class Journal {
       return [];
     }
     return taken.map(({ log }) => log);
+  }
+
+  /** Extends a full half if its logs would otherwise sync their segments for few bytes each. */
+  #grow({ file, members }: Lap): boolean {
+    const { room } = this.services;
+    const maxBytes = this.settings.grownMaxBytes();
+    if (this.#heldRoom === null || room.freeBytes - room.nearBytes < (2 + HELD_MAX.share) * maxBytes) return false;
+    const half = { bytes: file.maxBytes, logs: members.size };
+    const bytes = growthBytes(half, { initialBytes: this.settings.bytes(), maxBytes });
+    if (bytes === 0) return false;
+    file.maxBytes += bytes;
+    this.#heldRoom.grow(Math.floor(bytes * HELD_MAX.share));
+    return true;
   }
 
   /** Never rejects: a failed sync halts the directory's World. */

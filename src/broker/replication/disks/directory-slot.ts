@@ -14,6 +14,7 @@ export interface SlotOptions {
   readonly clusterId: string | null;
   readonly reserve?: () => Reserve;
   readonly journalBytes?: () => number;
+  readonly journalGrownMaxBytes?: () => number;
   readonly journalHasHalves?: () => boolean;
   readonly cordoned?: () => readonly string[];
   /** If there is only one path, a failure of its disk halts the broker. */

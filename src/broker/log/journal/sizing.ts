@@ -1,0 +1,24 @@
+/**
+ * Sizes the journal for the number of logs that use it. A full half costs one segment sync for each of its logs, so at
+ * a fixed size the syncs per byte rise with the number of partitions.
+ */
+const MIB = 2 ** 20;
+
+/** A half grows until it has this much for each of its logs. */
+const BYTES_PER_LOG = MIB / 2;
+/** Replay reads the whole journal into memory, and a truncation waits until the segments have all of its bytes. */
+const GROWN_MAX = { ofMemory: 1 / 32, bytes: 64 * MIB } as const;
+
+/** The size to which each journal of a node may grow. */
+export function grownMaxBytes(processBytes: number, directories: number): number {
+  return Math.floor(Math.min(GROWN_MAX.bytes, (processBytes * GROWN_MAX.ofMemory) / directories));
+}
+
+/** The bytes to add to a full half; 0 if it has to be checkpointed. */
+export function growthBytes(
+  half: { readonly bytes: number; readonly logs: number },
+  journal: { readonly initialBytes: number; readonly maxBytes: number },
+): number {
+  const wantedBytes = Math.min(half.logs * BYTES_PER_LOG, journal.maxBytes / 2);
+  return Math.max(0, Math.floor(Math.min(journal.initialBytes / 4, wantedBytes - half.bytes)));
+}
