@@ -69,7 +69,8 @@ test("kontiki.min.racks rejects topics until enough racks have registered, even 
 test.each([
   { down: [30, 31, 32], factor: 3, racks: "123", inSync: 2 },
   { down: [30, 31, 32], factor: 2, racks: "12", inSync: 2 },
-  { down: [20, 21, 22, 30, 31, 32], factor: 3, racks: "123", inSync: 1 },
+  { down: [20, 21, 22, 30, 31, 32], factor: 3, racks: "11[23]", inSync: 2 },
+  { down: [20, 21, 22, 30, 31, 32], factor: 2, racks: "11", inSync: 2 },
   { down: [20, 30, 31], factor: 3, racks: "123", inSync: 3 },
   { down: [22, 32], factor: 6, racks: "112233", inSync: 6 },
 ])("with brokers $down down, $factor replicas go to racks $racks", ({ down, factor, racks, inSync }) => {
@@ -85,7 +86,7 @@ test.each([
   const rows = records.flatMap((record) => (record.kind === "partitions-made" ? record.rows : []));
   expect(rows).toHaveLength(30);
   for (const row of rows) {
-    expect(row.replicas.map(rackOf).sort().join("")).toBe(racks);
+    expect(row.replicas.map(rackOf).sort().join("")).toMatch(new RegExp(`^${racks}$`));
     expect(row.isr).toHaveLength(inSync);
     expect(row.isr).toContain(row.replicas[0]);
   }

@@ -50,7 +50,8 @@ export function place(
 
 /**
  * As in Kafka, a fenced broker gets a replica if too few brokers are up, or if that adds a rack. Otherwise a topic that
- * is created during the outage of one rack would not survive the outage of another. The leader is always up.
+ * is created during the outage of one rack would not survive the outage of another. The leader is always up, and racks
+ * that are down get only a minority of the replicas, so that the topic is writable with the usual min.insync.replicas.
  */
 export function placeWithFenced(
   up: readonly Placeable[],
@@ -60,7 +61,8 @@ export function placeWithFenced(
 ): NodeId[][] {
   const inDownRacks = fenced.filter(({ rack }) => rack !== null && !up.some((broker) => broker.rack === rack));
   const separate = rackCount(up) + up.filter(({ rack }) => rack === null).length;
-  const forRacks = Math.max(0, Math.min(want.replicas - separate, rackCount(inDownRacks)));
+  const minority = Math.floor((want.replicas - 1) / 2);
+  const forRacks = Math.max(0, Math.min(want.replicas - separate, rackCount(inDownRacks), minority));
   const missing = Math.max(forRacks, want.replicas - up.length);
   const held = place(up, { ...want, replicas: want.replicas - missing }, below);
   if (missing === 0) return held;
