@@ -18,7 +18,7 @@ const AWAITED: LogFacts = {
   hasUnsynced: true,
   isSyncRequested: true,
   isSettling: false,
-  isCatchingUp: false,
+  isFetched: false,
   reliesOnJournal: false,
   isMarkUnsynced: false,
 };
@@ -71,7 +71,7 @@ test.each<[string, ReturnType<typeof nextSync>, WriterEvent[], Partial<LogFacts>
   ["at the unsynced limit", "segment", [wrote(UNSYNCED_MAX_BYTES)], { isSyncRequested: false }],
   ["below the group limit", "none", [wrote(GROUP_MAX_BYTES - 1)], { next: "batch" }],
   ["at the group limit", "journal", [wrote(GROUP_MAX_BYTES)], { next: "batch" }],
-  ["at the group limit of a catch-up", "none", [wrote(GROUP_MAX_BYTES)], { next: "batch", isCatchingUp: true }],
+  ["at the group limit on a follower", "none", [wrote(GROUP_MAX_BYTES)], { next: "batch", isFetched: true }],
   ["when the next batch has no disk space", "journal", [wrote()], { next: "disk-full" }],
   ["before a roll", "segment", [], { next: "roll", hasUnsynced: false, isSyncRequested: false, reliesOnJournal: true }],
   ["after a roll", "segment", [rolled], { hasUnsynced: false }],

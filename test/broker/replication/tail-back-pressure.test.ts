@@ -1,6 +1,6 @@
 /** The leader's side of tail replication, against a follower and a connection that the test controls. */
 import { afterEach, expect, test } from "vitest";
-import { DELIVERY_MIN_BYTES } from "../../../src/broker/replication/leader/tail-window.js";
+import { DELIVERY_MIN_BYTES } from "../../../src/broker/replication/tail-window.js";
 import { decodeDelivery } from "../../../src/protocol/wire/internal/tail.js";
 import { HandCluster } from "./brokers.js";
 

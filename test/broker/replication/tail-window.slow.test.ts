@@ -105,3 +105,16 @@ test("an incomplete delivery leaves no gap before the deliveries that follow it"
   expect(log.end).toBe(10);
   expect(log.bytes).toBe(cluster.broker(1).manager.replica(topic, 0)?.log.bytes);
 });
+
+test.each([
+  { syncMs: 1_200, count: 100, intervalMs: 100, bytes: 70_000 },
+  { syncMs: 1_200, count: 30, intervalMs: 400, bytes: 300_000 },
+  { syncMs: 300, count: 100, intervalMs: 40, bytes: 300_000 },
+])("a record waits for at most two syncs of a slow follower: %o", async ({ syncMs, count, intervalMs, bytes }) => {
+  const { topic, load } = await stage({ roundTripMs: 2 }, { lagMaxMs: 3_000 });
+  await load(3, 100, 100);
+  const { partitionEpoch } = cluster.partition(topic);
+  cluster.onSync = (on) => (on === 2 ? cluster.sim.sleep(syncMs) : null);
+  expect(Math.max(...(await load(count, intervalMs, bytes)))).toBeLessThan(2.3 * syncMs);
+  expect(cluster.partition(topic).partitionEpoch).toBe(partitionEpoch);
+});

@@ -110,7 +110,7 @@ export class LogAppender {
       at += header.bytes;
     }
     const isCatchingUp = this.state.end < (options.highWatermark ?? 0);
-    if (isCatchingUp) this.writer.bulkEnd = this.state.end;
+    this.writer.bulkEnd = this.state.end;
     if (isCatchingUp) this.services.syncs.markBulk(this.writer);
     else this.services.pacer.onAppend(at, options.awaitsSync === true);
     if (options.awaitsSync !== true || isCatchingUp) this.writer.holdNothing();

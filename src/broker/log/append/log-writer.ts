@@ -33,7 +33,7 @@ import type { SyncTarget } from "./sync-scheduler.js";
 const DONE = Promise.resolve();
 
 export class LogWriter implements SyncTarget, JournalMember {
-  /** No producer waits for the batches below this offset, so a whole queue of them shares one sync. */
+  /** The batches below this offset come from the leader, and a whole queue of them shares one sync. */
   bulkEnd = 0;
   /** Batches below this offset have to be synced. */
   #requestedEnd = 0;
@@ -152,7 +152,7 @@ export class LogWriter implements SyncTarget, JournalMember {
       hasUnsynced: durableEnd < writtenEnd,
       isSyncRequested: durableEnd < this.#requestedEnd,
       isSettling: this.#settleWaiters.length > 0,
-      isCatchingUp: writtenEnd < this.bulkEnd,
+      isFetched: writtenEnd < this.bulkEnd,
       reliesOnJournal: this.#behind.isOwing,
       isMarkUnsynced: !this.files.compacted.isDurable,
     };

@@ -157,8 +157,8 @@ export interface LogFacts {
   readonly isSyncRequested: boolean;
   /** A truncation or a shutdown waits until the segment itself has everything. */
   readonly isSettling: boolean;
-  /** The queued batches are already committed, so no producer waits for them. */
-  readonly isCatchingUp: boolean;
+  /** The queued batches come from the leader. They share one sync, or a slow disk would sync only one group at a time. */
+  readonly isFetched: boolean;
   /** Some of the segment's bytes are durable only in the journal, or are buffered for it. */
   readonly reliesOnJournal: boolean;
   /** The mark that permits offset gaps has changed, and has to be durable before the batches with those gaps. */
@@ -187,7 +187,7 @@ export function nextSync(state: WriterState, log: LogFacts): "none" | "journal" 
   if (state.phase !== "idle" || !needsSync(state, log)) return "none";
   const isForced = log.next === "roll" || log.isSettling || state.unsyncedBytes >= UNSYNCED_MAX_BYTES;
   if (!isForced && !log.isSyncRequested) return "none";
-  const groupMaxBytes = log.isCatchingUp ? QUEUE_MAX_BYTES : GROUP_MAX_BYTES;
+  const groupMaxBytes = log.isFetched ? QUEUE_MAX_BYTES : GROUP_MAX_BYTES;
   if (canWriteMore(state, log) && state.groupBytes < groupMaxBytes) return "none";
   return mayJournal(state, log) ? "journal" : "segment";
 }

@@ -27,9 +27,11 @@ export class FetchMemory {
 
   /**
    * The window that tail replication grants one leader. Its records wait in memory only while the disk is busy. It is
-   * also limited by the link, because records of quiet partitions wait behind it.
+   * also limited by the link, because records of quiet partitions wait behind it. Unsynced bytes have already left
+   * the link, and count twice because one partition may use only half of the window.
    */
-  windowBytes(backlog: Pick<WriteBacklog, "isFull">, linkBytes: number): number {
-    return backlog.isFull ? 0 : Math.floor(Math.min(BACKLOG_MAX_BYTES, this.responseMaxBytes / 2, linkBytes));
+  windowBytes(backlog: Pick<WriteBacklog, "isFull">, linkBytes: number, unsyncedBytes: number): number {
+    if (backlog.isFull) return 0;
+    return Math.floor(Math.min(BACKLOG_MAX_BYTES, this.responseMaxBytes / 2, linkBytes + 2 * unsyncedBytes));
   }
 }

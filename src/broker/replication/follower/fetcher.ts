@@ -304,7 +304,7 @@ export class Fetcher {
 
   #openTail({ connection, roundTripMs }: ReplicaClient): Tail {
     const delivered = new DeliveredBytes(roundTripMs);
-    const windowBytes = () => this.memory.windowBytes(this.#backlog, delivered.linkBytes);
+    const windowBytes = (unsynced: number) => this.memory.windowBytes(this.#backlog, delivered.linkBytes, unsynced);
     const send = (parts: readonly Uint8Array[]) => connection.sendFrame(parts);
     const tail = new Tail(this.parts, this.leader, send, (one) => this.#onDetached(one), windowBytes);
     connection.onFrame = (frame) => {

@@ -3,6 +3,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import type { Logger } from "../../../platform/world/logger.js";
 import type { ReplicaSignal } from "../replica-signal.js";
 import type { Replica, Role } from "../replica.js";
+import type { InFlight } from "../tail-window.js";
 import type { FetchPosition } from "./next-fetch.js";
 import { WriteBacklog } from "./write-backlog.js";
 
@@ -23,6 +24,7 @@ export interface TailSlot {
   readonly role: Role & { readonly name: "follower" };
   /** As the leader knows it. */
   readonly logStart: number;
+  readonly unsynced: InFlight;
   /** The log end after the latest delivery. The next delivery continues there. */
   appended: number;
   /** The synced end in the latest report. */

@@ -18,6 +18,7 @@ import {
 import type { World } from "../../../platform/world/world.js";
 import type { LogDirectories } from "../log-directories.js";
 import type { Replica } from "../replica.js";
+import { InFlight, type TailWindow } from "../tail-window.js";
 import { takesRecords } from "./eligibility.js";
 import type { FollowedPartition, TailSlot } from "./followed-partition.js";
 import type { FetchPosition } from "./next-fetch.js";
@@ -36,6 +37,7 @@ export interface TailParts {
 /** Each connection to a leader has one. */
 export class Tail {
   readonly #slots = new Map<number, TailSlot>();
+  readonly #window: TailWindow = { grantedBytes: 0, usedBytes: 0 };
   #nextSlot = 0;
   #report = emptyReport();
   /** The leader's build accepts a window. A rollback restarts the leader, which ends this connection. */
@@ -51,11 +53,11 @@ export class Tail {
     readonly leader: NodeId,
     send: (parts: readonly Uint8Array[]) => void,
     readonly onDetached: (one: FollowedPartition) => void,
-    windowBytes: () => number = () => 0,
+    readonly windowBytes: (unsyncedBytes: number) => number = () => 0,
   ) {
     this.#reportSoon = parts.world.pass.step("feed", () => {
       this.#hasWindow ||= buildLevel(parts, leader) >= TAIL_WINDOW_LEVEL;
-      if (this.#hasWindow) this.#report.windowBytes = windowBytes();
+      if (this.#hasWindow) this.#report.windowBytes = this.#window.grantedBytes = windowBytes(this.#window.usedBytes);
       send(encodeReport(this.#report, this.#hasWindow ? WINDOW_VERSION : 0));
       this.#report = emptyReport();
     });
@@ -78,6 +80,7 @@ export class Tail {
       one,
       role,
       logStart: at.logStart,
+      unsynced: new InFlight(this.#window),
       appended: at.offset,
       reported: at.offset,
     };
@@ -98,6 +101,7 @@ export class Tail {
     if (end <= slot.reported) return;
     if (end < slot.appended && !this.#hasWindow) return; // an older leader expects one report per delivery
     slot.reported = end;
+    slot.unsynced.release(end);
     this.#report.synced.push({ slot: slot.id, end });
     this.#reportSoon();
   }
@@ -116,12 +120,17 @@ export class Tail {
       const slot = this.#slots.get(id);
       if (slot !== undefined) this.#giveBack(slot);
     }
+    // A long sync delays the next report. Records that the leader held back until then would miss the next sync.
+    const { usedBytes, grantedBytes } = this.#window;
+    if (this.#hasWindow && usedBytes >= grantedBytes / 4 && this.windowBytes(usedBytes) > grantedBytes)
+      this.#reportSoon();
   }
 
   /** The partition is no longer followed from this leader. */
   detach(slot: TailSlot): void {
     this.#slots.delete(slot.id);
     slot.one.slot = null;
+    slot.unsynced.release(Infinity);
     const { attached, detached } = this.#report;
     const unsent = attached.findIndex((one) => one.slot === slot.id);
     if (unsent < 0) detached.push(slot.id);
@@ -154,6 +163,7 @@ export class Tail {
       throw error;
     }
     if (rules.durable) log.requestSync();
+    slot.unsynced.add(slot.appended, records.length);
     one.backlog.update(log);
     return true;
   }

@@ -23,7 +23,7 @@ import {
 } from "./leader-view.js";
 import { replicationBytes } from "../transfer-size.js";
 import { RESPONSE_MAX_BYTES } from "./read.js";
-import { InFlight, type TailWindow } from "./tail-window.js";
+import { InFlight, type TailWindow } from "../tail-window.js";
 
 /** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
 const DELIVERY_BYTES = 1024 * 1024;
@@ -73,6 +73,8 @@ export class TailFeed {
   readonly #slots = new Map<number, Slot>();
   /** Slots that may have news, longest waiting first. */
   readonly #changed = new Set<Slot>();
+  /** Slots whose records wait for the window. */
+  readonly #blocked = new Set<Slot>();
   readonly #window: TailWindow = { grantedBytes: 0, usedBytes: 0 };
   #detached: number[] = [];
   /** When the high watermarks of those are sent without records. */
@@ -89,6 +91,7 @@ export class TailFeed {
   }
 
   onReport({ detached, attached, synced, windowBytes }: TailReport): void {
+    const hasGrown = windowBytes > this.#window.grantedBytes;
     this.#window.grantedBytes = windowBytes;
     this.#reportedMs = this.parts.world.clock.nowMs();
     for (const id of detached) this.#forget(this.#slots.get(id));
@@ -99,6 +102,7 @@ export class TailFeed {
       const wasSent = Number.isInteger(end) && end >= slot.synced && end <= slot.sent;
       if (!wasSent || !holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
     }
+    if (hasGrown) for (const slot of this.#blocked) this.#onMove(slot);
   }
 
   onDrain(): void {
@@ -149,7 +153,7 @@ export class TailFeed {
 
   #onMove(slot: Slot): void {
     if (!holds(slot)) return this.#detach(slot);
-    if (wantsRecords(slot)) {
+    if (this.#canDeliver(slot)) {
       this.#changed.add(slot);
       this.#feedSoon();
     } else if (slot.sentHighWatermark < slot.view.highWatermark) {
@@ -159,6 +163,15 @@ export class TailFeed {
       this.#dueMs = clock.nowMs() + HIGH_WATERMARK_WAIT_MS;
       this.#timer ??= clock.after(HIGH_WATERMARK_WAIT_MS, this.#onTimer);
     }
+  }
+
+  /** Also records whether the slot waits for the window. */
+  #canDeliver(slot: Slot): boolean {
+    if (slot.sent >= slot.replica.log.writtenEnd) return false;
+    const { maySend } = slot.inFlight;
+    if (maySend) this.#blocked.delete(slot);
+    else this.#blocked.add(slot);
+    return maySend;
   }
 
   /** It is not cancelled with each delivery, so it may have been set for an earlier high watermark. */
@@ -180,14 +193,14 @@ export class TailFeed {
     for (const slot of this.#changed) {
       if (bytes >= DELIVERY_BYTES) break;
       this.#changed.delete(slot);
-      const isAsked = wantsRecords(slot);
+      const isAsked = this.#canDeliver(slot);
       const read = isAsked ? this.#read(slot) : null;
       if (isAsked && read === null) {
         this.#detach(slot);
         continue;
       }
       if (read !== null) lent.push(read);
-      if (wantsRecords(slot)) unfinished.push(slot);
+      if (this.#canDeliver(slot)) unfinished.push(slot);
       for (const part of read?.parts ?? NO_RECORDS) bytes += part.length;
       slot.sentHighWatermark = slot.view.highWatermark;
       partitions.push({ slot: slot.id, highWatermark: slot.sentHighWatermark, records: read?.parts ?? NO_RECORDS });
@@ -222,7 +235,7 @@ export class TailFeed {
       const read = log.readNow(plan);
       slot.sent = plan.next;
       const caughtUpMs = slot.sent >= log.writtenEnd ? this.parts.world.clock.nowMs() : -Infinity;
-      slot.inFlight.onSent({ end: slot.sent, bytes: bytesTotal(read.parts), caughtUpMs });
+      slot.inFlight.add(slot.sent, bytesTotal(read.parts), caughtUpMs);
       return read;
     } catch (error) {
       if (error instanceof LogError || this.parts.directories.absorbs(log, error)) return null;
@@ -245,6 +258,7 @@ export class TailFeed {
     slot.unsubscribe();
     slot.inFlight.release(Infinity);
     this.#slots.delete(slot.id);
+    this.#blocked.delete(slot);
     this.#changed.delete(slot);
   }
 }
@@ -257,10 +271,6 @@ function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }
   if (follower === undefined || !Number.isSafeInteger(end) || end < log.start || end > log.writtenEnd) return null;
   const diverges = divergence((epoch) => log.endOfEpoch(epoch as Epoch), { offset: end, epoch: lastEpoch }); // only compared
   return diverges === null ? { replica, role, view: role.view, follower } : null;
-}
-
-function wantsRecords({ inFlight, sent, replica }: Slot): boolean {
-  return sent < replica.log.writtenEnd && inFlight.maySend;
 }
 
 /** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */

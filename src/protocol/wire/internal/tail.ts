@@ -33,7 +33,7 @@ export const TailReport = data({ versions: [0, WINDOW_VERSION], flexibleSince: n
     maxBytes: int32(),
   })),
   synced: array(struct({ slot: int32(), end: float64() })),
-  windowBytes: since(WINDOW_VERSION, int32()), // replaces the previous grant (broker/replication/leader/tail-window.ts)
+  windowBytes: since(WINDOW_VERSION, int32()), // replaces the previous grant (broker/replication/tail-window.ts)
 });
 export type TailReport = Infer<typeof TailReport>;
 

@@ -22,7 +22,7 @@ interface Delivery {
   readonly caughtUpMs: number;
 }
 
-/** The deliveries of one partition that the follower has not reported as synced, oldest first. */
+/** The deliveries of one partition that the follower has not reported as synced, oldest first. Both sides count them. */
 export class InFlight {
   readonly #deliveries: Delivery[] = [];
   #bytes = 0;
@@ -35,7 +35,7 @@ export class InFlight {
     return this.#bytes === 0 || (usedBytes < grantedBytes && this.#bytes < grantedBytes / 2);
   }
 
-  onSent({ end, bytes, caughtUpMs }: Delivery): void {
+  add(end: number, bytes: number, caughtUpMs = -Infinity): void {
     const delivery = { end, bytes: Math.max(bytes, DELIVERY_MIN_BYTES), caughtUpMs };
     this.#deliveries.push(delivery);
     this.#count(delivery.bytes);
