@@ -5,7 +5,7 @@
 // --share: it comes here to stay, too, and the first share consumer raises the level; as long as one node is older, that consumer is refused.
 // If the released build has a journal, one node is killed on each way while it has one, and the other build replays it.
 // If it has tail replication, the mixed cluster gets concurrent writes on each way (mixed-load.mjs).
-// --raise: finally the cluster runs this build, its rollback period is ended, and the released build must exit with an error.
+// --raise: finally the cluster runs this build, its rollback period is ended, and the released build must be rejected.
 // --zookeeper: the cluster stands on a ZooKeeper server of this build, as clusters do that compare the two.
 //   check-upgrade.mjs COMMIT [--back] [--for-good] [--share] [--raise] [--zookeeper] [--port N]      COMMIT: a released build; it is cloned from the current folder and built once, under ~/.cache
 import { execFileSync, spawn } from "node:child_process";
@@ -256,7 +256,8 @@ async function refuses(id, build) {
   if (!reason.includes("run a newer build"))
     throw new Error(`a node of ${commit} should be told to run a newer build: ${reason}`);
   const node = nodes.get(id);
-  if (!node.exitCode) throw new Error(`a node of ${commit} should exit with an error: ${reason}`);
+  if (onZooKeeper && node.exitCode === null) await stop(id); // a released broker without a quorum keeps retrying
+  if (!onZooKeeper && !node.exitCode) throw new Error(`a node of ${commit} should exit: ${reason}`);
   await start(id, here);
 }
 
@@ -372,7 +373,7 @@ try {
     if (last === old) await roll(kafka, here);
     await raiseFeatureLevel();
     await refuses(3, old);
-    console.log(`${commit} exits with "run a newer build" at the new feature level`);
+    console.log(`${commit} is rejected with "run a newer build" at the new feature level`);
   }
   if (hasTail) {
     await Promise.all(ids.map((id) => stop(id)));
