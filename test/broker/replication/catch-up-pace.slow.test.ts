@@ -1,5 +1,6 @@
 /** Broker 3 catches up with one topic while it acknowledges records of another, in virtual time. */
 import { afterEach, expect, test } from "vitest";
+import { UNDER_REPLICATED_PACE_MS } from "../../../src/broker/replication/follower/catch-up-pace.js";
 import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
 import { nodeId, type Uuid } from "../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
@@ -20,8 +21,14 @@ function produceEvery(intervalMs: number, on: number, topic: Uuid, value: string
   return () => (timer.cancel(), Promise.all(outcomes));
 }
 
-/** The link carries 10 MB/s. @returns how long broker 3 has paused by the time that it is in sync */
-async function rejoin({ replicas = [1, 2, 3], syncMs = 0, intervalMs = 500 }): Promise<number> {
+/** @returns how long broker 3 has paused from `countFromMs` until it is in sync */
+async function rejoin({
+  replicas = [1, 2, 3],
+  syncMs = 0,
+  intervalMs = 500,
+  bytesPerSecond = 10_000_000,
+  countFromMs = 0,
+}): Promise<number> {
   await initCodecs();
   cluster = new HandCluster();
   cluster.featureLevel = FEATURE_LEVEL;
@@ -32,7 +39,7 @@ async function rejoin({ replicas = [1, 2, 3], syncMs = 0, intervalMs = 500 }): P
   cluster.kill(3);
   cluster.fence(3);
   for (let i = 0; i < 160; i++) await cluster.produce(1, topic, [VALUE]);
-  cluster.sim.network.shape(["n3"], ["n1"], { bytesPerSecond: 10_000_000 });
+  cluster.sim.network.shape(["n3"], ["n1"], { bytesPerSecond });
   const { manager } = await cluster.start(3);
   const probe = cluster.topic("probe", { replicas: [3] });
   await cluster.sim.sleep(50);
@@ -40,13 +47,17 @@ async function rejoin({ replicas = [1, 2, 3], syncMs = 0, intervalMs = 500 }): P
   const stops = [produceEvery(20, 3, probe, "p"), produceEvery(intervalMs, 1, topic, VALUE)];
   const pacer = manager.directories.online[0]?.services.pacer;
   if (pacer === undefined) throw new Error("broker 3 has no log directory");
+  const fromMs = cluster.sim.nowMs + countFromMs;
+  let earlierMs = 0;
   const isInSync = () => {
+    if (cluster.sim.nowMs < fromMs) earlierMs = pacer.pausedMs["catch-up"];
     pacer.delayedSyncs++; // the worst case: every step delays an fsync
     return cluster.partition(topic).isr.includes(nodeId(3));
   };
-  await cluster.sim.until("broker 3 is in sync", isInSync, 15_000);
+  await cluster.sim.until("broker 3 is in sync", isInSync, 15_000 + 2 * countFromMs);
+  expect(cluster.sim.nowMs).toBeGreaterThan(fromMs);
   await Promise.all(stops.map((stop) => stop()));
-  return pacer.pausedMs["catch-up"];
+  return pacer.pausedMs["catch-up"] - earlierMs;
 }
 
 test.each([
@@ -59,4 +70,9 @@ test.each([
 
 test("the second copy of a partition is not paced", async () => {
   expect(await rejoin({ replicas: [1, 3] })).toBe(0);
+});
+
+test("an under-replicated partition is paced only for the first minute", async () => {
+  const countFromMs = UNDER_REPLICATED_PACE_MS + 10_000;
+  expect(await rejoin({ bytesPerSecond: 200_000, intervalMs: 600_000, countFromMs })).toBe(0);
 });

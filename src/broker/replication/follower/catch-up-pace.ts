@@ -4,8 +4,10 @@
  * no pacing
  *
  *   - while a fetched partition is in sync, is about to join the ISR, or has too few in-sync replicas;
- *   - once a partition has failed to gain on its leader, until it has caught up.
+ *   - once a partition has failed to gain on its leader, until it has caught up;
+ *   - once an under-replicated partition has been catching up for a minute, because a rolling restart waits for it.
  */
+import { replicationFactor } from "../../../controller/metadata/image.js";
 import type { BrokerDefaults } from "../../../controller/metadata/setting-layers.js";
 import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
 import { KEEP_UP } from "../../log/pace/pace.js";
@@ -16,6 +18,7 @@ import type { FollowedPartition } from "./followed-partition.js";
 
 /** Progress is compared with the leader's over at least this long. */
 const WINDOW_MS = 1_000;
+export const UNDER_REPLICATED_PACE_MS = 60_000;
 /** Each fetch costs a round trip, so a response may have what 100 MB/s deliver in that time. */
 const BYTES_PER_ROUND_TRIP_MS = 100_000;
 
@@ -42,6 +45,7 @@ export class CatchUpPace {
   #maxBytes = Infinity;
   #sentMs = 0;
   readonly #progress = new WeakMap<FollowedPartition, Progress>();
+  readonly #startedMs = new WeakMap<FollowedPartition, number>();
   readonly #jobs = new WeakMap<PacedJob["pacer"], PacedJob>();
 
   constructor(
@@ -74,6 +78,7 @@ export class CatchUpPace {
   /** The partition was in the tail, so a catch-up from now on is a new one. */
   forget(one: FollowedPartition): void {
     this.#progress.delete(one);
+    this.#startedMs.delete(one);
   }
 
   /** Records each partition's progress. @returns the bytes of catch-up for each log directory that is pacing */
@@ -85,6 +90,7 @@ export class CatchUpPace {
       const { log } = one.replica;
       const now = { atMs: this.parts.world.clock.nowMs(), end: log.end, leaderEnd: highWatermark };
       this.#progress.set(one, nextProgress(this.#progress.get(one), now));
+      if (!this.#startedMs.has(one)) this.#startedMs.set(one, now.atMs);
       const { pacer } = log.parts.services;
       if (!pacer.isPacing) continue;
       const job = this.#jobs.get(pacer) ?? new PacedJob(pacer, "catch-up");
@@ -100,6 +106,8 @@ export class CatchUpPace {
     const { image } = this.parts.coordination;
     const partition = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
     if (partition === null) return false;
+    const elapsedMs = this.parts.world.clock.nowMs() - (this.#startedMs.get(one) ?? Infinity);
+    if (partition.isr.length < replicationFactor(partition) && elapsedMs > UNDER_REPLICATED_PACE_MS) return false;
     const minIsr = effectiveMinIsr(image, replica.topic, partition.replicas.length, this.parts.defaults);
     return partition.isr.length >= Math.max(2, minIsr);
   }
