@@ -2,6 +2,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { BACKLOG_MAX_BYTES } from "../../../src/broker/replication/follower/write-backlog.js";
 import { TAIL_LEVEL, TAIL_WINDOW_LEVEL } from "../../../src/controller/metadata/records.js";
+import { offset } from "../../../src/platform/base/ids.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { HandCluster } from "./brokers.js";
 
@@ -95,6 +96,13 @@ test("a follower appends during a stalled sync, within its window, and nothing i
   expect(committed()).toBe(40);
   release();
   await cluster.until(() => committed() === 80, "everything is committed");
+  const stored = (broker: number, at: number) => {
+    const from = cluster.broker(broker).manager.replica(topic, 0)?.log;
+    const read = from?.readNow(from.plan(offset(at), { maxBytes: 1, upTo: from.writtenEnd, wholeFirstBatch: true }));
+    return Buffer.concat(read?.parts ?? []);
+  };
+  expect(stored(2, 79).length).toBeGreaterThan(0.5 * MB);
+  for (let at = 0; at < 80; at++) expect(stored(2, at).equals(stored(1, at)), `offset ${at}`).toBe(true);
 });
 
 test("an incomplete delivery leaves no gap before the deliveries that follow it", async () => {

@@ -99,10 +99,12 @@ export class LogAppender {
     const headers = checkFetched(batches, this.state, options.fetchEpoch);
     if (options.isAllOrNothing === true && headers.reduce((sum, { bytes }) => sum + bytes, 0) < batches.length)
       throw new LogError("not-contiguous", "a fetched batch is incomplete or has a later epoch", this.state.end);
-    if (headers.length === 0) return offset(this.state.end);
+    const last = headers.at(-1);
+    if (last === undefined) return offset(this.state.end);
     this.state.noteCompacted(markFor(headers, this.state.end, options.highWatermark), this.files.compacted);
     const atOnce = this.writer.canWriteNow;
-    const bytes = atOnce ? batches : new Uint8Array(batches); // the fetcher reuses its buffer once this returns
+    // The fetcher reuses its buffer once this returns.
+    const bytes = atOnce ? batches : this.writer.copies.copy(this.services.buffers, batches, last.lastOffset + 1);
     let at = 0;
     for (const header of headers) {
       const isHistory = header.lastOffset < (options.highWatermark ?? 0);

@@ -12,6 +12,7 @@ import { assert } from "../../../platform/base/assert.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
+import { QueuedCopies } from "./queued-copies.js";
 import { finishRoll, writeRoll } from "./segment-roll.js";
 import { syncSegmentFiles } from "./segment-sync.js";
 import { WriteBehind } from "./write-behind.js";
@@ -47,6 +48,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   #listener: (() => void) | null = null;
   #hasProgress = false;
   #tickSoon: () => void;
+  readonly copies = new QueuedCopies();
   readonly #queue = new WriteQueue();
   readonly #behind: WriteBehind;
   /** The latest I/O of each kind. These promises are only awaited: `#machine` says what is running. */
@@ -196,6 +198,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     if (write.next === null) return true;
     write.segment.written = write.end;
     this.state.writtenEnd = write.next;
+    this.copies.release(write.next);
     this.#hasProgress = true;
     return true;
   }
@@ -359,6 +362,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   async abandon(): Promise<void> {
     this.services.room.written(this.#queue.bytes);
     this.#queue.clear();
+    this.copies.release(Infinity);
     this.#cancelRetry();
     await this.services.journal.leave(this);
     await this.#latest.sync;
