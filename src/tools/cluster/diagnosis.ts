@@ -35,13 +35,21 @@ import {
 import type { Layout, Placement, TopicLayout } from "./layout.js";
 import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
-import { quorumRack, quorumRackNote, sharedRacks, sharedRacksNote, sharedRacksText } from "./rack-spread.js";
+import {
+  quorumRack,
+  quorumRackNote,
+  rackNameNotes,
+  sharedRacks,
+  sharedRacksNote,
+  sharedRacksText,
+} from "./rack-spread.js";
 import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
 import {
   deletesByStoredDefault,
   exposureNotes,
   INTERNAL,
   storedDefaultNote,
+  tooFewRacks,
   uncreatableTopics,
 } from "./setting-notes.js";
 import { missingBrokerNotes } from "./status-text.js";
@@ -141,7 +149,10 @@ export type SettingFindings = Awaited<ReturnType<typeof settingFindings>>;
 /** What is wrong with the brokers' settings. */
 export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>, { internal, brokers }: Assessment) {
   return {
-    missing: await uncreatableTopics(clients, new Set(internal), brokers.length),
+    missing: [
+      ...(await uncreatableTopics(clients, new Set(internal), brokers.length)),
+      ...(await tooFewRacks(clients, brokers)),
+    ],
     exposure: await exposureNotes(clients),
     storedDefault: await deletesByStoredDefault(clients),
   };
@@ -196,6 +207,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(assessment.skew === null ? [] : [leaderSkewNote(assessment.skew, adviser)]),
     ...(shared.length === 0 ? [] : [sharedRacksNote(shared, adviser)]),
     ...(criticalRack === null ? [] : [quorumRackNote(criticalRack, adviser)]),
+    ...rackNameNotes(brokers),
     ...learnerNotes(quorum?.members ?? [], adviser),
     ...deletedEarlyNotes(disks.deletedEarly, adviser),
     ...(storedDefault ? [storedDefaultNote(adviser)] : []),

@@ -39,6 +39,17 @@ export function sharedRacksNote(shared: readonly SharedRack[], { offer }: Advise
   return `${which}. ${offer("kontiki brokers balance")} moves them to other racks`;
 }
 
+/** Likely mistakes in `broker.rack`. Replicas on these brokers can share a rack without being reported. */
+export function rackNameNotes(brokers: readonly RackedBroker[]): readonly string[] {
+  const names = new Set(brokers.flatMap(({ rack }) => rack ?? []));
+  const without = brokers.filter(({ rack }) => rack === null).map(({ id }) => id);
+  const similar = [...groupBy([...names], (name) => name.toLowerCase()).values()].filter(({ length }) => length > 1);
+  return [
+    ...(names.size > 0 && without.length > 0 ? [`no rack is set on ${named("broker", without)}`] : []),
+    ...similar.map((group) => `racks ${group.join(" and ")} differ only in case`),
+  ].map((finding) => `${finding}, so replicas may share a rack unnoticed: check broker.rack`);
+}
+
 /** A rack without whose voters the quorum has no majority. */
 export interface QuorumRack {
   readonly rack: string;

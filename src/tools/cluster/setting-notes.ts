@@ -1,5 +1,6 @@
 /** What `kontiki status` finds in the brokers' settings. */
 import { counted } from "../../platform/base/counted.js";
+import { rackCount, type RackedBroker } from "../../platform/base/racks.js";
 import { exposureOf } from "../../protocol/security/exposed-controllers.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -55,6 +56,19 @@ export async function uncreatableTopics(
     const advice = `${setting} is ${replicas} and there ${brokers === 1 ? "is" : "are"} ${counted(brokers, "broker")}; set ${setting}=${brokers} in the settings of each node and restart it, or add brokers`;
     return replicas <= brokers ? [] : [{ stopped, advice }];
   });
+}
+
+const MIN_RACKS = "kontiki.min.racks";
+
+/** The controller enforces this setting, but only the brokers' values can be read. */
+export async function tooFewRacks(clients: ReadonlyMap<number, KafkaClient>, brokers: readonly RackedBroker[]) {
+  const configs = await gather(clients, ([id, client]) => visibleConfigs(client, id, [MIN_RACKS]));
+  const [needed, racks] = [Math.max(0, ...configs.map(({ value }) => Number(value))), rackCount(brokers)];
+  const maxReplicas = Math.max(1, racks);
+  if (needed <= maxReplicas) return [];
+  const stopped = `topics with more than ${counted(maxReplicas, "replica")} cannot be created, including internal ones`;
+  const advice = `${MIN_RACKS} is ${needed} and the brokers are in ${counted(racks, "rack")}; correct broker.rack, add racks, or lower ${MIN_RACKS} and restart the nodes`;
+  return [{ stopped, advice }];
 }
 
 const ABOUT_ACCESS: readonly string[] = [

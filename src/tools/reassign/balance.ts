@@ -48,7 +48,13 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
     }
     if (options.dryRun) {
       const rows = moves.map((one) => [one.topic, one.partition, one.before.join(","), one.replicas.join(",")]);
-      return { text: `${table(["TOPIC", "PARTITION", "NOW", "THEN"], rows)}\n${what} would move${kept}`, data };
+      const reordered = coming.filter((count) => count === 0).length;
+      const leaders =
+        reordered === 0 ? "" : `, and ${counted(reordered, "partition")} would only get another preferred leader`;
+      return {
+        text: `${table(["TOPIC", "PARTITION", "NOW", "THEN"], rows)}\n${what} would move${leaders}${kept}`,
+        data,
+      };
     }
     options.note?.(`moving ${what}`);
     await reassign(cluster, moves, options);

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Racks } from "../../../src/platform/base/racks.js";
-import { quorumRack, sharedRacks } from "../../../src/tools/cluster/rack-spread.js";
+import { quorumRack, rackNameNotes, sharedRacks } from "../../../src/tools/cluster/rack-spread.js";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
 import {
   type CandidateBroker,
@@ -148,4 +148,12 @@ test.each([
       brokers,
     ),
   ).toEqual(expected);
+});
+
+test.each([
+  ["---", []],
+  ["abca", []],
+  ["abB-", ["no rack is set on broker 3", "racks b and B differ only in case"]],
+])("racks %s have these likely mistakes: %j", (racks, findings) => {
+  expect(rackNameNotes(brokersIn(racks)).map((note) => note.split(",")[0])).toEqual(findings);
 });

@@ -203,7 +203,7 @@ function placed(
   if (racksNeeded > 1 && rackCount(open) < racksNeeded)
     throw new Refused(
       "INVALID_REPLICATION_FACTOR",
-      `${replicas} replicas need ${racksNeeded} racks (kontiki.min.racks), and the brokers that accept new partitions are in ${rackCount(open)}: start or uncordon brokers with another broker.rack`,
+      `${replicas} replicas need ${racksNeeded} racks (kontiki.min.racks), and the brokers that accept new partitions are in ${rackCount(open)}: start or uncordon brokers with another broker.rack, or lower kontiki.min.racks on the controllers`,
     );
   return placeWithFenced(up, away, want, context.below);
 }
