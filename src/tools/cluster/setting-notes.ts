@@ -62,8 +62,8 @@ const MIN_RACKS = "kontiki.min.racks";
 
 /** The controller enforces this setting, but only the brokers' values can be read. */
 export async function tooFewRacks(clients: ReadonlyMap<number, KafkaClient>, brokers: readonly RackedBroker[]) {
-  const configs = await gather(clients, ([id, client]) => visibleConfigs(client, id, [MIN_RACKS]));
-  const [needed, racks] = [Math.max(0, ...configs.map(({ value }) => Number(value))), rackCount(brokers)];
+  const settings = await Promise.all([...clients].map(([id, client]) => brokerSettings(client, id, [MIN_RACKS])));
+  const [needed, racks] = [Math.max(0, ...settings.map((one) => Number(one.get(MIN_RACKS) ?? 0))), rackCount(brokers)];
   const maxReplicas = Math.max(1, racks);
   if (needed <= maxReplicas) return [];
   const stopped = `topics with more than ${counted(maxReplicas, "replica")} cannot be created, including internal ones`;
