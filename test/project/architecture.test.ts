@@ -344,6 +344,15 @@ describe("the rules themselves", () => {
     expect(checkSilence(one(text, "src/cli/runs/a.ts"))).toEqual([]);
   });
 
+  test.each([
+    ["// a\n/**\n * b\n\n */\nfunction f() {\n  /* c */\n}\n/** d */\n", 2],
+    ["x; // a\n/* b */ y;\n\nz;\n", 4],
+    ["x = `\n// a\n/* ${b} */\n`;\n", 4],
+  ])("count every line except comment-only lines: %j", (text, lines) => {
+    expect(checkLengths(one(text), lines, {})).toEqual([]);
+    expect(checkLengths(one(text), lines - 1, {})).toHaveLength(1);
+  });
+
   test("see a file that has grown", () => {
     const text = "x;\n".repeat(10);
     expect(checkLengths(one(text), 10, {})).toEqual([]);

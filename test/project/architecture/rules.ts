@@ -1,6 +1,15 @@
 /** The rules of the source tree (docs/internals/architecture.md), each a function from sources to complaints; none is a complaint. */
 import ts from "typescript";
-import { globalsUsed, type Import, importsOf, moduleOf, packageOf, type Source, walk } from "./source.js";
+import {
+  classifyLines,
+  globalsUsed,
+  type Import,
+  importsOf,
+  moduleOf,
+  packageOf,
+  type Source,
+  walk,
+} from "./source.js";
 
 /** The ten folders of src/. Each imports only those before it. */
 export const FOLDERS: readonly string[] = [
@@ -509,17 +518,21 @@ export function checkPackages(
   });
 }
 
-/** @param grown files that are longer already: they may not grow further */
+/**
+ * Comment-only lines do not count, so that the limit never discourages an explanation.
+ * @param grown files that are longer already: they may not grow further
+ */
 export function checkLengths(
   sources: readonly Source[],
   mostLines: number,
   grown: { readonly [path: string]: number },
 ): string[] {
   return sources.flatMap((file) => {
-    const lines = file.text.split("\n").length - 1;
     const limit = grown[file.path] ?? mostLines;
+    if (file.text.split("\n").length <= limit) return [];
+    const lines = classifyLines(file).filter((line) => line.hasCode || !line.hasComment).length;
     return lines > limit
-      ? [`${file.path} has ${lines} lines, ${limit} at most: a decision in it asks for a name of its own`]
+      ? [`${file.path} has ${lines} lines excluding comments, and the limit is ${limit}: split the file`]
       : [];
   });
 }

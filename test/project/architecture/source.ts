@@ -175,6 +175,25 @@ function isValue(node: ts.Identifier): boolean {
   return !ts.isTypeNode(parent) && !ts.isQualifiedName(parent);
 }
 
+/** The file's lines, each with its number and whether it contains code, a comment, or both. */
+export function classifyLines(file: Source) {
+  const lines = file.text.split("\n").map((text, i) => ({ text, number: i + 1, hasCode: false, hasComment: false }));
+  const mark = (kind: "hasCode" | "hasComment", start: number, end: number) => {
+    const lineAt = (position: number) => file.tree.getLineAndCharacterOfPosition(position).line;
+    if (end > start) for (const line of lines.slice(lineAt(start), lineAt(end - 1) + 1)) line[kind] = true;
+  };
+  const visit = (node: ts.Node): void => {
+    if (ts.isJSDoc(node)) return;
+    if (!ts.isToken(node)) return node.getChildren().forEach(visit);
+    // Only whitespace and comments precede a token, so `//` inside a string is never mistaken for a comment.
+    for (const { index, 0: comment } of file.text.slice(node.pos, node.getStart()).matchAll(/\/\/.*|\/\*[^]*?\*\//g))
+      mark("hasComment", node.pos + index, node.pos + index + comment.length);
+    mark("hasCode", node.getStart(), node.end);
+  };
+  visit(file.tree);
+  return file.text.endsWith("\n") ? lines.slice(0, -1) : lines;
+}
+
 export function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
   visit(node);
   ts.forEachChild(node, (child) => walk(child, visit));
