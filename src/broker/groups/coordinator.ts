@@ -23,6 +23,7 @@ import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from ".
 import { InternalTopicCreation } from "../shards/internal-topic.js";
 import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/runtime.js";
 import type { World } from "../../platform/world/world.js";
+import { COMMITTED_OFFSETS } from "../../protocol/wire/phrases.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoiningMember } from "./classic/join.js";
 import type { SyncingMember } from "./classic/sync.js";
@@ -126,7 +127,7 @@ export class GroupCoordinator {
     this.streams = new StreamsGroupService(world, this.#runtime, coordination);
     this.#offsetsTopic = new InternalTopicCreation(world, coordination, {
       name: OFFSETS_TOPIC,
-      contents: "committed offsets",
+      contents: COMMITTED_OFFSETS,
       consequence: "groups have no coordinator",
       partitions: settings.number("offsets.topic.num.partitions"),
       replicationFactor: settings.number("offsets.topic.replication.factor"),

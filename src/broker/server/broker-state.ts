@@ -1,4 +1,5 @@
 /** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
+import { DISK_UNRESPONSIVE } from "../../protocol/wire/phrases.js";
 import { SHARE_GROUPS_LEVEL } from "../../controller/metadata/records.js";
 import { CLUSTER } from "./authorizer.js";
 import { memoryPressure } from "./memory-pressure.js";
@@ -21,7 +22,7 @@ export function brokerStateOf(
   const { silentMs } = world.disk;
   const troubles = [
     ...(coordination.awaits === null ? [] : [coordination.awaits]),
-    ...(silentMs < SILENT_DISK_MS ? [] : [`its disk has not responded for ${Math.round(silentMs / 1_000)} s`]),
+    ...(silentMs < SILENT_DISK_MS ? [] : [`${DISK_UNRESPONSIVE} for ${Math.round(silentMs / 1_000)} s`]),
   ];
   const mayDescribe =
     connection.gate?.isOpen !== false && authorizer.allows(connection, "describe", "cluster", CLUSTER);

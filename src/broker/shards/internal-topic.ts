@@ -4,6 +4,7 @@ import { defaultReplicationFactor, tooFewBrokers } from "../../controller/metada
 import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";
+import { topicNotCreated } from "../../protocol/wire/phrases.js";
 
 const CREATE_DEADLINE_MS = 30_000;
 const SEGMENT_LEAST_BYTES = 1024 * 1024;
@@ -46,7 +47,7 @@ export class InternalTopicCreation {
     }
     return this.#failure === null
       ? `The topic of ${this.topic.contents} is being created.`
-      : `The topic of ${this.topic.contents} cannot be created: ${this.#failure}.`;
+      : topicNotCreated(this.topic.contents, this.#failure);
   }
 
   async #create(): Promise<void> {

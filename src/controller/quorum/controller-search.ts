@@ -2,6 +2,7 @@
 import type { NodeId } from "../../platform/base/ids.js";
 import { missingNodesText, type MissingNode } from "../../platform/world/missing-nodes.js";
 import type { RpcEnd } from "../../platform/world/rpc.js";
+import { QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
 import type { ControllerAddress, ResponseOf } from "../coordination/wire.js";
 
 export class ControllerSearch {
@@ -121,7 +122,7 @@ export class ControllerSearch {
 
   get awaits(): string {
     if (this.#rejection !== null) return this.#rejection.why;
-    if (this.#silent.size === 0) return "the metadata quorum was not reached yet";
-    return `the metadata quorum cannot be reached by this broker: waiting for ${missingNodesText([...this.#silent.values()])}`;
+    if (this.#silent.size === 0) return `${QUORUM_PREFIX}was not reached yet`;
+    return `${QUORUM_PREFIX}cannot be reached by this broker: ${WAITING_FOR} ${missingNodesText([...this.#silent.values()])}`;
   }
 }

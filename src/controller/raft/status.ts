@@ -1,6 +1,7 @@
 /** This node's view of the quorum as plain data, with the reason, for people, why it has no leader. */
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
-import { type MissingNode, missingNodesText, NO_CLUSTER_YET } from "../../platform/world/missing-nodes.js";
+import { type MissingNode, missingNodesText } from "../../platform/world/missing-nodes.js";
+import { NO_CLUSTER_PREFIX, NO_CLUSTER_YET, QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
 import type { Raft } from "./core/state.js";
 import type { Identity } from "./store/identity.js";
 import { isLearner, isVoter } from "./members.js";
@@ -142,9 +143,9 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
       (peer): MissingNode => absent.find(({ id }) => id === peer.id) ?? { id: peer.id, address: peer, end: null },
     );
     if (!mayBootstrap)
-      return `there is no cluster here yet, and this node may not found one (kontiki.quorum.found is false): ${waiting.length > 0 ? `it joins the one that is there; waiting for ${missingNodesText(waiting)}` : NO_KNOWN_CLUSTER}`;
+      return `${NO_CLUSTER_PREFIX}here yet, and this node may not found one (kontiki.quorum.found is false): ${waiting.length > 0 ? `it joins the one that is there; ${WAITING_FOR} ${missingNodesText(waiting)}` : NO_KNOWN_CLUSTER}`;
     if (waiting.length > 0)
-      return `${NO_CLUSTER_YET}: it is founded once all ${peers.length} voters have met; waiting for ${missingNodesText(waiting)}`;
+      return `${NO_CLUSTER_YET}: it is founded once all ${peers.length} voters have met; ${WAITING_FOR} ${missingNodesText(waiting)}`;
     return `${NO_CLUSTER_YET}: node ${founder} is founding it`;
   }
   if (raft.leader !== null) return null;
@@ -152,8 +153,8 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
   const present = count - missing.length;
   const needed = Math.floor(count / 2) + 1;
   if (present >= needed)
-    return `the metadata quorum has no leader: an election is under way among ${present} of ${count} voters`;
-  return `the metadata quorum has no leader: ${needed} of ${count} voters are needed, and ${present} can be reached; waiting for ${missingNodesText(missing)}`;
+    return `${QUORUM_PREFIX}has no leader: an election is under way among ${present} of ${count} voters`;
+  return `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are needed, and ${present} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
 }
 
 function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {

@@ -11,9 +11,6 @@ export interface MissingNode {
   readonly conflict?: string | null;
 }
 
-/** How a node's reason begins before the cluster was bootstrapped. Commands look for these words, also from older builds: do not change them. */
-export const NO_CLUSTER_YET = "there is no cluster yet";
-
 export function missingNodesText(absent: readonly MissingNode[]): string {
   return [...absent]
     .sort((a, b) => a.id - b.id)

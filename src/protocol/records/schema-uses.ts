@@ -1,4 +1,5 @@
 /** Finds the schemas that a batch names, for a topic that demands them. Whether they are registered is asked elsewhere. */
+import { NO_SCHEMA_ID } from "../wire/phrases.js";
 import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
 import { RecordCursor, RecordFault } from "./record.js";
 
@@ -35,10 +36,7 @@ export function schemaUses(section: Uint8Array, count: number, parts: readonly R
       const id = header === null ? schemaIdAt(section, at, bytes) : schemaIdAt(header, 0, header.length);
       if (id === null) {
         const place = header === null ? `the ${part}` : `the header ${SCHEMA_ID_HEADERS[part]}`;
-        throw new RecordFault(
-          `${place} does not start with a schema id, which ${validationSetting(part)} demands`,
-          index,
-        );
+        throw new RecordFault(`${place} ${NO_SCHEMA_ID}, which ${validationSetting(part)} demands`, index);
       }
       if (seen[part].has(id)) continue;
       if (uses.length === SCHEMA_USES_MAX)

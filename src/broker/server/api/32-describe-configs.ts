@@ -16,6 +16,7 @@ import type {
   DescribeConfigsResponse,
 } from "../../../protocol/wire/messages/32-describe-configs.js";
 import type { Input } from "../../../protocol/wire/schema.js";
+import { THIS_IS_BROKER } from "../../../protocol/wire/phrases.js";
 import { configDenial } from "../access.js";
 import { isTopicName } from "../describe.js";
 import { handler } from "../handler.js";
@@ -67,7 +68,7 @@ function describe(
       if (!isCluster && name !== String(nodeId))
         return refuse(
           "INVALID_REQUEST",
-          `this is broker ${nodeId}: send the request to broker ${name}, or leave the name empty for the cluster-wide defaults`,
+          `${THIS_IS_BROKER} ${nodeId}: send the request to broker ${name}, or leave the name empty for the cluster-wide defaults`,
         );
       const configs = settings
         .names()

@@ -9,6 +9,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { NAME_MAX_LENGTH } from "../../../protocol/security/sasl/exchange.js";
 import { SALT_SECRET } from "../../../protocol/security/sasl/users.js";
 import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
+import { LOGGED_IN } from "../../../protocol/wire/phrases.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { alterSecurity } from "../alter-security.js";
 import { ANONYMOUS } from "../authorizer.js";
@@ -17,7 +18,7 @@ import { handler } from "../handler.js";
 const SECRET_BYTES = 32;
 const NO_LOGIN = errorFields({
   error: "CLUSTER_AUTHORIZATION_FAILED",
-  message: "credentials are only given to a client that has logged in",
+  message: `credentials are only given to a client that has ${LOGGED_IN}`,
 });
 
 export const exportCredentials = handler("ExportCredentials", ({ coordination }, _, context) => {

@@ -15,11 +15,12 @@ import type {
   SharePartitionKey,
   StateWrite,
 } from "../../share/persister.js";
-import { NO_MEMORY, refusal, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
+import { refusal, type ShareCoordinator, type StateOutcome } from "../../share/state/coordinator.js";
 import type { StateRequest } from "../../share/state/decide.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
+import { SHARE_COORDINATOR_FULL } from "../../../protocol/wire/phrases.js";
 import { askCoordinator, type StateItem, type StateLinks } from "./share-state-messages.js";
 
 /** No attempt begins later than this after the call. */
@@ -150,7 +151,7 @@ export class PeerPersister implements Persister {
     if (outcome.ok) return this.#end(call, outcome);
     const { error, message } = outcome;
     // Retries would fill the list of calls, which the writes of existing groups need.
-    if (message === NO_MEMORY) return this.#end(call, unavailable(message));
+    if (message === SHARE_COORDINATOR_FULL) return this.#end(call, unavailable(message));
     switch (error) {
       case "UNKNOWN_TOPIC_OR_PARTITION":
         // One of the two images is behind.

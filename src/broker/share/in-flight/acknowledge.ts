@@ -1,5 +1,6 @@
 /** Acknowledgements of one member for one partition. All of them take effect, or none. The errors are those of Apache Kafka 4.3. */
 import { unreachable } from "../../../platform/base/assert.js";
+import { RENEW_SETTING } from "../../../protocol/wire/phrases.js";
 import { givenUp, inState, released, rewriteSpans } from "./ranges.js";
 import type { Delay, InFlight, Limits, Range, Span } from "./ranges.js";
 
@@ -46,7 +47,7 @@ export function acknowledge(
     for (let i = at, range = state.ranges[i]; range !== undefined && range.first <= last; range = state.ranges[++i])
       if (range.lock?.holder.memberId !== by.memberId) return invalid(notHeld(range, Math.max(first, range.first)));
     if (type === "renew" && by.renewUntilMs === null)
-      return invalid("Locks cannot be renewed: the group has share.renew.acknowledge.enable=false.");
+      return invalid(`Locks cannot be renewed: the group has ${RENEW_SETTING}=false.`);
   }
   return { ok: true, state: rewriteSpans(state, wanted, (part, one) => applied(part, one, by, limits)) };
 }

@@ -16,6 +16,7 @@ import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runtime.js";
 import { samples, type Meter } from "../../../platform/world/meter.js";
 import type { World } from "../../../platform/world/world.js";
+import { SHARE_COORDINATOR_FULL } from "../../../protocol/wire/phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
 import { decide, type StateRequest } from "./decide.js";
@@ -27,7 +28,6 @@ import { PRUNE_LEAST_BYTES, stateBytes, StateShard } from "./state-shard.js";
 const BATCH_MAX_BYTES = 1_000_000;
 /** Each partition of the topic may hold some dozen share partitions under any limit. */
 const QUOTA_MIN_BYTES = 64 * 1024;
-export const NO_MEMORY = "The share coordinator has no memory for more share partitions: delete unused share groups.";
 const NOT_IN_USE = "No share group has been used since this cluster was upgraded.";
 const MESSAGES: { readonly [error in ErrorName]?: string } = {
   NOT_COORDINATOR: "This broker does not coordinate the share partition.",
@@ -139,7 +139,7 @@ export class ShareCoordinator {
       return decision.do === "reply" ? served(state) : refusal(decision.error, decision.message);
     }
     if (state === null && !shard.memory.admit("new", stateBytes(key, null), groupAsClient(key.groupId)))
-      return refusal("COORDINATOR_NOT_AVAILABLE", NO_MEMORY);
+      return refusal("COORDINATOR_NOT_AVAILABLE", SHARE_COORDINATOR_FULL);
     const error = await new Promise<ErrorName | null>((resolve) => shard.change(name, key, decision, resolve));
     if (error === null && request.kind === "write") this.#writes++;
     if (error === null) this.progress.note(key.groupId, state, decision.next, this.#world.clock.wallMs());

@@ -19,6 +19,7 @@ import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../protocol/wire/phrases.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";
@@ -291,10 +292,9 @@ function wrongChange(
         : "is read when a node starts: put it into its file. Certificates are read again whenever their files change",
     );
   if (setting === null) return said(droppedText(name) ?? "no such broker setting");
-  if (setting.update === "read-only")
-    return refuse(`Cannot update these configs dynamically: ${name}; put it into the node's file and restart`);
+  if (setting.update === "read-only") return refuse(`${NOT_DYNAMIC}: ${name}; put it into the node's file and restart`);
   if (setting.update === "per-broker" && resource === "")
-    return refuse(`Cannot update these configs at default cluster level: ${name}`);
+    return refuse(`Cannot update these configs ${PER_BROKER_ONLY}: ${name}`);
   if (name === MIN_ISR && resource !== "")
     return said("is set for a topic or for the whole cluster, not for one broker");
   if (name === CORDONED && listOf(value).includes("*") && listOf(value).length > 1)
