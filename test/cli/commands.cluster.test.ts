@@ -94,7 +94,7 @@ test("common errors are explained, others have Kafka's name", async () => {
 test("why a partition is not healthy", () => {
   const alive = new Set([1, 2]);
   const why = (leaderId: number, isrNodes: number[], replicaNodes: number[], minIsr = 1) =>
-    whyUnhealthy({ leaderId, isrNodes, replicaNodes }, { alive }, minIsr);
+    whyUnhealthy({ leaderId, isrNodes, replicaNodes }, { alive }, minIsr)?.reason ?? null;
   expect(why(1, [1, 2], [1, 2])).toBeNull();
   expect(why(1, [1], [1, 3])).toBe("broker 3 is down");
   expect(why(1, [1], [1, 2])).toBe("broker 2 is catching up");
@@ -113,19 +113,21 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
       { leaderId, isrNodes, replicaNodes: [1, 2, 3] },
       { alive: new Set([1, 2, ...(silent.includes(3) ? [3] : [])]), silent: new Set(silent), hasQuorum },
       2,
-    ) ?? "healthy";
+    ) ?? { reason: "healthy", codes: [] };
 
   // Broker 3 has died first and was noticed; broker 2 has taken the quorum with it.
   const [led, followed] = [why(false, 2, [1, 2]), why(false, 1, [1, 2])];
-  expect(led).toBe("leader is not answering: broker 2; broker 3 is down");
-  expect(followed).toBe("broker 3 is down; broker 2 is not answering; acks=all waits until the quorum has a leader");
+  expect(led.reason).toBe("leader is not answering: broker 2; broker 3 is down");
+  expect(followed.reason).toBe(
+    "broker 3 is down; broker 2 is not answering; acks=all waits until the quorum has a leader",
+  );
   expect(clientImpact([led, followed, followed], 3)).toBe(
     "3 of 3 partitions are under-replicated, 1 of them cannot be read or written, 2 of them cannot be written with acks=all",
   );
 
   // Both have died at once: the cluster's own view is that all is well.
   const both = [1, 2, 3].map((leader) => why(false, leader, [1, 2, 3], [3, 2]));
-  expect(both).toEqual([
+  expect(both.map(({ reason }) => reason)).toEqual([
     "brokers 2, 3 are not answering; acks=all waits until the quorum has a leader",
     "leader is not answering: broker 2; broker 3 is not answering",
     "leader is not answering: broker 3; broker 2 is not answering",
@@ -135,18 +137,18 @@ test("a broker that does not answer leads nothing, and without a quorum leader i
   );
 
   // A quorum removes the silent broker soon, or it is silent only here: writing is neither promised nor denied.
-  expect(why(true, 1, [1, 2, 3], [2, 3])).toBe("healthy");
-  expect(why(true, 1, [1, 2])).toBe("broker 3 is down; broker 2 is not answering");
+  expect(why(true, 1, [1, 2, 3], [2, 3]).reason).toBe("healthy");
+  expect(why(true, 1, [1, 2]).reason).toBe("broker 3 is down; broker 2 is not answering");
   expect(clientImpact([why(true, 1, [1, 2])], 3)).toBe("1 of 3 partitions is under-replicated");
-  expect(why(false, -1, [2])).toContain("no leader: waiting for broker 2");
+  expect(why(false, -1, [2]).reason).toContain("no leader: waiting for broker 2");
 });
 
 test("the impact is described as clients notice it", () => {
   const [down, few, none] = [
-    "broker 3 is down",
-    "broker 3 is down; too few in-sync replicas for acks=all",
-    "no leader: not elected yet",
-  ];
+    { reason: "broker 3 is down", codes: ["replica-down"] },
+    { reason: "broker 3 is down; too few in-sync replicas for acks=all", codes: ["replica-down", "below-min-isr"] },
+    { reason: "no leader: not elected yet", codes: ["election-pending"] },
+  ] as const;
   expect(clientImpact([down, down], 9)).toBe("2 of 9 partitions are under-replicated, all can be read and written");
   expect(clientImpact([few, down, none], 9)).toBe(
     "3 of 9 partitions are under-replicated, 1 of them cannot be read or written, 1 of them cannot be written with acks=all",
@@ -154,7 +156,8 @@ test("the impact is described as clients notice it", () => {
 });
 
 test("a dead broker is one line, however many partitions it has, and reasons that stop clients come first", () => {
-  const one = (topic: string, partition: number, reason: string) => ({
+  const one = (topic: string, partition: number, reason: string, code: "replica-down" | "election-pending") => ({
+    codes: [code],
     topic,
     partition,
     leader: 1,
@@ -163,9 +166,9 @@ test("a dead broker is one line, however many partitions it has, and reasons tha
     reason,
   });
   const many = ["a", "b", "c", "d", "e"].flatMap((topic) =>
-    [0, 1].map((partition) => one(topic, partition, "broker 2 is down")),
+    [0, 1].map((partition) => one(topic, partition, "broker 2 is down", "replica-down")),
   );
-  expect(reasonsTable([...many, one("a", 2, "no leader: not elected yet")]).split("\n")).toEqual([
+  expect(reasonsTable([...many, one("a", 2, "no leader: not elected yet", "election-pending")]).split("\n")).toEqual([
     "PARTITIONS  REASON                      TOPICS",
     "         1  no leader: not elected yet  a",
     "        10  broker 2 is down            a, b, c, 2 more",

@@ -64,8 +64,32 @@ export interface Coordination {
   readonly text: string;
 }
 
-export interface Trouble {
+export type ReasonCode =
+  | "no-leader"
+  | "election-pending"
+  | "leader-unresponsive"
+  | "replica-unregistered"
+  | "replica-down"
+  | "replica-unresponsive"
+  | "replica-disk-failed"
+  | "replica-disk-full"
+  | "replica-no-progress"
+  | "replica-catching-up"
+  | "below-min-isr"
+  | "isr-stuck"
+  | "isr-disk-full"
+  | "corrupt"
+  | "corrupt-only-copy"
+  | "stalled";
+
+/** Why a partition is unhealthy. */
+export interface Reason {
+  /** Text for display: one clause per code, in the same order, separated by "; ". */
   readonly reason: string;
+  readonly codes: readonly ReasonCode[];
+}
+
+export interface Trouble extends Reason {
   readonly health: Exclude<PartitionHealth, "healthy">;
   readonly count: number;
   /** Five to explain, those of internal topics last. */

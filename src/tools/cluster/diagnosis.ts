@@ -26,6 +26,7 @@ import {
   clientImpact,
   damageReason,
   firstStranded,
+  joinReasons,
   NO_ROOM,
   stallReason,
   strandedNote,
@@ -85,7 +86,6 @@ export function assess(layout: Layout, conditions: Conditions) {
   const brokers = infos.filter((one) => one.state !== "unregistered");
   const unhealthy = unhealthyPartitions(layout, brokers, conditions);
   const partitions = layout.reduce((sum, topic) => sum + topic.partitions.length, 0);
-  const reasons = unhealthy.map((one) => one.reason);
   return {
     layout,
     disks,
@@ -93,7 +93,7 @@ export function assess(layout: Layout, conditions: Conditions) {
     brokers,
     partitions,
     unhealthy,
-    impact: reasons.length === 0 ? [] : [clientImpact(reasons, partitions)],
+    impact: unhealthy.length === 0 ? [] : [clientImpact(unhealthy, partitions)],
     stalled:
       replication.stalled.size === 0 ? [] : unhealthy.flatMap((one) => stallOf(replication, one, one.leader) ?? []),
     skew: conditions.hasQuorum
@@ -129,7 +129,7 @@ function unhealthyPartitions(
       one.isrNodes.some((id) => troubleOn(id) === "no-room") ? NO_ROOM : null,
       stall === null ? null : stallReason(stall),
     ];
-    return { minIsr: topic.minIsr, replicas, reason: reasons.filter((reason) => reason !== null).join("; ") };
+    return { minIsr: topic.minIsr, replicas, ...joinReasons(reasons.filter((reason) => reason !== null)) };
   };
   const judged = new Map<Placement, ReturnType<typeof judge>>();
   const unhealthy: UnhealthyPartition[] = [];
@@ -137,9 +137,17 @@ function unhealthyPartitions(
     topic.partitions.forEach((one, partition) => {
       let found = onDisks === null && replication.stalled.size === 0 ? judged.get(one) : undefined;
       if (found?.minIsr !== topic.minIsr) judged.set(one, (found = judge(topic, one, partition)));
-      const { replicas, reason } = found;
-      if (reason !== "")
-        unhealthy.push({ topic: topic.name, partition, leader: one.leaderId, isr: one.isrNodes, replicas, reason });
+      const { replicas, reason, codes } = found;
+      if (codes.length > 0)
+        unhealthy.push({
+          topic: topic.name,
+          partition,
+          leader: one.leaderId,
+          isr: one.isrNodes,
+          replicas,
+          reason,
+          codes,
+        });
     });
   return unhealthy;
 }

@@ -3,45 +3,50 @@ import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { table } from "../../platform/base/table.js";
 import { named } from "../../platform/format/lists.js";
+import type { Reason, ReasonCode } from "../../protocol/reports/overview.js";
 import type { PartitionHealth } from "../../protocol/reports/topics.js";
 import { type Adviser, commandOn } from "../common/advice.js";
 import type { ReplicaTrouble } from "./disk-status.js";
 import type { Placement } from "./layout.js";
 import { blockerText, type Stall } from "./replication.js";
 
-export interface UnhealthyPartition {
+export interface UnhealthyPartition extends Reason {
   readonly topic: string;
   readonly partition: number;
   readonly leader: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
-  readonly reason: string;
 }
 
-/** Parts of a reason that clients notice. */
-const NO_LEADER = "no leader";
-const NOT_ANSWERING = "not answering";
-const SILENT_LEADER = `leader is ${NOT_ANSWERING}`;
-const BELOW_MIN_ISR = "too few in-sync replicas for acks=all";
+const clause = (code: ReasonCode, reason: string): Reason => ({ reason, codes: [code] });
+const hasCode = ({ codes }: Reason, ...wanted: readonly ReasonCode[]) => codes.some((code) => wanted.includes(code));
+
+export const joinReasons = (reasons: readonly Reason[]): Reason => ({
+  reason: reasons.map(({ reason }) => reason).join("; "),
+  codes: reasons.flatMap(({ codes }) => codes),
+});
+
+const BELOW_MIN_ISR = clause("below-min-isr", "too few in-sync replicas for acks=all");
 /** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
-const STUCK_ISR = "acks=all waits until the quorum has a leader";
-/** Such a replica stays in the ISR where too few others have room, and its leader refuses producers. */
-export const NO_ROOM = "no room on a replica in sync";
-const STALLED = "stalled: writes wait for";
-const DAMAGED = "damaged records";
-const ONLY_COPY = "no other replica is in sync";
-/** Reasons that last only for a moment after a start. */
-const PASSING = /^(no leader: not elected yet|brokers? [\d, ]+ (is|are) catching up)$/;
+const STUCK_ISR = clause("isr-stuck", "acks=all waits until the quorum has a leader");
+/** A replica on a full disk stays in the ISR if too few others have disk space. Its leader then rejects writes. */
+export const NO_ROOM = clause("isr-disk-full", "no room on a replica in sync");
+const CORRUPT: readonly ReasonCode[] = ["corrupt", "corrupt-only-copy"];
 
 /** @param from the first offset with a corrupt record on the leader */
-export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): string {
-  const copies = isrNodes.length > 1 ? "they are being fetched from another replica" : ONLY_COPY;
-  return `${DAMAGED} from offset ${from} on: ${copies}`;
+export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): Reason {
+  const records = `damaged records from offset ${from} on`;
+  return isrNodes.length > 1
+    ? clause("corrupt", `${records}: they are being fetched from another replica`)
+    : clause("corrupt-only-copy", `${records}: no other replica is in sync`);
 }
 
-export const stallReason = (stall: Stall): string => `${STALLED} ${blockerText(stall)}`;
+export const stallReason = (stall: Stall): Reason =>
+  clause("stalled", `stalled: writes wait for ${blockerText(stall)}`);
 
-export const isPassing = (reason: string): boolean => PASSING.test(reason);
+/** Whether the reason is expected to clear shortly after a broker starts. */
+export const isPassing = ({ codes }: Reason): boolean =>
+  codes.every((code) => code === "election-pending" || code === "replica-catching-up");
 
 /** What a partition's health depends on besides its metadata. */
 interface BrokerStates {
@@ -74,77 +79,83 @@ export function whyUnhealthy(
     lacksProgress = () => false,
   }: BrokerStates,
   minIsr: number,
-): string | null {
+): Reason | null {
   const { leaderId, isrNodes, replicaNodes } = partition;
   const failed = replicaNodes.filter((id) => id !== leaderId && troubleOn(id) === "failed-disk");
   const failedDisk = `its disk has failed on ${named("broker", failed)}`;
   if (leaderId < 0) {
     const needed = isrNodes.filter((id) => !alive.has(id) || silent.has(id));
-    if (needed.length === 0 && failed.length > 0) return `${NO_LEADER}: ${failedDisk}`;
+    if (needed.length === 0 && failed.length > 0) return clause("no-leader", `no leader: ${failedDisk}`);
     return needed.length > 0
-      ? `${NO_LEADER}: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`
-      : `${NO_LEADER}: not elected yet`;
+      ? clause("no-leader", `no leader: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`)
+      : clause("election-pending", "no leader: not elected yet");
   }
   const isLeaderSilent = silent.has(leaderId);
   const outside = replicaNodes.filter((id) => !isrNodes.includes(id));
   const lost = isrNodes.filter((id) => id !== leaderId && silent.has(id));
   const isStuck = !hasQuorum && !isLeaderSilent && lost.length > 0;
   if (outside.length === 0 && !isLeaderSilent && !isStuck) return null;
-  const state = (ids: readonly number[], what: string) => {
+  const state = (ids: readonly number[], code: ReasonCode, what: string) => {
     const sorted = [...ids].sort((a, b) => a - b);
     if (sorted.length === 0) return [];
-    return [`${named("broker", sorted)} ${sorted.length === 1 ? "is" : "are"} ${what}`];
+    return [clause(code, `${named("broker", sorted)} ${sorted.length === 1 ? "is" : "are"} ${what}`)];
   };
   const gone = outside.filter((id) => registered?.has(id) === false);
   const down = outside.filter((id) => !alive.has(id) && !gone.includes(id));
   const late = (trouble: ReplicaTrouble | null) =>
     outside.filter((id) => alive.has(id) && !silent.has(id) && troubleOn(id) === trouble);
   const reasons = [
-    ...(isLeaderSilent ? [`${SILENT_LEADER}: broker ${leaderId}`] : []),
-    ...state(gone, "unregistered"),
-    ...state(down, "down"),
-    ...state([...outside.filter((id) => silent.has(id)), ...lost], NOT_ANSWERING),
-    ...(failed.length === 0 ? [] : [failedDisk]),
-    ...state(late("no-room"), "out of room"),
-    ...state(late(null).filter(lacksProgress), "behind and making no progress"),
+    ...(isLeaderSilent ? [clause("leader-unresponsive", `leader is not answering: broker ${leaderId}`)] : []),
+    ...state(gone, "replica-unregistered", "unregistered"),
+    ...state(down, "replica-down", "down"),
+    ...state([...outside.filter((id) => silent.has(id)), ...lost], "replica-unresponsive", "not answering"),
+    ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDisk)]),
+    ...state(late("no-room"), "replica-disk-full", "out of room"),
+    ...state(late(null).filter(lacksProgress), "replica-no-progress", "behind and making no progress"),
     ...state(
       late(null).filter((id) => !lacksProgress(id)),
+      "replica-catching-up",
       "catching up",
     ),
     ...(isStuck ? [STUCK_ISR] : []),
   ];
   if (isrNodes.length < Math.min(minIsr, replicaNodes.length)) reasons.push(BELOW_MIN_ISR);
-  return reasons.join("; ");
+  return joinReasons(reasons);
 }
 
-const stopsReaders = (reason: string) => reason.startsWith(NO_LEADER) || reason.includes(SILENT_LEADER);
-const stopsWriters = (reason: string) =>
-  !stopsReaders(reason) && (reason.includes(BELOW_MIN_ISR) || reason.includes(STUCK_ISR));
+const stopsReaders = (reason: Reason) => hasCode(reason, "no-leader", "election-pending", "leader-unresponsive");
+const stopsWriters = (reason: Reason) => !stopsReaders(reason) && hasCode(reason, "below-min-isr", "isr-stuck");
 /** Producers wait until the silent broker is removed from the ISR, unless it is only unreachable from here. */
-const mayStopWriters = (reason: string) => reason.includes(NOT_ANSWERING);
+const mayStopWriters = (reason: Reason) => hasCode(reason, "leader-unresponsive", "replica-unresponsive");
+/** Problems that a partition can have even if all its replicas are in sync. */
+const IMPAIRMENTS: readonly ReasonCode[] = [...CORRUPT, "isr-disk-full", "stalled"];
 
-export function healthOf(reason: string): Exclude<PartitionHealth, "healthy"> {
+export function healthOf(reason: Reason): Exclude<PartitionHealth, "healthy"> {
   if (stopsReaders(reason)) return "offline";
-  return stopsWriters(reason) || [NO_ROOM, DAMAGED, STALLED].some((part) => reason.includes(part))
-    ? "impaired"
-    : "degraded";
+  return stopsWriters(reason) || hasCode(reason, ...IMPAIRMENTS) ? "impaired" : "degraded";
+}
+
+/** Groups partitions that have the same reason. */
+export function byReason<T extends Reason>(partitions: readonly T[]): (Reason & { readonly members: readonly T[] })[] {
+  const groups = groupBy(partitions, ({ reason }) => reason);
+  return [...groups].map(([reason, members]) => ({ reason, codes: members[0]?.codes ?? [], members }));
 }
 
 /** How many partitions are unhealthy, and what clients notice of it. */
-export function clientImpact(reasons: readonly string[], partitions: number): string {
-  const alike = [...groupBy(reasons, (reason) => reason)];
-  const count = (is: (reason: string) => boolean) =>
-    alike.reduce((sum, [reason, { length }]) => sum + (is(reason) ? length : 0), 0);
+export function clientImpact(reasons: readonly Reason[], partitions: number): string {
+  const groups = byReason(reasons);
+  const count = (is: (reason: Reason) => boolean) =>
+    groups.reduce((sum, group) => sum + (is(group) ? group.members.length : 0), 0);
   const leaderless = count(stopsReaders);
   const refusing = count(stopsWriters);
   const felt = [
     ...(leaderless === 0 ? [] : [`${leaderless} of them cannot be read or written`]),
     ...(refusing === 0 ? [] : [`${refusing} of them cannot be written with acks=all`]),
   ];
-  const damaged = count((one) => one.includes(DAMAGED));
-  const stalled = count((one) => one.includes(STALLED));
-  const lacking = count((one) => ![DAMAGED, NO_ROOM, STALLED].some((part) => one.startsWith(part)));
-  const full = count((one) => one.includes(NO_ROOM));
+  const damaged = count((one) => hasCode(one, ...CORRUPT));
+  const stalled = count((one) => hasCode(one, "stalled"));
+  const lacking = count(({ codes }) => !IMPAIRMENTS.some((code) => code === codes[0]));
+  const full = count((one) => hasCode(one, "isr-disk-full"));
   const able =
     full + stalled > 0 || count(mayStopWriters) > 0
       ? []
@@ -161,7 +172,9 @@ export function clientImpact(reasons: readonly string[], partitions: number): st
 
 /** The first partition that waits for one copy, which may never come back. */
 export const firstStranded = (unhealthy: readonly UnhealthyPartition[]): UnhealthyPartition | undefined =>
-  unhealthy.find(({ reason }) => reason.includes(ONLY_COPY) || (reason.startsWith(NO_LEADER) && !isPassing(reason)));
+  unhealthy.find(
+    (one) => hasCode(one, "corrupt-only-copy", "no-leader") || (hasCode(one, "election-pending") && !isPassing(one)),
+  );
 
 export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }: Adviser): string {
   const explain = offer(commandOn("explain partition", `${topic}:${partition}`));
@@ -173,14 +186,13 @@ const NAMED_TOPICS = 3;
 
 /** One line for each reason, those that stop clients first: a broker that is down is one reason, however many partitions it had. */
 export function reasonsTable(unhealthy: readonly UnhealthyPartition[]): string {
-  const weight = (reason: string) =>
-    stopsReaders(reason) ? 2 : stopsWriters(reason) || reason.includes(NO_ROOM) || reason.includes(STALLED) ? 1 : 0;
-  const reasons = [...groupBy(unhealthy, ({ reason }) => reason)];
-  reasons.sort(([a, ones], [b, others]) => weight(b) - weight(a) || others.length - ones.length);
-  const rows = reasons.map(([reason, ones]) => {
-    const topics = [...new Set(ones.map(({ topic }) => topic))];
+  const weight = (reason: Reason) =>
+    stopsReaders(reason) ? 2 : stopsWriters(reason) || hasCode(reason, "isr-disk-full", "stalled") ? 1 : 0;
+  const reasons = byReason(unhealthy).sort((a, b) => weight(b) - weight(a) || b.members.length - a.members.length);
+  const rows = reasons.map(({ reason, members }) => {
+    const topics = [...new Set(members.map(({ topic }) => topic))];
     const more = topics.length > NAMED_TOPICS ? [`${topics.length - NAMED_TOPICS} more`] : [];
-    return [ones.length, reason, [...topics.slice(0, NAMED_TOPICS), ...more].join(", ")];
+    return [members.length, reason, [...topics.slice(0, NAMED_TOPICS), ...more].join(", ")];
   });
   return table(["PARTITIONS", "REASON", "TOPICS"], rows);
 }

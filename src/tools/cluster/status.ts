@@ -139,6 +139,6 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     !healthy &&
     answer.kind !== "leaderless" &&
     brokers.every((one) => one.state === "up" || refused.has(one.id)) &&
-    unhealthy.every(({ reason }) => isPassing(reason));
+    unhealthy.every(isPassing);
   return { result: { text, data, exitCode: healthy ? 0 : UNHEALTHY }, mayPass };
 }

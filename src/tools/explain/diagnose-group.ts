@@ -102,12 +102,13 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
   const deletion = cluster.events
     .filter((one) => concerns(one, worst))
     .findLast((one) => one.kind === "log-start-moved");
+  const cause = deletion?.cause ?? "retention.ms";
   const by = {
     "retention.ms": "by retention",
     "retention.bytes": "by retention",
     "disk-pressure": "early, to make room on a nearly full disk",
     "delete-records": "on request",
-  }[deletion?.cause ?? "retention.ms"];
+  }[cause];
   const setting = deletion?.cause === "retention.bytes" ? "retention.bytes=BYTES" : "retention.ms=MILLISECONDS";
   return {
     cause: "retention-overtook",
@@ -135,7 +136,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
             .join(",")} --to earliest`,
         ),
       ),
-      ...(by === "by retention"
+      ...(cause === "retention.ms" || cause === "retention.bytes"
         ? [remedy("keep records longer", commandOn("topics alter", worst.topic, `--config ${setting}`))]
         : []),
     ],

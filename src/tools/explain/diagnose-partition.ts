@@ -180,7 +180,10 @@ export function damage(cluster: ClusterFacts, partition: PartitionFacts): Findin
     severity: "error",
     summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, because a record is damaged on the disk of broker ${leader}`,
     brief: `a damaged record in ${partitionKey(partition)}`,
-    evidence: [damageReason(damagedFrom, { isrNodes: isr }), ...(found ? [pastEvent(found, cluster.nowMs)] : [])],
+    evidence: [
+      damageReason(damagedFrom, { isrNodes: isr }).reason,
+      ...(found ? [pastEvent(found, cluster.nowMs)] : []),
+    ],
     remedies:
       isr.length > 1
         ? [remedy(`wait: another replica takes over. Then check the disk of broker ${leader}`)]

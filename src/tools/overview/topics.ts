@@ -100,7 +100,7 @@ export async function topicView(
     const [layout] = seen.assessment.layout;
     if (layout === undefined) throw unknown(name);
     const logs = (await logsIn(visit, seen.answers, [name])).value.get(name);
-    const reasons = new Map(seen.assessment.unhealthy.map(({ partition, reason }) => [partition, reason]));
+    const reasons = new Map(seen.assessment.unhealthy.map((one) => [one.partition, one]));
     const rows = layout.partitions.map(({ leaderId, replicaNodes, isrNodes }, partition): PartitionRow => {
       const reason = reasons.get(partition) ?? null;
       return {
@@ -109,7 +109,7 @@ export async function topicView(
         replicas: replicaNodes,
         isr: isrNodes,
         health: reason === null ? "healthy" : healthOf(reason),
-        reason,
+        reason: reason?.reason ?? null,
         ...(logs?.bounds(partition) ?? { start: null, end: null }),
         bytes: logs?.bytes[partition] ?? null,
       };

@@ -88,13 +88,14 @@ test("a replica that lacks room or its disk is not said to catch up", () => {
   const troubleOf = replicaTroubles(troubled);
   const why = (name: string, leaderId: number, isrNodes: number[]) => {
     const troubleOn = (id: number) => troubleOf(id, { name, isInternal: name.startsWith("__") }, 0);
-    return whyUnhealthy({ leaderId, isrNodes, replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2, 3]), troubleOn }, 1);
+    return whyUnhealthy({ leaderId, isrNodes, replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2, 3]), troubleOn }, 1)
+      ?.reason;
   };
   expect(why("orders", 3, [3])).toBe("its disk has failed on broker 2; broker 1 is out of room");
   expect(why("orders", -1, [2])).toBe("no leader: its disk has failed on broker 2");
   expect(why("small", 3, [1, 3])).toBe("broker 2 is catching up");
   expect(why("__consumer_offsets", 3, [2, 3])).toContain("broker 1 is catching up");
-  expect(clientImpact([NO_ROOM, "broker 1 is out of room"], 4)).toBe(
+  expect(clientImpact([NO_ROOM, { reason: "broker 1 is out of room", codes: ["replica-disk-full"] }], 4)).toBe(
     "1 of 4 partitions cannot be written until there is room; 1 of 4 partitions is under-replicated",
   );
 });

@@ -68,10 +68,10 @@ function Health({ verdict, troubles, partitions, coordination, nodes, topics }: 
   );
 }
 
-function TroubleLine({ reason, count: all, partitions }: Trouble) {
+function TroubleLine({ reason, codes, count: all, partitions }: Trouble) {
   return (
     <li>
-      {capitalized(troubleText(reason))}. See why:{" "}
+      {capitalized(troubleText({ reason, codes }))}. See why:{" "}
       {partitions.map((one, i) => (
         <span key={`${one.topic}-${one.partition}`}>
           {i > 0 && ", "}

@@ -1,10 +1,8 @@
 /** The line for some partitions in the banner, whose sentence has named the brokers that are away already. */
+import type { Reason } from "../../../protocol/reports/overview.js";
 
-const AWAY = /^brokers? [\d, ]+ (is|are) (down|not answering)$/;
-
-/** @param reason as `kontiki status` has it: causes, separated by semicolons */
-export function troubleText(reason: string): string {
+export function troubleText({ reason, codes }: Reason): string {
   const causes = reason.split("; ");
-  const others = causes.filter((cause) => !AWAY.test(cause));
+  const others = causes.filter((_, i) => codes[i] !== "replica-down" && codes[i] !== "replica-unresponsive");
   return others.length === causes.length ? reason : ["under-replicated", ...others].join("; ");
 }

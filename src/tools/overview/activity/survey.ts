@@ -1,5 +1,4 @@
 /** The health of all partitions or of one topic's, as `kontiki status` judges it, from the brokers' summaries. */
-import { groupBy } from "../../../platform/base/group-by.js";
 import type { PartitionHealth } from "../../../protocol/reports/topics.js";
 import type { LogDir } from "../../../client/admin/log-dirs.js";
 import type { ActivityQuery, TopicSummary } from "../../../client/admin/activity.js";
@@ -9,7 +8,7 @@ import { gather } from "../../../client/cluster/gather.js";
 import { askQuorum, type QuorumAnswer } from "../../voters/election.js";
 import { assess, type Assessment, type DiskFindings, diskFindings } from "../../cluster/diagnosis.js";
 import { disksOf } from "../../cluster/disk-usage.js";
-import { healthOf } from "../../cluster/health.js";
+import { byReason, healthOf } from "../../cluster/health.js";
 import { type Layout, readLayout, type TopicLayout } from "../../cluster/layout.js";
 import { readReplication, type Replication } from "../../cluster/replication.js";
 import type { Loaded } from "./cache.js";
@@ -138,8 +137,8 @@ const replicasIn = (dirs: readonly LogDir[]): number => dirs.reduce((sum, { repl
 function censusOf(assessment: Assessment): Census {
   const { internal } = assessment;
   const rank = (health: PartitionHealth) => HEALTHS.indexOf(health);
-  const reasons = [...groupBy(assessment.unhealthy, ({ reason }) => reason)]
-    .map(([reason, ones]) => ({ reason, health: healthOf(reason), ones }))
+  const reasons = byReason(assessment.unhealthy)
+    .map(({ members, ...reason }) => ({ ...reason, health: healthOf(reason), ones: members }))
     .sort((a, b) => rank(b.health) - rank(a.health) || b.ones.length - a.ones.length);
   const topics = new Map<string, { health: PartitionHealth; unhealthy: number }>();
   for (const { health, ones } of reasons)
@@ -151,13 +150,13 @@ function censusOf(assessment: Assessment): Census {
   const leaders = new Map<number, number>();
   for (const { partitions } of assessment.layout)
     for (const { leaderId } of partitions) leaders.set(leaderId, (leaders.get(leaderId) ?? 0) + 1);
-  const troubles = reasons.map(({ reason, health, ones }) => {
+  const troubles = reasons.map(({ reason, codes, health, ones }) => {
     const first = (isInternal: boolean) =>
       ones.filter(({ topic }) => internal.includes(topic) === isInternal).slice(0, NAMED_PARTITIONS);
     const partitions = [...first(false), ...first(true)]
       .slice(0, NAMED_PARTITIONS)
       .map(({ topic, partition }) => ({ topic, partition }));
-    return { reason, health, count: ones.length, partitions };
+    return { reason, codes, health, count: ones.length, partitions };
   });
   return { assessment, troubles, topics, leaders };
 }
