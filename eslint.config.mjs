@@ -15,7 +15,7 @@ const ERRORS = `constructor-super for-direction getter-return no-async-promise-e
 const readonly = (names) => Object.fromEntries(names.map((name) => [name, "readonly"]));
 
 export default tseslint.config(
-  { ignores: ["dist/", "data/", "release/", "coverage/", ".installing/", "test/harness/runners/**/*.ts"] },
+  { ignores: ["dist/", "data/", "release/", "coverage/", "site/", ".installing/", "test/harness/runners/**/*.ts"] },
   {
     files: ["**/*.{js,mjs,cjs,mts}", "test/harness/released/check-data"],
     languageOptions: { globals: readonly(Object.getOwnPropertyNames(globalThis)) }, // those of Node
