@@ -63,6 +63,7 @@ function withoutComment(line) {
 function kindOf({ language, lines }) {
   const body = lines.join("\n");
   if (language === "ts") return "program";
+  if (language === "console") return "tutorial";
   if (lines[0] === "// node mail.mjs") return "queue";
   if (language === "js") return "followed"; // by test/testing/kit/manual.cluster.test.ts
   if (["sh", "text", "python", "java", "go", "yaml"].includes(language)) return "shown";
@@ -186,21 +187,47 @@ async function stop(one) {
 
 let port = 9092;
 /** A command of the README, told of the ports that this run has where they are not those of `npm start`. */
-function run(line) {
+function run(line, exitCode = 0) {
   const environment = port === 9092 ? process.env : { ...process.env, KONTIKI_BOOTSTRAP: `127.0.0.1:${port}` };
   const done = spawnSync("sh", ["-c", line], { cwd: clone, encoding: "utf8", timeout: WAIT_MS, env: environment });
-  if (done.status !== 0) throw new Error(`<${line}> ended with ${done.status}: ${done.stdout}${done.stderr}`);
+  if (done.status !== exitCode) throw new Error(`<${line}> ended with ${done.status}: ${done.stdout}${done.stderr}`);
   return done.stdout.trimEnd().split("\n");
 }
 
-/** `$ command` and what it printed. A command that only reads may be asked again until the cluster has settled. */
-async function session(lines) {
+/** Splits a block into its `$ command` lines and their output. */
+function stepsOf(lines) {
   const steps = [];
   for (const line of lines) {
     if (line.startsWith("$ ")) steps.push({ command: line.slice(2), shown: [] });
     else steps.at(-1).shown.push(line);
   }
-  for (const { command, shown } of steps) {
+  return steps;
+}
+
+/** Follows the tutorial, whose output is abridged. Its example process ID is replaced with that of the leader. */
+async function tutorial(lines, cluster) {
+  for (const { command, shown } of stepsOf(lines))
+    await check(`tutorial: ${command}`, async () => {
+      if (command.startsWith("kill -9 ")) {
+        const [{ leader }] = JSON.parse(run("node dist/main.js topics describe payments --json").join("")).partitions;
+        return process.kill(processOf(cluster, leader), "SIGKILL");
+      }
+      const expected = shown.filter((line) => line !== "...");
+      const attempt = () => sameShape(expected, run(command, command.includes(" explain ") ? 2 : 0));
+      if (/\b(describe|explain)\b/.test(command)) await until("the output matches", attempt, 15_000);
+      else attempt();
+    });
+}
+
+/** Returns the current process ID of a node, from the output of `npm start`. */
+function processOf({ output }, id) {
+  const restarts = [...output.matchAll(new RegExp(`^.*\\bnode ${id} .*as process (\\d+)`, "gm"))];
+  return Number(restarts.at(-1)?.[1] ?? /^processes: (.*)/m.exec(output)[1].split(", ")[id - 1]);
+}
+
+/** Runs a block of commands. Read-only commands are retried until the cluster has settled. */
+async function session(lines) {
+  for (const { command, shown } of stepsOf(lines)) {
     await check(command, async () => {
       const attempt = () => {
         const more = sameShape(shown, run(command));
@@ -387,7 +414,7 @@ async function main() {
       await check(`block <${block.lines[0]}>`, () =>
         Promise.reject(new Error("this kind of block is not known: teach test/project/readme.mjs to run it")),
       );
-  for (const kind of ["first lines", "start", "started", "test", "session", "program", "settings", "queue"])
+  for (const kind of ["first lines", "start", "started", "test", "session", "program", "settings", "queue", "tutorial"])
     if (the(kind) === undefined) await check(`a block of kind ${kind}`, () => Promise.reject(new Error("it is gone")));
 
   execFileSync("git", ["clone", "--quiet", "--depth", "1", `file://${REPOSITORY}`, clone]);
@@ -431,6 +458,7 @@ async function main() {
     sameShape(["node 2 is back as process 4714"], run("node dist/main.js revive"));
     await until("all is healthy", () => run("node dist/main.js status"));
   });
+  for (const block of blocks) if (kindOf(block) === "tutorial") await tutorial(block.lines, cluster);
   await check("Ctrl-C stops it, in good order", async () => {
     await stop(cluster);
     if (!cluster.output.includes("leaders moved")) throw new Error(`nodes left at once: ${cluster.output.slice(-500)}`);
