@@ -27,6 +27,7 @@ export function withEnvironment(
   return {
     settings: jaas.settings,
     warnings: [...stores.warnings, ...jaas.warnings, ...javaWarnings(java), ...judge(jaas.settings, others)],
+    warningCodes: jaas.warningCodes,
   };
 }
 

@@ -62,9 +62,13 @@ export function settingsSource(files: Files, environment: Environment): Settings
     read: () => readGiven(files, environment),
     settle({ values, places }) {
       applyEscapes({ values, places }, environment);
-      const { settings, warnings } = settingsOf(values, places, environment);
+      const { settings, warnings, warningCodes } = settingsOf(values, places, environment);
       const whole = withEnvironment(settings, environment, othersOfEnvironment(environment, NAMES));
-      return { settings: whole.settings, warnings: [...warnings, ...whole.warnings] };
+      return {
+        settings: whole.settings,
+        warnings: [...warnings, ...whole.warnings],
+        warningCodes: new Map([...(warningCodes ?? []), ...(whole.warningCodes ?? [])]),
+      };
     },
   };
 }
@@ -132,7 +136,7 @@ function settingsOf(
   const resolved = resolveValues(values, environment, isSettingName);
   refuse(resolved, (name) => places.get(name));
   fillIn(values, environment);
-  const { settings, warnings } = readSettings(values, places, resolved.secret);
+  const { settings, warnings, warningCodes } = readSettings(values, places, resolved.secret);
   const folders = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"].filter(
     (name) => settings.has(name) && settings.text(name) !== "",
   );
@@ -147,5 +151,6 @@ function settingsOf(
       ]),
     ),
     warnings,
+    warningCodes,
   };
 }

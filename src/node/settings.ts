@@ -83,10 +83,19 @@ export class Settings {
   }
 }
 
+/**
+ * - `no-effect`: a Kafka setting that Kontiki ignores.
+ * - `jaas-users-missing`: the JAAS file is unreadable or has no KafkaServer section.
+ * - `jaas-users-overridden`: `sasl.jaas.config` overrides the PLAIN users of the JAAS file, which Kafka would use.
+ */
+export type WarningCode = "no-effect" | "jaas-users-missing" | "jaas-users-overridden";
+
 export interface SettingsReport {
   readonly settings: Settings;
   /** One line each: unknown settings, and settings without effect here. */
   readonly warnings: readonly string[];
+  /** Classifies the entries of `warnings` that callers act on. */
+  readonly warningCodes?: ReadonlyMap<string, WarningCode> | undefined;
 }
 
 const SETTING_BY_NAME: ReadonlyMap<string, BrokerSetting> = new Map(
@@ -111,6 +120,12 @@ export function readSettings(
   const warnings: string[] = [];
   const read = new Map<string, string>();
   const at = (name: string) => (places.has(name) ? ` (${places.get(name)})` : "");
+  const warningCodes = new Map<string, WarningCode>();
+  const ignore = (name: string) => {
+    const warning = `${name}: has no meaning here, ignored${at(name)}`;
+    warnings.push(warning);
+    warningCodes.set(warning, "no-effect");
+  };
   const coordinator = coordinatorIn(given.get(COORDINATION));
   const misplaced = coordinator === "raft" ? withoutZooKeeper(given) : quorumBesideZooKeeper(given);
   if (misplaced !== null) problems.push(`${misplaced.wrong}${at(misplaced.name)}`);
@@ -134,14 +149,14 @@ export function readSettings(
       continue;
     }
     if (!isFor(setting, coordinator)) {
-      warnings.push(`${name}: has no meaning here, ignored${at(name)}`);
+      ignore(name);
       continue;
     }
     const reading = readValue(setting, setting.type === "password" ? value : withoutUnit(setting.name, value));
     const shown = setting.type === "password" || secret.has(name) ? "[hidden]" : value.trim();
     if (!reading.ok) problems.push(`${name}=${shown}: ${reading.wrong}${slipIn(value)}${at(name)}`);
     else if (isUnsupportedGuard(setting, reading.text)) problems.push(`${name}: ${NOT_BUILT}${at(name)}`);
-    else if (setting.use === "none") warnings.push(`${name}: has no meaning here, ignored${at(name)}`);
+    else if (setting.use === "none") ignore(name);
     if (reading.ok) read.set(name, reading.text);
     if (reading.ok && isQuoted(value) && setting.type !== "password")
       warnings.push(`${name}=${shown}: the quotes are part of the value: remove them${at(name)}`);
@@ -149,7 +164,7 @@ export function readSettings(
   if (problems.length === 0)
     for (const { name, wrong, isBorne } of complete(read)) (isBorne ? warnings : problems).push(`${wrong}${at(name)}`);
   if (problems.length > 0) throw new SettingsError(problems.join("\n"));
-  return { settings: new Settings(read), warnings };
+  return { settings: new Settings(read), warnings, warningCodes };
 }
 
 /** All names of listeners in the settings, in lower case. The node need not have them all: controllers and brokers may share a file. */

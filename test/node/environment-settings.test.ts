@@ -81,6 +81,9 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
       KAFKA_SASL_JAAS_CONFIG: text,
     });
     expect(unprefixed.warnings).toEqual([expect.stringContaining("takes precedence over the file in KAFKA_OPTS")]);
+    expect(unprefixed.warnings.map((warning) => unprefixed.warningCodes?.get(warning))).toEqual([
+      "jaas-users-overridden",
+    ]);
   });
 
   test.each([
@@ -93,6 +96,17 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
     const { users, warnings } = sasl("CLIENTS", { KAFKA_OPTS: `${OPTION}=${path}` });
     expect([users, warnings]).toEqual([{}, [expect.stringMatching(why)]]);
     expect(warnings.join()).not.toContain("s3cret");
+  });
+
+  test("reports missing users and ignored settings by code", () => {
+    for (const path of [join(folder, "none"), file("client.conf", `KafkaClient { ${PLAIN} username="a"; };`)]) {
+      const { warnings, warningCodes } = load("CLIENTS", "SASL_PLAINTEXT", {
+        KAFKA_SASL_ENABLED_MECHANISMS: "PLAIN",
+        KAFKA_NUM_IO_THREADS: "4",
+        KAFKA_OPTS: `${OPTION}=${path}`,
+      });
+      expect(warnings.map((warning) => warningCodes?.get(warning))).toEqual(["no-effect", "jaas-users-missing"]);
+    }
   });
 
   test("that cannot be read leaves PLAIN to nobody, where no file at all leaves it to the users of the cluster", () => {

@@ -20,7 +20,7 @@ import {
 import { serveControl } from "../../testing/kit/control/control.js";
 import { Session } from "../../testing/kit/control/session.js";
 import { FIXED } from "../../testing/kit/node-settings.js";
-import { checkOptions } from "../../testing/kit/options.js";
+import { checkOptions, ClusterFileError } from "../../testing/kit/options.js";
 import type { Settings, TestCluster, TestClusterOptions } from "../../testing/kit/types.js";
 import { NetworkFault } from "../../platform/world/network.js";
 import type { DevOptions } from "./dev.js";
@@ -118,7 +118,7 @@ const portInUse =
   };
 
 function refusedFile(error: unknown): never {
-  throw errorMessage(error).startsWith("from: ") ? new UserError(errorMessage(error).slice("from: ".length)) : error;
+  throw error instanceof ClusterFileError ? new UserError(error.problems) : error;
 }
 
 function closeOnStop(session: Session): void {

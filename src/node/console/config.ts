@@ -103,7 +103,8 @@ function ownTls(settings: Settings): ListenerTls {
     return tlsSecurity(new Settings(new Map(given)), "console");
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
-    const message = error.message.replace("listener console: ", "").replaceAll("ssl.key.", "ssl.keystore.");
+    const unprefixed = error.cause instanceof SettingsError ? error.cause : error;
+    const message = unprefixed.message.replaceAll("ssl.key.", "ssl.keystore.");
     throw new SettingsError(message.replaceAll("ssl.keystore", KEYSTORE));
   }
 }

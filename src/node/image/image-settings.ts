@@ -101,9 +101,15 @@ export function imageSource(
         addBitnamiStores(values, environment, exists);
         const users = addBitnamiUsers(values, environment);
         const unmet = bitnamiWarnings(values, environment);
-        const { settings, warnings } = plain.settle(read);
+        const { settings, warnings, warningCodes } = plain.settle(read);
         processConfig(settings);
-        return { settings, warnings: [...warnings, ...literal, ...unmet], topics: topicsToCreate(environment), users };
+        return {
+          settings,
+          warnings: [...warnings, ...literal, ...unmet],
+          warningCodes,
+          topics: topicsToCreate(environment),
+          users,
+        };
       }),
   };
 }

@@ -8,7 +8,7 @@ import { absolutePath } from "../../platform/host/process/process.js";
 import { jaasText, readJaasFile, type JaasSections } from "../../protocol/security/jaas.js";
 import { isMechanism, type Mechanism } from "../../protocol/security/sasl/mechanisms.js";
 import { prefixesOf } from "../setting-names.js";
-import type { Settings, SettingsReport } from "../settings.js";
+import type { Settings, SettingsReport, WarningCode } from "../settings.js";
 import { ownProtocols } from "./listener-security.js";
 import { JAAS, MODULES } from "./sasl-security.js";
 
@@ -26,12 +26,16 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
   if (given === "" || !isNeeded) return { settings, warnings: [] };
   const at = `KAFKA_OPTS: ${OPTION}`;
   const sections = readSections(given, properties);
-  if ("wrong" in sections)
-    return {
-      settings: settings.with(withoutUsers(settings, logins)),
-      warnings: [`${at}: ${sections.wrong}: its users cannot log in`],
-    };
   const warnings: string[] = [];
+  const warningCodes = new Map<string, WarningCode>();
+  const warn = (warning: string, code: WarningCode | null) => {
+    warnings.push(warning);
+    if (code !== null) warningCodes.set(warning, code);
+  };
+  if ("wrong" in sections) {
+    warn(`${at}: ${sections.wrong}: its users cannot log in`, "jaas-users-missing");
+    return { settings: settings.with(withoutUsers(settings, logins)), warnings, warningCodes };
+  }
   const found: [string, string][] = [];
   for (const { listener, mechanism } of logins) {
     const modules = sections.get(`${listener.toLowerCase()}.KafkaServer`) ?? sections.get("KafkaServer") ?? [];
@@ -39,16 +43,17 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
     const [prefix = ""] = prefixesOf(listener, mechanism);
     if (module === undefined || settings.has(prefix + JAAS)) continue;
     if (settings.of(listener, mechanism).has(JAAS))
-      warnings.push(
+      warn(
         `${JAAS}: takes precedence over the file in KAFKA_OPTS. In Kafka the file does, and only ${prefix}${JAAS} overrides it: remove ${JAAS} to use the file`,
+        mechanism === "PLAIN" ? "jaas-users-overridden" : null,
       );
     else found.push([prefix + JAAS, jaasText(module)]);
   }
   if (logins.length > 0 && ![...sections.keys()].some((name) => /(^|\.)KafkaServer$/.test(name)))
-    warnings.push(`${at}: ${given} has no section KafkaServer, so it has no users`);
+    warn(`${at}: ${given} has no section KafkaServer, so it has no users`, "jaas-users-missing");
   if (settings.coordinator === "zookeeper" && sections.has("Client"))
     warnings.push(`${at}: the section Client has no effect, because logins to ZooKeeper are not supported`);
-  return { settings: settings.with(found), warnings: [...new Set(warnings)] };
+  return { settings: settings.with(found), warnings: [...new Set(warnings)], warningCodes };
 }
 
 /** An empty JAAS configuration for PLAIN: without any, all users of the cluster could log in. */

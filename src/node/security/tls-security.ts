@@ -58,7 +58,9 @@ function prefixed<T>(listener: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    throw error instanceof SettingsError ? new SettingsError(`listener ${listener}: ${error.message}`) : error;
+    throw error instanceof SettingsError
+      ? new SettingsError(`listener ${listener}: ${error.message}`, { cause: error })
+      : error;
   }
 }
 

@@ -8,6 +8,7 @@ import { Registrar } from "../../tools/cluster-file/schemas/register.js";
 import type { WantedSubject } from "../../tools/cluster-file/schemas/wanted.js";
 import { isSettled } from "./health.js";
 import type { Nodes } from "./nodes.js";
+import { ClusterFileError } from "./options.js";
 import { atBroker } from "./registry.js";
 
 const CALLER = { principal: { type: "Test", name: "from" }, host: "127.0.0.1" } as const;
@@ -46,5 +47,5 @@ async function setRight(nodes: Nodes, value: "" | null): Promise<void> {
     kind: "alter-security",
     alterations: [{ type: "acl", name: resourceText(RIGHT), changes }],
   });
-  await nodes.expect("from", () => isSettled(nodes));
+  if (!(await nodes.until(() => isSettled(nodes)))) throw new ClusterFileError(nodes.trouble());
 }

@@ -18,6 +18,7 @@ import { readOwner } from "../../protocol/security/quotas/alteration.js";
 import { isSettled } from "./health.js";
 import { protocolOf } from "./node-settings.js";
 import type { Nodes } from "./nodes.js";
+import { ClusterFileError } from "./options.js";
 import type { TestClusterOptions } from "./types.js";
 
 const AUTHORIZER = { "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
@@ -55,7 +56,7 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
       .slice(0, 1)
       .map(({ line }) => located(loaded, { line, message: "schemas need a registry: leave out schemas: false" })),
   ];
-  if (problems.length > 0) throw new Error(`from: ${problemsText(path, problems)}`);
+  if (problems.length > 0) throw new ClusterFileError(problemsText(path, problems));
   for (const note of loaded.notes) options.log?.(JSON.stringify({ level: "warn", msg: `from: ${note}` }));
   return {
     options: {
@@ -71,18 +72,18 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
 async function apply(nodes: Nodes, loaded: LoadedFile): Promise<void> {
   const { path, file, subjects } = loaded;
   const refuse = (problems: readonly Problem[]) =>
-    new Error(
-      `from: ${problemsText(
+    new ClusterFileError(
+      problemsText(
         path,
         problems.map((problem) => located(loaded, problem)),
-      )}`,
+      ),
     );
   const create = async (part: ClusterFile) => {
     for (const [line, subject, command] of commandsOf(part))
       await nodes.admin(subject, command).catch((error: unknown) => {
         throw refuse([{ line, message: errorMessage(error) }]);
       });
-    await nodes.expect("from", () => isSettled(nodes));
+    if (!(await nodes.until(() => isSettled(nodes)))) throw new ClusterFileError(nodes.trouble());
   };
   if (subjects.length === 0) return create(file);
   await create({ ...file, acls: [] }); // an ACL may deny everybody

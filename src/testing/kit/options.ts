@@ -110,3 +110,10 @@ function checkObject(what: string, given: unknown, example: string): void {
 }
 
 const shown = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value));
+
+/** The cluster file in the `from` option is invalid, or could not be applied. */
+export class ClusterFileError extends Error {
+  constructor(readonly problems: string) {
+    super(`from: ${problems}`);
+  }
+}

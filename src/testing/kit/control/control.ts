@@ -17,6 +17,7 @@ import {
 import type { HttpServer } from "../../../platform/host/http/http.js";
 import { checkNames } from "../options.js";
 import { type Route, ROUTES } from "./routes.js";
+import { UnknownTopic } from "../content.js";
 import { NotFound, type Session } from "./session.js";
 
 /** @param port 0: a free one. @throws NetworkFault "address-in-use", "failed" */
@@ -90,7 +91,7 @@ const WRONG_CALLS: readonly string[] = ["TypeError", "RangeError", "SettingsErro
 /** 409: the request is well-formed, and the cluster cannot do it now. 500: a node has stopped by itself. */
 function statusOf(error: unknown): number {
   if (!isError(error) || error instanceof InvariantError) return 500;
-  if (error instanceof NotFound || /^\w+: there is no topic /.test(error.message)) return 404;
+  if (error instanceof NotFound || error instanceof UnknownTopic) return 404;
   if (WRONG_CALLS.includes(error.name)) return 400;
   return error.name === "Error" && error.cause !== undefined ? 500 : 409;
 }
