@@ -26,6 +26,9 @@ export class Mistake extends Error {
   }
 }
 
+/** The text is not well-formed, possibly because of an unexpanded template variable. */
+class SyntaxMistake extends Mistake {}
+
 /** With aliases expanded. */
 const NODES_MAX = 1_000_000;
 const DEPTH_MAX = 20;
@@ -58,7 +61,7 @@ export function parseDocuments(bytes: Uint8Array, start = 0): readonly Tree[] {
   refuseTooMany(text, start);
   const trees = attempt(() => parseWithTabs(text, start));
   if (!(trees instanceof Mistake)) return trees;
-  const isSyntax = /^(not valid YAML|a name is missing)/.test(trees.message);
+  const isSyntax = trees instanceof SyntaxMistake;
   if (!isSyntax || !PLACEHOLDER.test(text.split("\n", trees.line - start).at(-1) ?? "")) throw trees;
   throw new Mistake(
     trees.line,
@@ -105,7 +108,7 @@ function parse(text: string, start: number): readonly Tree[] {
   const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false });
   const documents = [...composer.compose(tokensOf(text, lineCounter, start), true)];
   const [wrong] = documents.flatMap(({ errors, warnings }) => [...errors, ...warnings]);
-  if (wrong !== undefined) throw new Mistake(lineAt(wrong.pos[0]), syntaxText(wrong));
+  if (wrong !== undefined) throw new SyntaxMistake(lineAt(wrong.pos[0]), syntaxText(wrong));
   return treesOf(documents, lineAt).filter(({ kind }) => kind !== "empty");
 }
 
@@ -182,7 +185,7 @@ function treesOf(documents: readonly yaml.Document.Parsed[], lineAt: (position: 
       const key = convert(pair.key, line, depth);
       const isNull = key.kind === "empty" && key.isNull === true && yaml.isScalar(pair.key);
       const text = key.kind === "text" ? key.text : isNull ? String(pair.key) : null;
-      if (text === null) throw new Mistake(key.line, "a name is missing before the colon");
+      if (text === null) throw new SyntaxMistake(key.line, "a name is missing before the colon");
       return { line: key.line, key: text, value: convert(pair.value, key.line, depth) };
     });
 
