@@ -27,7 +27,7 @@ export async function runEnding(which: "undo" | "finish", given: FolderOptions):
   const result = await withProgress(async (line) => {
     let hasBegun = false;
     onStopSignal(() => {
-      line.warn(hasBegun ? "stopped. The same command continues" : "stopped");
+      line.warn(hasBegun ? "stopped. Run the same command again to resume" : "stopped");
       exit(1);
     });
     const ask = async (text: string) => {
@@ -66,31 +66,40 @@ async function connect(
     return config;
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
-    warn(`warning: the other nodes cannot be asked, since the settings are invalid: ${error.message}`);
+    warn(`warning: cannot contact the other nodes, because the settings are invalid: ${error.message}`);
     return undefined;
   }
 }
 
 function undoneResult(data: Undone): CommandResult {
   const { folders, loss, origin, changed } = data;
-  if (folders.length === 0) return { text: "nothing is taken over in this node's folders", data };
-  const found = loss === null ? [`${folders.join(", ")} would be given back`] : lossLines(loss);
+  if (folders.length === 0) return { text: "no takeover was found in this node's log directories", data };
+  const found = loss === null ? [`the takeover of ${folders.join(", ")} would be rolled back`] : lossLines(loss);
   if (!changed) return { text: [...found, "nothing was changed"].join("\n"), data };
   const before = origin === "kontiki-zookeeper" ? "Kontiki" : "Kafka";
-  const first = origin === null || origin === "kraft" ? "" : "ZooKeeper with the data that it had, and ";
-  const text = `gave back ${folders.join(", ")}. Once that is done on every node, start ${first}${before}, without kontiki.takeover. Restart its clients too`;
+  const first = origin === null || origin === "kraft" ? "" : "ZooKeeper with its original data, and then ";
+  const text = `rolled back the takeover of ${folders.join(", ")}. After the rollback has completed on every node, start ${first}${before}, without kontiki.takeover. Restart its clients too`;
   return { text, data };
 }
 
 function finishedResult(data: Finished): CommandResult {
   const { files, freedBytes, sharedBytes, unknown, changed } = data;
-  const stay = unknown.length === 0 ? [] : [`not known as Kafka's, and left: ${someNames(unknown, NAMES_SHOWN)}`];
+  const stay =
+    unknown.length === 0
+      ? []
+      : [`not recognised as Kafka's files, and not removed: ${someNames(unknown, NAMES_SHOWN)}`];
   const shared =
-    sharedBytes === 0 ? "" : `; ${sizeText(sharedBytes)} are the node's segments too, which retention frees`;
+    sharedBytes === 0
+      ? ""
+      : `; another ${sizeText(sharedBytes)} is hard-linked to the node's segments, and is freed when retention deletes them`;
   const lines = changed
-    ? [...stay, `removed ${counted(files, "file")} of Kafka's, which freed ${sizeText(freedBytes)}${shared}`]
+    ? [...stay, `removed ${counted(files, "Kafka file")}, which freed ${sizeText(freedBytes)}${shared}`]
     : files === 0
-      ? ["Kafka has no files here any more"]
-      : [...removalLines(data), ...stay, `nothing was changed. It would free ${sizeText(freedBytes)}${shared}`];
+      ? ["no Kafka files remain on this node"]
+      : [
+          ...removalLines(data),
+          ...stay,
+          `nothing was changed. Removing the files would free ${sizeText(freedBytes)}${shared}`,
+        ];
   return { text: lines.join("\n"), data };
 }

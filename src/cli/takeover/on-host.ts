@@ -130,7 +130,7 @@ function prepared<T>(
 function withoutIn({ settings }: NodeConfig): readonly number[] {
   const text = settings.text(WITHOUT) ?? "";
   const ids = text === "" ? [] : numberRanges(text);
-  if (ids === null) throw new SettingsError(`${WITHOUT}=${text}: must be ids of nodes, separated by commas`);
+  if (ids === null) throw new SettingsError(`${WITHOUT}=${text}: must be a comma-separated list of node ids`);
   return ids;
 }
 
@@ -138,7 +138,7 @@ function withoutIn({ settings }: NodeConfig): readonly number[] {
 function readOnlyFolders(folders: Prepared["setup"]["folders"]): readonly Refusal[] {
   return [...new Set(folders.map(({ from }) => from))].flatMap((from) => {
     const owner = ownerIfReadOnly(from);
-    const message = `this user cannot write to ${from}: run the takeover and the node as its owner, ${owner}. In a compose file that is user: "${owner}"`;
+    const message = `this user cannot write to ${from}: run the takeover and the node as the directory's owner, ${owner}. In a Compose file, set user: "${owner}"`;
     return owner === null ? [] : [{ code: "read-only-folder", message }];
   });
 }

@@ -20,7 +20,9 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
     // It is the same as a crash, after which each step can be continued.
     onStopSignal(() => {
       if (!given.dryRun)
-        line.warn(`stopped. The same command continues, and "${commandWith(from, "takeover undo")}" goes back`);
+        line.warn(
+          `stopped. Run the same command again to resume, or "${commandWith(from, "takeover undo")}" to roll back`,
+        );
       exit(1);
     });
     const options: HostOptions = {
@@ -44,14 +46,14 @@ export async function runTakeover(given: TakeoverFlags): Promise<void> {
 function votersOption(text: string): readonly Voter[] {
   try {
     const voters = readVoters(text, "--voters");
-    if (voters.length === 0) throw new UsageError("--voters is empty: name each as id@host:port");
+    if (voters.length === 0) throw new UsageError("--voters is empty: specify each voter as id@host:port");
     return voters;
   } catch (error) {
     throw error instanceof SettingsError ? new UsageError(error.message) : error;
   }
 }
 
-const refusalLines = (refusals: readonly Refusal[]) => refusals.map(({ message }) => `refused: ${message}`);
+const refusalLines = (refusals: readonly Refusal[]) => refusals.map(({ message }) => `error: ${message}`);
 
 async function looked(from: From, options: HostOptions): Promise<CommandResult> {
   const report = await dryRunHere(from, options);

@@ -51,7 +51,7 @@ async function serveProbes({ settings }: NodeConfig, doing: () => string): Promi
   const at = readHttp(settings);
   if (at === null) return [];
   const text = (status: number, body: string) => ({ status, contentType: "text/plain; charset=utf-8", body });
-  const busy = () => text(503, `the node takes over Kafka's folders: ${doing()}\n`);
+  const busy = () => text(503, `the node is taking over Kafka's log directories: ${doing()}\n`);
   return [await serveHttp({ ...at, routes: { "/live": () => text(200, "live\n"), "/startup": busy, "/ready": busy } })];
 }
 

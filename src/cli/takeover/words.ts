@@ -7,9 +7,9 @@ import type { OnProgress } from "../../tools/takeover/types.js";
 
 export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   "taken-over": "taken over",
-  already: "these folders were taken over before",
-  joined: "the cluster was taken over without this node, which joins it",
-  nothing: "these folders are Kontiki's already",
+  already: "these log directories have already been taken over",
+  joined: "the cluster was taken over without this node, which now joins the cluster",
+  nothing: "these log directories already belong to Kontiki",
 };
 
 const WARNINGS: readonly string[] = [

@@ -89,7 +89,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
     if (options.dryRun === true) return unapplied("planned");
 
     options.onPlan?.(changes, notes);
-    const question = `Not in ${loaded.path}, and going to be deleted with all records:\n${lossTable(deleted)}`;
+    const question = `These topics are not in ${loaded.path}, and will be deleted with all their records:\n${lossTable(deleted)}`;
     if (deleted.length > 0 && (await options.ask?.(question)) !== true)
       return unapplied("refused", [
         { line: null, message: `deleting ${counted(deleted.length, "topic")} was not confirmed` },
@@ -113,7 +113,7 @@ function planAndCarryOut(client: KafkaClient, loaded: LoadedFile, options: Apply
       problems: done.problems,
       notes: isShown
         ? notes
-        : [...notes, "the cluster has accepted all changes, and does not show all yet: --check tells which"],
+        : [...notes, "the cluster accepted all changes, but some are not visible yet: use --check to list them"],
     };
   });
 }
@@ -176,7 +176,7 @@ async function checkedPlan(cluster: ClusterClient, loaded: LoadedFile, options: 
     ...(takesHashes(cluster.first) ? [] : hashProblems(file, changes)),
     ...(deleteRecords ? [] : losses).map(({ line, message }) => ({
       line,
-      message: `${message}; --delete-records allows it`,
+      message: `${message}; use --delete-records to allow this`,
     })),
     ...(schemaLoss === null || options.deleteSchemas === true
       ? []
@@ -211,14 +211,17 @@ function hashProblems({ users }: ClusterFile, changes: readonly Change[]): reado
   const hashed = new Set(usersOf(users.flatMap(hashesOf)));
   return changes
     .filter(({ kind, name }) => (kind === "create-user" || kind === "set-password") && hashed.has(name))
-    .map(({ line, name }) => ({ line, message: `user ${name}: only Kontiki takes passwordHashes; use passwordFrom` }));
+    .map(({ line, name }) => ({
+      line,
+      message: `user ${name}: only Kontiki supports passwordHashes; use passwordFrom`,
+    }));
 }
 
 /** An option that removes what is not named needs all that may name it. */
 function unreadProblems({ unread }: LoadedFile, { deleteTopics, resetSettings }: ApplyOptions): readonly Problem[] {
   const option = deleteTopics === true ? "--delete-topics" : resetSettings === true ? "--reset-settings" : null;
   if (option === null || unread.length === 0) return [];
-  const message = `${option} removes what is not named, and ${someNames(unread)} ${unread.length === 1 ? "was" : "were"} not read: give -f only what is to be read, such as FOLDER/*.yaml`;
+  const message = `${option} removes anything that the files do not list, but ${someNames(unread)} ${unread.length === 1 ? "was" : "were"} not read: pass only the files to apply to -f, such as DIR/*.yaml`;
   return [{ line: null, message }];
 }
 
@@ -247,24 +250,25 @@ function notesOf(file: ClusterFile, state: Observed, uncompared: readonly string
     ...about(
       uncompared.filter((name) => hashed.has(name)),
       (names) =>
-        `the password of ${names} was not compared, because the cluster does not show this client its hashes: --set-passwords sets it`,
+        `the password of ${names} was not compared, because this client cannot read the cluster's password hashes: use --set-passwords to set the password anyway`,
     ),
     ...about(
       uncompared.filter((name) => !hashed.has(name)),
       (names) =>
-        `the password of ${names} was not compared, because this listener takes no login with it: --set-passwords sets it`,
+        `the password of ${names} was not compared, because it cannot be tested by authenticating on this listener: use --set-passwords to set the password anyway`,
     ),
     ...withoutSecret
       .slice(0, 1)
       .map(
         (user) =>
-          `the password of ${someNames(withoutSecret.map(({ name }) => name))} stays as it is; to set it, ${passwordAdvice(user)}`,
+          `the password of ${someNames(withoutSecret.map(({ name }) => name))} is not changed; to set it, ${passwordAdvice(user)}`,
       ),
     ...file.groups.flatMap((group) => deadLetterNotes(group, file, state)),
-    ...about(hidden, (names) => `${names} was not compared, because the cluster does not show its value`),
+    ...about(hidden, (names) => `${names} was not compared, because the cluster does not return its value`),
     ...about(
       moving,
-      (names) => `replicas of ${names} are still moving: "${commandOn("topics describe", moving[0] ?? "")}" shows them`,
+      (names) =>
+        `replicas of ${names} are still being reassigned: check the progress with "${commandOn("topics describe", moving[0] ?? "")}"`,
     ),
   ];
 }
@@ -276,10 +280,10 @@ function deadLetterNotes({ name: group, config }: WantedGroup, file: ClusterFile
   if (topic === null || topic === "") return [];
   const prefix = valueOf(file.settings, `${DEAD_LETTERS}.topic.name.prefix`) ?? "dlq.";
   const wanted = file.topics.find(({ name }) => name === topic);
-  const about = `group ${group} gets no dead letters in ${topic}`;
+  const about = `dead letters of group ${group} will not be written to ${topic}`;
   if (!topic.startsWith(prefix))
     return [
-      `${about}, which does not begin with ${prefix}, unless the brokers have another ${DEAD_LETTERS}.topic.name.prefix`,
+      `${about}, whose name does not start with ${prefix}, unless the brokers use a different ${DEAD_LETTERS}.topic.name.prefix`,
     ];
   if (state.topics.has(topic) || valueOf(wanted?.config ?? [], `${DEAD_LETTERS}.group.enable`) === "true") return [];
   return [`${about} until that topic exists with ${DEAD_LETTERS}.group.enable: true`];

@@ -61,8 +61,9 @@ export async function validate(
     if (replicas === null || (replicas <= up && planned === null)) return [change];
     if (planned !== null && replicas <= planned)
       return change.kind === "create-topic" ? [{ ...change, replicas: Math.min(replicas, up) }] : [];
-    const there = planned === null ? `${up} ${up === 1 ? "is" : "are"} up` : `there will be ${planned}`;
-    refuse(change, `${counted(replicas, "replica")} need as many brokers, and ${there}`);
+    const there =
+      planned === null ? `only ${up} ${up === 1 ? "is" : "are"} up` : `the cluster will have only ${planned}`;
+    refuse(change, `a replication factor of ${replicas} requires ${counted(replicas, "broker")}, but ${there}`);
     return [];
   });
   const hasOwn = (topic: string, setting: string) => topics?.get(topic)?.config.get(setting)?.isOwn === true;
@@ -80,7 +81,7 @@ export async function validate(
   if (altering !== undefined && !(await cluster.first.may("alter")))
     refuse(
       altering,
-      `this user may not change users, ACLs and replicas${grantAdvice(rightOn(cluster, "cluster", "alter"))}`,
+      `this user is not authorized to change users, ACLs or replica assignments${grantAdvice(rightOn(cluster, "cluster", "alter"))}`,
     );
   else for (const [change, why] of (await movesFor(cluster, fitting)).stuck) refuse(change, why);
   const ofThrottle = isThrottled ? await throttleProblems(cluster.first, fitting) : [];
@@ -164,7 +165,7 @@ async function waitForPartitions(cluster: ClusterClient, changes: readonly Chang
   await cluster.anyBroker(async (client) => {
     for (const { name, partitions } of await describeTopics(client, [...counts.keys()]))
       if (partitions.length < (counts.get(name) ?? 0))
-        throw new Retriable(`the new partitions of ${name} are not shown yet`);
+        throw new Retriable(`the new partitions of ${name} are not in the metadata yet`);
   }, METADATA_MS);
 }
 
@@ -187,9 +188,9 @@ async function movesFor(cluster: ClusterClient, changes: readonly Change[]) {
     if (!isComplete(planned))
       stuck.set(
         change,
-        `too few brokers can take a replica: they are cordoned, or more than ${MAX_DISK_USAGE * 100} % full`,
+        `too few brokers can host another replica: the others are cordoned, or their disks are more than ${MAX_DISK_USAGE * 100} % full`,
       );
-    else if (!isComplete(moves)) stuck.set(change, "a partition has no leader, or is being moved: try again later");
+    else if (!isComplete(moves)) stuck.set(change, "a partition has no leader or is being reassigned: try again later");
   }
   return { moves, stuck };
 }

@@ -20,14 +20,15 @@ export async function exportCluster(
   stored: StoredUsers | null = null,
 ): Promise<CommandResult> {
   const hashes = stored === null ? [] : await checkedCredentials(client, stored, note);
-  if (hashes.length > 0) note("the file has hashes, against which passwords can be guessed: keep it secret");
+  if (hashes.length > 0)
+    note("the file contains password hashes, which allow offline password guessing: keep it secret");
   const can = async (section: string, isSpoken: boolean, right: "describe" | "describe-configs") => {
     const why = !isSpoken
-      ? "the cluster has no API for them"
+      ? "the cluster does not support the required API"
       : (await client.may(right))
         ? null
-        : `this user lacks ${right} on the cluster`;
-    if (why !== null) note(`${section} are left out: ${why}`);
+        : `this user lacks the ${right} permission on the cluster`;
+    if (why !== null) note(`${section} are not exported: ${why}`);
     return why === null;
   };
   const state = await observe(client, {
@@ -40,15 +41,17 @@ export async function exportCluster(
   const groups = await ownSettings(client, (await configuredGroups(client)) ?? []);
   const [refusal] = groups.refused.values();
   if (refusal !== undefined)
-    note(`the settings of ${someNames([...groups.refused.keys()])} are left out: ${refusal.message}`);
+    note(`the settings of ${someNames([...groups.refused.keys()])} are not exported: ${refusal.message}`);
   const schemas = registry === null ? {} : await (await import("./schemas.js")).exportSchemas(registry, note);
   if (Object.keys(schemas).length > 0)
-    note('earlier versions of schemas are left out, and so are the ids that records name: "kontiki backup" keeps both');
+    note(
+      'earlier schema versions and the schema ids that records refer to are not exported: use "kontiki backup" to preserve both',
+    );
   const level = (await registry?.defaultLevel()) ?? "BACKWARD";
-  if (level !== "BACKWARD") note(`left out: the registry's default compatibility, ${level}`);
+  if (level !== "BACKWARD") note(`not exported: the registry's default compatibility, ${level}`);
   // A registry creates its topic, with as many replicas as its own cluster should have.
   const topics = new Map([...state.topics].filter(([name]) => registry === null || name !== SCHEMAS_TOPIC));
   const { text, data, leftOut } = describeCluster({ ...state, topics, groups: groups.settings }, schemas, hashes);
-  for (const item of leftOut) note(`left out: ${item}`);
+  for (const item of leftOut) note(`not exported: ${item}`);
   return { text: text.trimEnd(), data, isFile: true };
 }

@@ -36,12 +36,12 @@ export async function deletionProblems(client: KafkaClient, changes: readonly Ch
   const { host, port } = client.address;
   const broker = brokers.find((one) => one.host === host && one.port === port) ?? brokers[0];
   if (broker !== undefined && (await brokerSettings(client, broker.nodeId, [DELETION])).get(DELETION) === "false")
-    return [{ line: null, message: `this cluster deletes no topics: its nodes have ${DELETION}=false` }];
+    return [{ line: null, message: `topic deletion is disabled in this cluster: its nodes have ${DELETION}=false` }];
   return topics
     .filter((topic) => !isAuthorized(topic.topicAuthorizedOperations, "delete"))
     .map(({ name }) => ({
       line: null,
-      message: `topic ${name}: this user may not delete it${grantAdvice(rightOn(client, { topic: name ?? "" }, "delete"))}`,
+      message: `topic ${name}: this user is not authorized to delete the topic${grantAdvice(rightOn(client, { topic: name ?? "" }, "delete"))}`,
     }));
 }
 
@@ -52,7 +52,10 @@ export async function throttleProblems(client: KafkaClient, changes: readonly Ch
   const lack = (topic: string | null): Problem => {
     const right = rightOn(client, topic === null ? "cluster" : { topic }, "alter-configs");
     const line = moved.find(({ name }) => name === topic)?.line ?? null;
-    return { line, message: `--throttle changes settings, which this user may not${grantAdvice(right)}` };
+    return {
+      line,
+      message: `--throttle changes settings, which this user is not authorized to do${grantAdvice(right)}`,
+    };
   };
   const names = moved.map(({ name }) => name);
   const topics = await describeTopics(client, names, "with-rights");

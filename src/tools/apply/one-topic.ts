@@ -45,8 +45,8 @@ export function deleteAfterAsking(client: KafkaClient, name: string, caution: Ca
       await refuseInvalid(cluster, [{ kind: "delete-topic", line: null, name, partitions: partitions ?? 0 }]);
       return { text: withWarnings(`would delete ${name} with ${lost}; ${NOTHING}`), data: { ...data, deleted: false } };
     }
-    const list = loss === undefined ? `${name}, which this user cannot see` : lossTable([loss]);
-    if (!(await ask(withWarnings(`Going to be deleted with all records:\n${list}`))))
+    const list = loss === undefined ? `${name}, which is not visible to this user` : lossTable([loss]);
+    if (!(await ask(withWarnings(`This topic will be deleted with all its records:\n${list}`))))
       throw new UserError(`deleting ${name} was not confirmed; ${NOTHING}`);
     await deleteTopic(client, name, { ...caution, id });
     return { text: withWarnings(`deleted ${name} with ${lost}`), data: { ...data, deleted: true } };
@@ -89,7 +89,7 @@ export function alterAfterAsking(
       throw new UserError(`deleting records of ${name} was not confirmed; ${NOTHING}`);
     // The request can only name the topic, so its id is compared just before.
     if (losses.length > 0 && id !== NO_UUID && ![id, NO_UUID].includes((await describeTopic(client, name)).id))
-      throw new UserError(`topic ${name} was deleted and created again after its records were counted; ${NOTHING}`);
+      throw new UserError(`topic ${name} was deleted and recreated after its records were counted; ${NOTHING}`);
     const { text, data } = await alterTopic(client, name, options);
     for (const warning of warnings) caution.warn?.(warning);
     return { text: [text, ...losses].join("\n"), data: { ...(data as object), losses } }; // alterTopic gives an object
@@ -120,7 +120,8 @@ export async function lossesByDefaults(cluster: ClusterClient, changes: Settings
   if (!changesDefaultRetention(file)) return [];
   const interest = { configsOf: () => true, users: false, acls: false, quotas: false, settings: true };
   const state = await answered(observe(cluster.first, interest));
-  if (state === null) return ["this may delete records of topics whose settings this user may not read"];
+  if (state === null)
+    return ["this change may delete records of topics whose settings this user is not authorized to read"];
   // What is removed from one broker may have been set there, whatever the cluster has.
   const before = broker === null ? state : { ...state, settings: new Map(changes) };
   const schemas = await schemaLossOf(cluster, file, before);

@@ -48,7 +48,7 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
     const below = (end: (key: string) => number) => keys.reduce((sum, key) => sum + end(key) - at(starts, key), 0);
     const held = below((key) => at(ends, key));
     const loss = (text: string) => [{ line, message: `topic ${topic}: ${cause} ${text}` }];
-    const unknown = () => loss("may delete records: a leader of the topic does not tell what it holds");
+    const unknown = () => loss("may delete records: a partition leader did not report its offsets or log size");
     if (held === 0) return [];
     if (Number.isNaN(held)) return unknown();
     switch (loses.kind) {
@@ -63,9 +63,11 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
         return largest <= loses.bytes ? [] : loss(`deletes records: a partition holds ${sizeText(largest)}`);
       }
       case "superseded":
-        return loss(`keeps only the last record of each key; it holds up to ${thousands(held)}`);
+        return loss(`keeps only the last record of each key; the topic holds up to ${thousands(held)}`);
       case "unknown":
-        return loss("may delete records, if the default keeps fewer: give a value to see what it would delete");
+        return loss(
+          "may delete records if the default retains less: specify a value to see which records would be deleted",
+        );
     }
   });
 }
@@ -117,7 +119,7 @@ export async function splitKeyWarnings(cluster: ClusterClient, growing: readonly
   const names = (await countRecords(cluster, growing)).filter((count) => !isEmpty(count)).map(({ topic }) => topic);
   if (names.length === 0) return [];
   return [
-    `with more partitions, keys of ${someNames(names)} may move to another partition while their existing records stay: consumers may read such a key out of order, and compaction does not remove its old value`,
+    `with more partitions, keys of ${someNames(names)} may map to a different partition, but existing records are not moved: consumers may read such a key out of order, and compaction does not remove its old value`,
   ];
 }
 
@@ -139,6 +141,6 @@ export async function misspellings(
   return suspects.flatMap(({ loss, similar }) => {
     const typed = similar.find(({ name }) => !inUse.has(name));
     if (typed === undefined) return [];
-    return `topic ${loss.topic} is deleted with ${lossText([loss])}, and ${typed.name} has none; did you mean ${loss.topic}?`;
+    return `topic ${loss.topic} will be deleted with ${lossText([loss])}, while ${typed.name} has no records; did you mean ${loss.topic}?`;
   });
 }

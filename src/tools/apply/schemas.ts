@@ -36,7 +36,7 @@ export async function planSchemaChanges(
   const refusals = [...problems, ...subjects.flatMap(breakProblems)];
   for (const { wanted: subject } of new Set(steps.map(({ plan }) => plan))) {
     const mode = (await registry.mode(subject.subject).catch(ifRefused)) ?? "READWRITE";
-    const message = `subject ${subject.subject}: the registry takes no changes in the mode ${mode}`;
+    const message = `subject ${subject.subject}: the registry rejects changes in ${mode} mode`;
     if (mode !== "READWRITE") refusals.push({ line: subject.line, message });
   }
   return {
@@ -45,7 +45,7 @@ export async function planSchemaChanges(
     notes: subjects.flatMap(({ wanted: { subject }, found, latest }) =>
       found === null || found.version === latest
         ? []
-        : `subject ${subject} has this schema as version ${found.version}, and its latest stays ${latest}`,
+        : `subject ${subject} already has this schema as version ${found.version}; the latest version remains ${latest}`,
     ),
     carryOut: () => carryOut(new Registrar(registry), steps),
   };
@@ -93,7 +93,7 @@ export async function exportSchemas(
   const withRules = all.filter(({ rules = [] }) => rules.length > 0).map(({ subject }) => subject);
   if (withRules.length > 0)
     note?.(
-      `the rules of ${someNames(withRules)} are left out: in a registry created from this file, producers neither encrypt nor validate by them; "kontiki backup" keeps them`,
+      `the schema rules of ${someNames(withRules)} are not exported: with a registry created from this file, producers will not apply these encryption or validation rules; use "kontiki backup" to preserve them`,
     );
   const latest = new Map(all.map(({ subject, version }) => [subject, version]));
   const entries = all.map((schema): [string, object] => {

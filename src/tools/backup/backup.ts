@@ -78,7 +78,8 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
   try {
     await initCodecs();
     return await whileRunning(store, client.reach, "backup", async (running) => {
-      while (await running.sees("prune")) await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune");
+      while (await running.sees("prune"))
+        await pace.during(clock.sleep(PRUNE_POLL_MS), "waiting for a prune to finish");
       if (await leavesOutSchemas(side, options)) line.warn(SCHEMAS_LEFT_OUT);
       const files = await reusableFiles(store, options, line);
       const job = {
@@ -91,7 +92,8 @@ export async function backup(client: KafkaClient, store: Store, options: BackupO
       };
       const { manifest, point, logs } = await readAll(job, options);
       const [fault] = await unreadableFiles(store, manifest.logs);
-      if (fault !== undefined) throw new UserError(`no backup was made: by its end ${fault}; run it again`);
+      if (fault !== undefined)
+        throw new UserError(`no backup was made: the final check found that ${fault}; run the backup again`);
       await publish(store, manifest, running);
       const outrun = namesOf(logs.filter((one) => one.isOutrun));
       if (outrun !== "") line.warn(`records of ${outrun} were deleted before any backup had read them`);
@@ -113,7 +115,7 @@ async function reusableFiles(store: Store, { full }: BackupOptions, line: Line):
   const readable = all.filter(isReadable);
   if (readable.length < all.length)
     line.warn(
-      `${counted(all.length - readable.length, "data file")} in ${store.location} archived, and not readable: this backup sends again what it needs of them. Exempt the prefix from the bucket's lifecycle rule`,
+      `cannot read ${counted(all.length - readable.length, "archived data file")} in ${store.location}: this backup uploads the required records again. Exempt the prefix from the bucket's lifecycle rule`,
     );
   return new Map(readable.map(({ key, bytes }) => [key, bytes]));
 }
@@ -124,7 +126,8 @@ async function readAll(job: Job, options: BackupOptions) {
     return await new Backup(job, options, []).run();
   } catch (error) {
     if (!isRefusal(error) || refusalIn(error)?.right?.name !== OFFSETS_TOPIC) throw error;
-    if (options.ifAllowed?.includes("groups") !== true) throw error.append("; --without groups leaves the groups out");
+    if (options.ifAllowed?.includes("groups") !== true)
+      throw error.append("; use --without groups to exclude the groups");
     return new Backup(job, options, [{ part: "groups", text: `without groups: ${error.message}` }]).run();
   }
 }
@@ -171,7 +174,7 @@ class Backup {
     const internal = topics?.find(isInternal);
     if (internal !== undefined)
       throw new UserError(
-        `${internal} is an internal topic: the offsets of groups come with the topics that they read`,
+        `${internal} is an internal topic: committed offsets are backed up with the topics that they refer to`,
       );
     this.#scope = {
       topics,
@@ -209,7 +212,8 @@ class Backup {
       if (changed.length > 0 && points < POINTS_MAX) continue;
       if (changed.length > 0)
         throw new UserError(`${someNames(changed)} lost records during each of ${points} attempts`);
-      if (hidden.length > 0) pace.line.warn(`the cluster does not show ${someNames(hidden)}: not in the backup`);
+      if (hidden.length > 0)
+        pace.line.warn(`the cluster does not return the value of ${someNames(hidden)}: not in the backup`);
       const topics = described.filter(({ id }) => !this.#gone.has(id));
       const deleted = point.topics.filter(({ id }) => !topics.some((one) => one.id === id)).map(({ name }) => name);
       const logs = topics.flatMap((topic) => this.#logsOf(topic));
@@ -268,13 +272,14 @@ class Backup {
       allowOtherClusters: this.options.allowOtherClusters === true,
     });
     const aheadMs = (headers.at(-1)?.pointMs ?? 0) - pace.clock.wallMs();
-    if (aheadMs > 0) await pace.during(pace.clock.sleep(aheadMs + 1), "waiting for the time of the last backup");
+    if (aheadMs > 0)
+      await pace.during(pace.clock.sleep(aheadMs + 1), "waiting for the clock to pass the time of the last backup");
     if (this.options.full === true) return;
     const latest = new Set(seriesIn(headers).map((series) => series.at(-1)));
     for (const { id, pointMs } of headers.filter((one) => latest.has(one))) {
       const manifest = await readManifest(store, id).catch((error: unknown) => {
         if (!(error instanceof Damaged)) throw error;
-        pace.line.warn(`${error.message}: its records are read again`);
+        pace.line.warn(`${error.message}: the records of that backup are read from the cluster again`);
       });
       const byName = new Map(manifest?.topics.map((one) => [one.name, one]));
       for (const log of manifest?.logs ?? []) {

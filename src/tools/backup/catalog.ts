@@ -64,7 +64,9 @@ export function commandFor(store: Store, verb: string, ...options: readonly stri
 export async function requireCatalog(store: Store): Promise<Catalog> {
   const catalog = await readCatalog(store);
   if (catalog.headers.length + catalog.damaged.length + catalog.archived.length === 0)
-    throw new UserError(`${store.location} has no backup: name the place that was given to "kontiki backup --to"`);
+    throw new UserError(
+      `${store.location} contains no backup: specify the location that was passed to "kontiki backup --to"`,
+    );
   return catalog;
 }
 
@@ -72,7 +74,9 @@ export async function requireCatalog(store: Store): Promise<Catalog> {
 export async function readManifest(store: Store, id: string): Promise<Manifest> {
   const bytes = idOf(manifestKey(id)) === null ? null : await store.get(manifestKey(id));
   if (bytes === null)
-    throw new UserError(`${store.location} has no backup ${id}; ${commandFor(store, "list")} shows them`);
+    throw new UserError(
+      `${store.location} contains no backup ${id}; list the backups with ${commandFor(store, "list")}`,
+    );
   const manifest = decodeManifest(id, bytes);
   rememberForeign({ ...manifest, logs: [] }); // clients chose the names; the logs have none, and are large
   return manifest;
@@ -117,8 +121,8 @@ export async function unreadableFiles(store: Store, logs: readonly StoredLog[]):
     log.chunks.flatMap((chunk) => {
       const key = chunkKey(log, chunk);
       const file = files.get(key);
-      if (file?.bytes !== chunk.bytes) return `${key} is missing or cut`;
-      return isReadable(file) ? [] : `${key} is archived in ${file.archivedIn}, and has to be retrieved first`;
+      if (file?.bytes !== chunk.bytes) return `${key} is missing or truncated`;
+      return isReadable(file) ? [] : `${key} is archived in ${file.archivedIn}, and must be retrieved first`;
     }),
   );
 }

@@ -59,7 +59,9 @@ export async function readCluster(side: ClusterClient, parts: readonly ClusterPa
     } catch (error) {
       if (!isRefusal(error)) throw error;
       if (!optional.includes(part))
-        throw error.append(`; --without ${part} leaves them out, and --if-allowed ${part} only while they are refused`);
+        throw error.append(
+          `; use --without ${part} to exclude them, or --if-allowed ${part} to exclude them only if access is denied`,
+        );
       refused.push({ part, text: `without ${part}: ${error.message}` });
       return null;
     }

@@ -23,21 +23,21 @@ export async function listBackups(store: Store) {
       { figure: sizeText(one.bytes) },
       notesOn(one).join("; "),
     ]),
-    ...damaged.map((id) => unread(id, "damaged")),
+    ...damaged.map((id) => unread(id, "corrupt")),
     ...archived.map((id) => unread(id, "archived")),
   ];
   const archivedFiles = (await store.list(DATA)).filter(({ archivedIn }) => archivedIn !== undefined).length;
   const lines = [
     rows.length === 0
-      ? `${store.location} has no backup`
+      ? `${store.location} contains no backup`
       : table(["BACKUP", ...ofCluster("CLUSTER"), "CONSISTENT AT", "TOPICS", "SIZE", "NOTES"], rows),
     ...ofCluster(
-      `\nthe backups of a cluster that is gone stay until ${commandFor(store, "prune", "--remove-cluster CLUSTER")}`,
+      `\nthe backups of a decommissioned cluster are kept until you run ${commandFor(store, "prune", "--remove-cluster CLUSTER")}`,
     ),
     ...(archivedFiles === 0
       ? []
       : [
-          `\n${counted(archivedFiles, "data file")} archived: ${commandFor(store, "verify", "--all")} names the backups that cannot be restored without them`,
+          `\n${counted(archivedFiles, "data file")} archived: ${commandFor(store, "verify", "--all")} lists the backups that cannot be restored without those files`,
         ]),
   ];
   return { text: lines.join("\n"), data: { backups: headers, damaged, archived, archivedFiles, clusters } };
@@ -49,7 +49,7 @@ function notesOn(header: Header): readonly string[] {
   return [
     ...(scope === null ? [] : [`only ${someNames(scope, 3)}`]),
     ...(unwanted.length === 0 ? [] : [`without ${unwanted.join(", ")}`]),
-    ...refused.map(({ part, text }) => (header.without.includes(part) ? `without ${part} (refused)` : text)),
+    ...refused.map(({ part, text }) => (header.without.includes(part) ? `without ${part} (access denied)` : text)),
     ...warnings,
   ];
 }

@@ -177,7 +177,7 @@ export function encodeManifest(
   const last = lineOf({ sha256: sha256(body) });
   if (body.length + last.length > maxBytes)
     throw new UserError(
-      `no backup was made: its manifest would have more than ${sizeText(maxBytes)}; --full merges small files, and --topic backs up fewer at a time`,
+      `no backup was made: its manifest would exceed ${sizeText(maxBytes)}; use --full to merge small files, or --topic to back up fewer topics at a time`,
     );
   return Buffer.concat([body, last]);
 }
@@ -191,7 +191,9 @@ export function decodeHeader(id: string, bytes: Uint8Array): Header {
     header = null;
   }
   if ((header?.format ?? 0) > FORMAT)
-    throw new UserError(`backup ${id} has format ${header?.format}, which needs Kontiki ${header?.version} or later`);
+    throw new UserError(
+      `backup ${id} has format ${header?.format}, which requires Kontiki ${header?.version} or later`,
+    );
   const hasLists = [header?.topics, header?.without, header?.warnings, header?.refused ?? []].every(Array.isArray);
   if (header?.format !== FORMAT || header.id !== id || !hasLists || header.scope === undefined)
     throw new Damaged(`${manifestKey(id)} does not begin with its header`);
@@ -209,7 +211,7 @@ export function decodeManifest(id: string, bytes: Uint8Array): Manifest {
   for (let at = body.indexOf(NEWLINE) + 1; at < body.length; at = body.indexOf(NEWLINE, at) + 1)
     lines.push(JSON.parse(body.toString("utf8", at, body.indexOf(NEWLINE, at))) as Line);
   const cluster = lines[0]?.cluster;
-  if (cluster === undefined) throw new Damaged(`${manifestKey(id)} lacks the line of the cluster`);
+  if (cluster === undefined) throw new Damaged(`${manifestKey(id)} lacks the line that describes the cluster`);
   return {
     header,
     cluster,

@@ -106,7 +106,9 @@ async function endsOf(side: ClusterClient, partitions: readonly TopicPartition[]
 async function checkBuild(side: ClusterClient, broker: number): Promise<void> {
   const ask = () => side.atBroker(broker, (client) => holdCommits(client, 0));
   if ((await ask()) === null && (await ask()) === null)
-    throw new UserError(`broker ${broker} is not Kontiki, or runs a build that cannot be backed up: upgrade it first`);
+    throw new UserError(
+      `broker ${broker} is not Kontiki, or runs a version that does not support backups: upgrade it first`,
+    );
 }
 
 /** @param forMs 0 releases; negative: only waits for markers. @returns who coordinates what, to be compared */
@@ -152,7 +154,7 @@ async function groupsAt(coordinator: KafkaClient, { skipsRefusedGroups }: Scope)
   const refused: string[] = [];
   const skip = (group: string, error: unknown): [] => {
     if (!isRefusal(error)) throw error;
-    if (!skipsRefusedGroups) throw error.append("; --if-allowed groups leaves such groups out");
+    if (!skipsRefusedGroups) throw error.append("; use --if-allowed groups to skip such groups");
     refused.push(group);
     return [];
   };

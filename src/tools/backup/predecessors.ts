@@ -21,18 +21,18 @@ export function predecessors(headers: readonly Header[], next: Next): readonly H
   const last = headers.at(-1);
   if (last !== undefined && last.clusterId !== clusterId && !next.allowOtherClusters)
     throw new UserError(
-      `${location} has backups of cluster ${last.clusterId}, and this is ${clusterId}: give each cluster a folder or prefix of its own, or if this one replaces the other, add --allow-other-clusters, which leaves those backups as they are`,
+      `${location} contains backups of cluster ${last.clusterId}, but this is cluster ${clusterId}: use a separate directory or prefix for each cluster. If this cluster replaces the other, add --allow-other-clusters, which keeps the existing backups`,
     );
   const own = headers.filter((one) => one.clusterId === clusterId);
   const newest = own.at(-1);
   if (newest === undefined) return own;
   if (newest.topics.length > 0 && !next.hasTopics)
     throw new UserError(
-      `the cluster has no topics, and backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore it first, or use another folder or prefix`,
+      `the cluster has no topics, but backup ${newest.id} has ${counted(newest.topics.length, "topic")}: restore that backup first, or use another directory or prefix`,
     );
   if (newest.pointMs - next.nowMs > AHEAD_MAX_MS)
     throw new UserError(
-      `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this one: correct this machine's clock, or if it is right, delete ${manifestKey(newest.id)} in ${location}`,
+      `backup ${newest.id} is dated ${timeText(newest.pointMs)}, in the future, and would count as newer than this backup: correct this machine's clock, or if the clock is correct, delete ${manifestKey(newest.id)} in ${location}`,
     );
   return own;
 }

@@ -16,7 +16,7 @@ import type { Store } from "./store/store.js";
 const UNFINISHED_MS = 86_400_000;
 const NAMED_TOPICS = 20;
 const VERSIONED =
-  "the bucket keeps versions: the records stay, and take room, until a lifecycle rule expires noncurrent versions";
+  "the bucket has versioning enabled: the removed records still exist and use storage until a lifecycle rule expires noncurrent versions";
 
 export interface PruneOptions extends Keep {
   readonly dryRun?: boolean | undefined;
@@ -34,14 +34,14 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const isBusy = (await running.sees("backup")) || (await running.sees("prune"));
     const versioned = store.keepsVersions === true;
     if (isBusy) {
-      const text = "nothing was removed: a backup or another prune is running, or was killed within 5 minutes";
+      const text = "nothing was removed: a backup or another prune is running, or was killed in the last 5 minutes";
       if (options.removeCluster !== undefined) throw new UserError(text);
       return { text, data: { skipped: true, backups: [], files: 0, bytes: 0, versioned, lostTopics: [] } };
     }
     const { damaged, archived, ...catalog } = await requireCatalog(store);
     if (archived.length > 0)
       throw new UserError(
-        `nothing was removed: archived manifests may need any file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
+        `nothing was removed: archived manifests cannot be read, and may refer to any data file; retrieve or delete ${someNames(archived.map(manifestKey))} in ${store.location}`,
       );
     const headers = await withRecordBytes(store, catalog.headers);
     const old = removable(headers, options, world.clock.wallMs());
@@ -62,7 +62,9 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
     const parts = [
       `${dryRun ? "would remove" : "removed"} ${what}`,
       `${counted(left.length, "backup")} left${clusters > 1 ? `, of ${clusters} clusters` : ""}`,
-      ...(lost.length === 0 ? [] : [`no backup ${dryRun ? "would be" : "is"} left of topic ${lostText(lost, left)}`]),
+      ...(lost.length === 0
+        ? []
+        : [`no remaining backup ${dryRun ? "would contain" : "contains"} topic ${lostText(lost, left)}`]),
       ...((await answered(clearing)) === null ? ["unfinished uploads could not be cleared"] : []), // many policies forbid it
       ...(versioned && old.length + files.length > 0 ? [VERSIONED] : []),
     ];
@@ -82,7 +84,9 @@ export async function prune(store: Store, world: Pick<World, "clock" | "random">
 
 function lostText(lost: readonly { readonly topic: string }[], left: readonly Header[]): string {
   const kept = new Set(left.flatMap(({ topics }) => topics.map(({ name }) => name)));
-  const names = lost.map(({ topic }) => (kept.has(topic) ? `${topic} (only of another topic with that name)` : topic));
+  const names = lost.map(({ topic }) =>
+    kept.has(topic) ? `${topic} (only a different topic with the same name)` : topic,
+  );
   return someNames([...new Set(names)], NAMED_TOPICS);
 }
 
@@ -96,7 +100,11 @@ export async function confirmRemoval(
   const all = allOfCluster(await withRecordBytes(store, (await requireCatalog(store)).headers), cluster, { yes });
   const { pointMs, topics, bytes } = all.at(-1) as Header; // there is one
   const newest = `${timeText(pointMs)}, with ${counted(topics.length, "topic")} and ${sizeText(bytes)}`;
-  if (!(await ask(`This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest is of ${newest}.`)))
+  if (
+    !(await ask(
+      `This removes ${counted(all.length, "backup")} of cluster ${cluster}. The newest backup is from ${newest}.`,
+    ))
+  )
     throw new UserError("nothing was removed");
 }
 
@@ -114,11 +122,11 @@ function allOfCluster(headers: readonly Measured[], cluster: string, { yes }: Pi
   const [own, other] = [all.findLast(hasRecords), others.findLast(hasRecords)];
   if (others.length === 0 || (own !== undefined && other === undefined))
     throw new UserError(
-      `nothing was removed: no other cluster has a backup with records here; restore, and back up the new cluster first`,
+      `nothing was removed: no other cluster has a backup with records in this location; first restore to a new cluster, and back up that cluster`,
     );
   if (own !== undefined && other !== undefined && other.pointMs <= own.pointMs && yes !== true)
     throw new UserError(
-      `nothing was removed: cluster ${cluster} has the newest backup with records, of ${timeText(own.pointMs)}, so it may be the one in use; the next is of cluster ${clusterOf(other)}, ${timeText(other.pointMs)}. Check the id, or add --yes`,
+      `nothing was removed: cluster ${cluster} has the newest backup with records, from ${timeText(own.pointMs)}, so that cluster may still be in use; the newest backup of cluster ${clusterOf(other)} is from ${timeText(other.pointMs)}. Check the cluster id, or add --yes`,
     );
   return all;
 }
@@ -141,7 +149,9 @@ async function unusedFiles(store: Store, ids: readonly string[], required: reado
   for (const id of ids) {
     const { logs } = await readManifest(store, id).catch((error: unknown) => {
       if (!(error instanceof Damaged)) throw error;
-      throw new UserError(`nothing was removed: ${error.message}, so the files that it needs are unknown; delete it`);
+      throw new UserError(
+        `nothing was removed: ${error.message}, so the data files that it refers to are unknown; delete that manifest`,
+      );
     });
     for (const log of logs)
       for (const chunk of log.chunks) {

@@ -47,15 +47,15 @@ export function backupResult(manifest: Manifest, { store, sent, pace }: Job, hel
   const lines = [
     ...(rows.length === 0 ? [] : [table(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows), ""]),
     `backup ${header.id} in ${store.location}: ${contents.flatMap(([n, what]) => (n === null ? [] : counted(n, what))).join(", ")}`,
-    `consistent at ${timeText(header.pointMs)}: it has all that was committed by then, each transaction whole or not at all, and no group is ahead of its records`,
-    `sent ${sizeText(sent.bytes)} of ${sizeText(header.bytes)} in ${seconds(pace.spentMs)}; commits were held for ${Math.ceil(heldMs)} ms`,
+    `consistent at ${timeText(header.pointMs)}: the backup contains all records committed by then, no partial transactions, and no group offsets beyond its records`,
+    `sent ${sizeText(sent.bytes)} of ${sizeText(header.bytes)} in ${seconds(pace.spentMs)}; transaction commits were paused for ${Math.ceil(heldMs)} ms`,
     ...(groups.some(({ type }) => type === "share")
       ? [
-          "share groups are kept with their start offsets and settings, without acknowledgements beyond them and delivery counts",
+          "the backup contains the start offsets and settings of share groups, but not their delivery counts or acknowledgements beyond the start offsets",
         ]
       : []),
-    ...(header.refused ?? []).map(({ text }) => `but: ${text}`),
-    ...header.warnings.map((one) => `but: ${one}`),
+    ...(header.refused ?? []).map(({ text }) => `warning: ${text}`),
+    ...header.warnings.map((one) => `warning: ${one}`),
   ];
   const data = {
     id: header.id,

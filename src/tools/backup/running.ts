@@ -82,7 +82,9 @@ export async function whileRunning<T>(
       },
       check() {
         if (isLapsed())
-          throw new UserError(`could not write to ${store.location} for minutes${failure}: run this again`);
+          throw new UserError(
+            `could not write to ${store.location} for several minutes${failure}: run this command again`,
+          );
       },
     });
   } finally {

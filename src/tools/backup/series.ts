@@ -31,7 +31,9 @@ export function ofCluster<H extends Header>(headers: readonly H[], cluster: stri
   const clusters = byCluster(headers);
   const own = clusters.get(cluster);
   if (own === undefined)
-    throw new UserError(`there is no backup of cluster ${cluster}, only of ${someNames([...clusters.keys()])}`);
+    throw new UserError(
+      `no backup of cluster ${cluster} was found; backups exist for ${someNames([...clusters.keys()])}`,
+    );
   return own;
 }
 

@@ -67,7 +67,7 @@ export async function verify(store: Store, ids: readonly string[], pace: Pace) {
   const lines = [
     ...[...problems].sort().slice(0, SHOWN_MAX),
     ...(problems.size > SHOWN_MAX ? [`and ${problems.size - SHOWN_MAX} more`] : []),
-    `cannot be restored: ${named(damaged)}; ${commandFor(store, "create", "--full")} makes one that uses no stored file`,
+    `cannot be restored: ${named(damaged)}; run ${commandFor(store, "create", "--full")} to make a backup that does not depend on existing files`,
   ];
   const which = ids.length === 1 ? `${named(ids)} is` : `all ${ids.length} backups are`;
   return {

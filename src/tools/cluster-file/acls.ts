@@ -32,20 +32,23 @@ export function readAcls(tree: Tree): readonly WantedAcl[] {
   const { line } = tree;
   const fields = fieldsOf(entriesOf(tree, "{allow: shop, produce: orders}"), FIELDS, SYNONYMS);
   const who = fields.allow ?? fields.deny;
-  if (who === undefined || (fields.allow && fields.deny)) throw new Mistake(line, "give either allow or deny");
+  if (who === undefined || (fields.allow && fields.deny)) throw new Mistake(line, "specify either allow or deny");
   const permission = fields.allow ? "allow" : "deny";
   const principals = textsOf(who).map((name) => (TYPED_PRINCIPAL.test(name) ? name : `User:${name}`));
   if (principals.some((one) => one.endsWith("*") && !one.endsWith(":*")))
-    throw new Mistake(who.line, `${who.key}: users have no prefixes: list them, or write "*" for all`);
+    throw new Mistake(who.line, `${who.key}: users cannot be matched by prefix: list them, or use "*" for all users`);
   const hosts = fields.host ? textsOf(fields.host) : [ANY];
   // An entry that denies nobody would go unnoticed.
   if (fields.deny && textsOf(who).some(isDoubtfulUser))
     throw new Mistake(who.line, "deny: write one user as bob or User:bob, and several as [bob, eve]");
   if (fields.deny && !hosts.every(canMatchHost))
-    throw new Mistake(line, "host takes IP addresses, as in [10.0.0.7, 10.0.0.8]: a name or a range would deny nobody");
+    throw new Mistake(
+      line,
+      "host requires IP addresses, as in [10.0.0.7, 10.0.0.8]: a deny rule with a host name or a range would match no client",
+    );
   const grants = fields.produce || fields.consume ? shortcuts(line, fields) : spelledOut(line, fields);
   if (grants.length * principals.length * hosts.length > COMBINATIONS_MAX)
-    throw new Mistake(line, `one entry may stand for at most ${COMBINATIONS_MAX} ACLs`);
+    throw new Mistake(line, `one entry may expand to at most ${COMBINATIONS_MAX} ACLs`);
   return grants.flatMap((grant) =>
     principals.flatMap((principal) => hosts.map((host) => ({ line, acl: { ...grant, permission, principal, host } }))),
   );
@@ -53,8 +56,9 @@ export function readAcls(tree: Tree): readonly WantedAcl[] {
 
 function shortcuts(line: number, fields: Fields): readonly Grant[] {
   const other = fields.operations ?? fields.topic ?? fields.cluster;
-  if (other) throw new Mistake(other.line, `${other.key} needs an entry of its own, without produce and consume`);
-  if (fields.consume && !fields.group) throw new Mistake(line, 'consume needs a group as well; "*" is any group');
+  if (other)
+    throw new Mistake(other.line, `${other.key} cannot be combined with produce or consume: use a separate entry`);
+  if (fields.consume && !fields.group) throw new Mistake(line, 'consume also requires a group; "*" matches any group');
   const on = (type: ResourceType, entry: Entry | undefined, ...operations: readonly AclOperation[]) =>
     resourcesOf(type, entry, fields).flatMap((one) => operations.map((operation) => ({ ...one, operation })));
   // Denying describe would also end what the user may still do with the topic.
@@ -70,7 +74,7 @@ function shortcuts(line: number, fields: Fields): readonly Grant[] {
 function spelledOut(line: number, fields: Fields): readonly Grant[] {
   const { operations, cluster } = fields;
   if (!operations) throw new Mistake(line, "missing produce, consume or operations");
-  if (cluster && !/^(true|yes)$/i.test(textOf(cluster))) throw new Mistake(cluster.line, "write cluster: true");
+  if (cluster && !/^(true|yes)$/i.test(textOf(cluster))) throw new Mistake(cluster.line, "expected cluster: true");
   const resources: readonly Resource[] = [
     ...resourcesOf("topic", fields.topic, fields),
     ...resourcesOf("group", fields.group, fields),
@@ -99,9 +103,9 @@ function resourcesOf(type: ResourceType, entry: Entry | undefined, fields: Field
     if (pattern !== undefined) return { type, pattern, name: text };
     if (text === ANY) return { type, pattern: "literal", name: ANY };
     const name = text.replace(/\*$/, "");
-    if (name.includes("*")) throw new Mistake(entry.line, `${text}: * may only stand at the end of a name, or alone`);
+    if (name.includes("*")) throw new Mistake(entry.line, `${text}: * is only allowed alone or at the end of a name`);
     if (type === "topic" && topicNameFault(name) !== null)
-      throw new Mistake(entry.line, `no topic can be called ${text}; several are written as [a, b]`);
+      throw new Mistake(entry.line, `${text} is not a valid topic name; list several topics as [a, b]`);
     return { type, pattern: name === text ? "literal" : "prefixed", name };
   });
 }

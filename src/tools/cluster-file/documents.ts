@@ -38,7 +38,7 @@ export function readSources(sources: readonly Source[]): Reading {
   const collect: Collect = (subject, read) => {
     const result = attempt(read);
     if (!(result instanceof Mistake)) return result;
-    const advice = /\$\{\w+\}/.test(result.message) ? "; variables are not replaced" : "";
+    const advice = /\$\{\w+\}/.test(result.message) ? "; variables are not expanded" : "";
     problems.push({ line: result.line, message: `${subject}${result.message}${advice}` });
     return [];
   };
@@ -49,7 +49,7 @@ export function readSources(sources: readonly Source[]): Reading {
   const documents = all("wanted").map(({ file }) => file);
   const merged = mergeDocuments(documents, agree);
   const clusters = [...groupBy(all("cluster"), ({ value }) => value).values()].flatMap((same) => same.slice(0, 1));
-  agree("one run changes one cluster, and the label strimzi.io/cluster", clusters);
+  agree("all resources must belong to one cluster, but the label strimzi.io/cluster", clusters);
   const secrets = groupBy(all("secret"), ({ name }) => name);
   const users = merged.users.map((user) =>
     withSecret(user, secrets.get(user.secret?.name ?? "") ?? [], agree, collect),
@@ -59,11 +59,15 @@ export function readSources(sources: readonly Source[]): Reading {
   const unused = all("secret").filter(({ name }) => !used.has(name));
   const skipped = [
     ...all("skipped"),
-    ...unused.map(({ line, name }) => ({ line, what: `Secret ${name}`, why: "no KafkaUser has its password there" })),
+    ...unused.map(({ line, name }) => ({
+      line,
+      what: `Secret ${name}`,
+      why: "not referenced as the password of any KafkaUser",
+    })),
   ];
   const named = ({ what, line }: { what: string; line: number }) => `${what} (${placeText(files, line)})`;
   if (documents.length + problems.length === 0)
-    problems.push({ line: null, message: "there is nothing to apply: no KafkaTopic, no KafkaUser and no section" });
+    problems.push({ line: null, message: "nothing to apply: found no KafkaTopic, KafkaUser or cluster file section" });
   return {
     file: { ...merged, users },
     problems: [...problems, ...collisions(merged.topics, files)],

@@ -6,7 +6,7 @@ import { type Entry, Mistake, type Tree } from "./yaml.js";
 /** Reads one entry. A mistake in it is kept, with the subject in front, and gives no result. */
 export type Collect = <T>(subject: string, read: () => readonly T[]) => readonly T[];
 
-const QUOTE_NULL = 'null means nothing in YAML; as a name, write "null" in quotes';
+const QUOTE_NULL = 'YAML reads null as an empty value; to use it as a name, write "null" in quotes';
 
 /** `client-id`, `clientId` and `CLIENT_ID` are one word. */
 export const bare = (word: string): string => word.replace(/[-_.\s]/g, "").toLowerCase();
@@ -15,7 +15,7 @@ export const bare = (word: string): string => word.replace(/[-_.\s]/g, "").toLow
 export function entriesOf(tree: Tree, example: string): readonly Entry[] {
   if (tree.kind === "map") return tree.entries;
   if (tree.kind === "empty") return [];
-  throw new Mistake(tree.line, `expected names with values, as in ${example}`);
+  throw new Mistake(tree.line, `expected a mapping, as in ${example}`);
 }
 
 /** A single value is a list of one. */
@@ -26,7 +26,7 @@ export function itemsOf(tree: Tree): readonly Tree[] {
 export function textOf({ key, value, line }: Entry): string {
   if (value.kind === "text") return value.text;
   if (value.kind === "empty" && value.isNull === true) throw new Mistake(line, `${key} has no value: ${QUOTE_NULL}`);
-  throw new Mistake(line, value.kind === "empty" ? `${key} has no value` : `${key} takes a single value`);
+  throw new Mistake(line, value.kind === "empty" ? `${key} has no value` : `${key} requires a single value`);
 }
 
 /** At least one, and none is empty. */
@@ -51,7 +51,7 @@ export function fieldsOf<const Name extends string>(
       names.find((one) => bare(one) === word) ?? (Object.hasOwn(synonyms, word) ? synonyms[word] : undefined);
     if (name === undefined) throw new Mistake(entry.line, unknownText(entry, names));
     if (fields[name] !== undefined)
-      throw new Mistake(entry.line, `${name} is in line ${lineInFile(fields[name].line)} already`);
+      throw new Mistake(entry.line, `${name} is already defined on line ${lineInFile(fields[name].line)}`);
     fields[name] = entry;
   }
   return fields;
@@ -74,12 +74,12 @@ export function required(entry: Entry | undefined, name: string, line: number): 
 
 function unknownText({ key, value }: Entry, names: readonly string[]): string {
   const [, before] = /^([\w.-]+)\s*[:=]/.exec(key) ?? [];
-  if (before !== undefined) return `write a colon and a space after ${before}`;
+  if (before !== undefined) return `expected a colon and a space after ${before}`;
   if (value.kind === "empty" && names.includes("password"))
-    return "a name without a value: put a password with a comma in quotes"; // the name may be a part of it
+    return "found a key without a value: a password that contains a comma must be quoted"; // the name may be a part of it
   const isSetting = key.includes(".") && names.includes("config");
   const advice = isSetting ? "settings belong under config" : `expected ${names.join(", ")}`;
-  return `unknown name ${key}${didYouMean(key, names) || `; ${advice}`}`;
+  return `unknown key ${key}${didYouMean(key, names) || `; ${advice}`}`;
 }
 
 /** Of `{orders: {…}}`, and of the list `[{name: orders, …}, prices]`. */
@@ -95,6 +95,6 @@ export function namedEntries(tree: Tree, example: string): readonly Entry[] {
       return { line, key: textOf(name), value: { kind: "map", line, entries: entries.filter((one) => one !== name) } };
     const [only] = entries;
     if (entries.length === 1 && only !== undefined && only.value.kind !== "text") return only;
-    throw new Mistake(line, `the name is missing, as in ${example}`);
+    throw new Mistake(line, `the name is missing; expected an entry such as ${example}`);
   });
 }

@@ -41,10 +41,14 @@ export function readResource(tree: Tree, collect: Collect): readonly Finding[] {
   );
   const section = SECTIONS.map((key) => entryAt(tree, key)).find((one) => one !== undefined);
   if (section !== undefined)
-    throw new Mistake(section.line, `${section.key} is no part of a ${kind}: put a line with --- between the two`);
+    throw new Mistake(
+      section.line,
+      `${section.key} is not a field of a ${kind}: separate the two documents with a --- line`,
+    );
   if (kind.endsWith("List")) {
     const { items } = fieldsIn(tree, ["apiVersion", "kind", "metadata", "items"]);
-    if (textAt(tree, "metadata", "continue")) throw new Mistake(line, "this is only one page of a longer list");
+    if (textAt(tree, "metadata", "continue"))
+      throw new Mistake(line, "the list is incomplete: it is only one page of a paginated response");
     return (items ? itemsOf(items.value) : []).flatMap((item) => collect("", () => readResource(item, collect)));
   }
   const name = textAt(tree, "metadata", "name");
@@ -60,12 +64,13 @@ export function readResource(tree: Tree, collect: Collect): readonly Finding[] {
     return [{ is: "skipped", line, what, why: ONLY_STRIMZI, mayHaveTopics }];
   }
   if (group !== STRIMZI || !VERSIONS.includes(version))
-    throw new Mistake(line, `${what}: ${apiVersion} cannot be read, only Strimzi's ${STRIMZI}/v1 and v1beta2`);
+    throw new Mistake(line, `${what}: ${apiVersion} is not supported, only Strimzi's ${STRIMZI}/v1 and v1beta2`);
   return collect(`${what}: `, () => {
     const { metadata, spec } = fieldsIn(tree, FIELDS);
     const named = required(entryAt(metadata?.value, "name"), "metadata.name", line);
     const misplaced = entryAt(metadata?.value, "spec");
-    if (misplaced) throw new Mistake(misplaced.line, "spec is indented too far: it belongs beside metadata");
+    if (misplaced)
+      throw new Mistake(misplaced.line, "spec is indented too far: it must be at the same level as metadata");
     const resource = { line: named.line, name: textOf(named), namespace, spec: spec?.value ?? { kind: "empty", line } };
     return readStrimzi(kind, tree, resource, (subject, read) => collect(`${what}: ${subject}`, read));
   });
@@ -108,5 +113,5 @@ export function secretValue(tree: Tree, { key }: SecretKey): string {
   const bytes = Buffer.from(encoded, "base64");
   const { text, encoding } = decodeText(bytes);
   if (bytes.toString("base64") === encoded && encoding === "UTF-8") return text;
-  throw new Mistake(entry.line, `${key} is not text in base64: a plain password belongs under stringData`);
+  throw new Mistake(entry.line, `${key} is not base64-encoded text: put a plain-text password under stringData`);
 }

@@ -93,14 +93,14 @@ function leftOutNotes(names: readonly string[]): readonly string[] {
     some.length === 0 ? [] : `skipped ${someNames(some)}: ${why}`;
   const [folders, files] = [names.filter((one) => one.endsWith("/")), names.filter((one) => !one.endsWith("/"))];
   return [
-    about(folders, "a folder inside a folder is read only where it is named too, or with apply --recursive"),
-    about(files, "of a folder, only the files that end with .yaml, .yml or .json are read"),
+    about(folders, "subdirectories are read only if they are specified explicitly, or with apply --recursive"),
+    about(files, "only .yaml, .yml and .json files are read from a directory"),
   ].flat();
 }
 
 function passwordOf(source: NonNullable<WantedUser["password"]>): string | { readonly wrong: string } {
   let text = source.from === "env" ? environment()[source.text] : source.text;
-  if (text === undefined) return { wrong: `the environment has no variable ${source.text}` };
+  if (text === undefined) return { wrong: `the environment variable ${source.text} is not set` };
   if (source.from === "file") {
     const bytes = readInputFile(text, PASSWORD_MAX_BYTES);
     if ("wrong" in bytes) return bytes;
@@ -108,7 +108,9 @@ function passwordOf(source: NonNullable<WantedUser["password"]>): string | { rea
   }
   const password = text.replace(/\r?\n$/, ""); // editors and `echo` add it
   const what = source.from === "text" ? "the password" : source.text;
-  if (password === "") return { wrong: `${what} is empty; a password has at least one character` };
-  if (password.length > PASSWORD_MAX_BYTES) return { wrong: `${what} is longer than any password` };
-  return /[\r\n\0]/.test(password) ? { wrong: `${what} has several lines; a password is one` } : password;
+  if (password === "") return { wrong: `${what} is empty; a password must have at least one character` };
+  if (password.length > PASSWORD_MAX_BYTES) return { wrong: `${what} exceeds the maximum password length` };
+  return /[\r\n\0]/.test(password)
+    ? { wrong: `${what} has several lines; a password must be a single line` }
+    : password;
 }

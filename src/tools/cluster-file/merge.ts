@@ -42,8 +42,8 @@ export function agreement(files: readonly string[], problems: Problem[]): Agree 
     const there = placeText(files, first.line);
     for (const { line, value } of others.filter(({ value }) => !isSame(first.value, value))) {
       const difference =
-        text === null ? `is another one in ${there}` : `is ${text(value)} here, and ${text(first.value)} in ${there}`;
-      problems.push({ line, message: `${subject} ${difference}: make them agree, or remove one` });
+        text === null ? `is different in ${there}` : `is ${text(value)} here, but ${text(first.value)} in ${there}`;
+      problems.push({ line, message: `${subject} ${difference}: use the same value in both, or remove one` });
     }
     return first;
   };

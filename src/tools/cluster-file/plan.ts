@@ -123,14 +123,14 @@ function topicFindings(topic: WantedTopic, now: TopicState | undefined): readonl
   if (partitions !== null && partitions < count)
     findings.push({
       line,
-      message: `topic ${name} has ${counted(count, "partition")}, and ${partitions} would lose the records of the others: write partitions: ${count}, or use a new topic`,
+      message: `topic ${name} has ${counted(count, "partition")}, and reducing the count to ${partitions} would lose records: set partitions: ${count}, or use a new topic`,
     });
   if (replicas === null) return findings;
   const [least, most] = [now.replicas.reduce((a, b) => Math.min(a, b)), now.replicas.reduce((a, b) => Math.max(a, b))];
   if (replicas < most)
     findings.push({
       line,
-      message: `topic ${name} has ${counted(most, "replica")}, and a file removes none: write replicas: ${most}, or choose those that stay with "kontiki topics move ${name} --to IDS --replicas ${replicas}"`,
+      message: `topic ${name} has ${counted(most, "replica")}, and a cluster file cannot reduce the replication factor: set replicas: ${most}, or choose the replicas to keep with "kontiki topics move ${name} --to IDS --replicas ${replicas}"`,
     });
   else if (replicas > least) findings.push({ kind: "add-replicas", line, name, from: least, to: replicas });
   return findings;
@@ -144,7 +144,13 @@ function groupFindings({ line, name, config: wanted }: WantedGroup, { groups }: 
 /** Names that begin with `_` belong to brokers and tools, as `_schemas` does. */
 function deletions(file: ClusterFile, { topics }: ClusterState): readonly Finding[] {
   if (file.topics.length === 0)
-    return [{ line: null, message: "it names no topic, so --delete-topics would delete all: is this the whole file?" }];
+    return [
+      {
+        line: null,
+        message:
+          "the file lists no topics, so --delete-topics would delete all topics: check that the file is complete",
+      },
+    ];
   const named = new Set([...file.topics.map(({ name }) => name), ...(file.unmanagedTopics ?? [])]);
   const created = new Map(file.topics.filter(({ name }) => !topics.has(name)).map(({ name, line }) => [name, line]));
   return [...topics]
@@ -200,7 +206,7 @@ function userFindings(user: WantedUser, { users }: ClusterState, { stalePassword
     return [
       {
         line,
-        message: `user ${name} needs a password for ${unhashed.mechanism} too: replace passwordHashes by passwordFrom`,
+        message: `user ${name} also requires a password for ${unhashed.mechanism}: replace passwordHashes with passwordFrom`,
       },
     ];
   return [{ kind: now === undefined ? "create-user" : "set-password", line, name, credentials }];
@@ -208,7 +214,7 @@ function userFindings(user: WantedUser, { users }: ClusterState, { stalePassword
 
 export function passwordAdvice({ name, secret }: WantedUser): string {
   if (secret === undefined) return "add passwordFrom: {file: PATH} or {env: NAME}";
-  return `add a file with its Secret, as "kubectl get secret ${secret.name} -o yaml" prints it, or one with users: {${name}: {passwordFrom: {file: PATH}}}`;
+  return `add a file with the user's Secret, as printed by "kubectl get secret ${secret.name} -o yaml", or a file with users: {${name}: {passwordFrom: {file: PATH}}}`;
 }
 
 function quotaFindings(file: ClusterFile, state: ClusterState): readonly Finding[] {

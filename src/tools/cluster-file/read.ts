@@ -80,7 +80,7 @@ function refuseTwice<T extends { readonly line: number }>(all: readonly T[], nam
   for (const one of all) {
     const name = nameOf(one);
     const earlier = lines.get(name);
-    if (earlier !== undefined) throw new Mistake(one.line, `${name} is in line ${lineInFile(earlier)} already`);
+    if (earlier !== undefined) throw new Mistake(one.line, `${name} is already defined on line ${lineInFile(earlier)}`);
     lines.set(name, one.line);
   }
   return [];
@@ -104,7 +104,8 @@ export function topicOf(
 ): WantedTopic {
   const fault = topicNameFault(name);
   if (fault !== null) throw new Mistake(line, fault);
-  if (isInternalTopic(name)) throw new Mistake(line, "it is internal: the brokers' settings describe it");
+  if (isInternalTopic(name))
+    throw new Mistake(line, "this is an internal topic: configure it through the broker settings");
   const count = (entry: Entry | undefined, most: number) =>
     collect("", () => (entry ? [countOf(entry, most)] : []))[0] ?? null;
   return {
@@ -134,8 +135,8 @@ function countOf(entry: Entry, most: number): number {
 
 export function checkUserName(line: number, name: string): void {
   if (name === "") throw new Mistake(line, "the name is empty");
-  if (name.length > NAME_MAX_LENGTH) throw new Mistake(line, `a name has at most ${NAME_MAX_LENGTH} characters`);
-  if (name.startsWith("User:")) throw new Mistake(line, "write the name without User:");
+  if (name.length > NAME_MAX_LENGTH) throw new Mistake(line, `a name may have at most ${NAME_MAX_LENGTH} characters`);
+  if (name.startsWith("User:")) throw new Mistake(line, "specify the name without the User: prefix");
 }
 
 function readUser({ line, key: name, value }: Entry): WantedUser {
@@ -145,8 +146,9 @@ function readUser({ line, key: name, value }: Entry): WantedUser {
     ["password", "passwordFrom", "passwordHashes", "mechanisms"],
     { mechanism: "mechanisms" },
   );
-  if (password && passwordFrom) throw new Mistake(line, "give either password or passwordFrom");
-  if (passwordHashes && (password ?? passwordFrom)) throw new Mistake(line, "give either a password or passwordHashes");
+  if (password && passwordFrom) throw new Mistake(line, "specify either password or passwordFrom");
+  if (passwordHashes && (password ?? passwordFrom))
+    throw new Mistake(line, "specify either a password or passwordHashes");
   return {
     line,
     name,
@@ -174,14 +176,14 @@ function readHashes(user: string, { line, value }: Entry): readonly PasswordHash
 export function literalPassword(entry: Entry): NonNullable<WantedUser["password"]> {
   const text = textOf(entry);
   if (/^\$\{.+\}$/.test(text))
-    throw new Mistake(entry.line, "variables are not replaced: use passwordFrom: {env: NAME}");
+    throw new Mistake(entry.line, "variables are not expanded: use passwordFrom: {env: NAME}");
   return { from: "text", text };
 }
 
 function passwordSource({ line, value }: Entry): WantedUser["password"] {
   const { file, env } = fieldsOf(entriesOf(value, "{file: PATH}"), ["file", "env"]);
   const given = file ?? env;
-  if (given === undefined || (file && env)) throw new Mistake(line, "passwordFrom takes either file or env");
+  if (given === undefined || (file && env)) throw new Mistake(line, "passwordFrom requires either file or env");
   return { from: file ? "file" : "env", text: textOf(given) };
 }
 
@@ -197,7 +199,8 @@ function readQuota(tree: Tree): WantedQuota {
   const fields = fieldsOf(entries, [...ENTITY_TYPES, ...QUOTAS], { client: "client-id" });
   const named = ENTITY_TYPES.flatMap((entityType) => {
     const name = fields[entityType] && textOf(fields[entityType]);
-    if (name === "*") throw new Mistake(line, `for each ${entityType} without a quota write ${DEFAULT_ENTITY}, not *`);
+    if (name === "*")
+      throw new Mistake(line, `to set the default quota for every ${entityType}, use ${DEFAULT_ENTITY}, not *`);
     return name === undefined ? [] : [{ entityType, entityName: name === DEFAULT_ENTITY ? null : name }];
   });
   if (named.length === 0) throw new Mistake(line, "missing user, client-id or ip");
@@ -207,7 +210,7 @@ function readQuota(tree: Tree): WantedQuota {
   const values = QUOTAS.flatMap((name) => (fields[name] ? [[name, rateOf(name, fields[name])] as const] : []));
   if (values.length === 0) throw new Mistake(line, `missing a quota: ${QUOTAS.join(", ")}`);
   if (values.some(([name]) => (name === CONNECTION_RATE) !== (ip !== undefined)))
-    throw new Mistake(line, `${CONNECTION_RATE} is the only quota of an ip, and of nothing else`);
+    throw new Mistake(line, `${CONNECTION_RATE} applies only to an ip, and an ip supports no other quota`);
   const entity = Object.fromEntries(named.map(({ entityType, entityName }) => [entityType, entityName]));
   return { line, entity, values: new Map(values) };
 }

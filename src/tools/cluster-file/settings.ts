@@ -20,12 +20,15 @@ export const ruleOf = (scope: Scope, name: string): ValueRule | null =>
 /** @throws Mistake */
 export function readSetting(scope: Scope, entry: Entry): WantedSetting {
   const { line, key } = entry;
-  if (/[:=]/.test(key)) throw new Mistake(line, `write a colon and a space after ${key.replace(/[:=].*/s, "")}`);
+  if (/[:=]/.test(key)) throw new Mistake(line, `expected a colon and a space after ${key.replace(/[:=].*/s, "")}`);
   const name = scope === "broker" ? changeableName(key) : key;
   const rule = ruleOf(scope, name);
   if (rule === null) refuseMisspelled(scope, entry);
   if (rule === null ? SECRET.test(name) : rule.type === "password")
-    throw new Mistake(line, `${name} is a secret, which a cluster does not show: set it in the nodes' settings`);
+    throw new Mistake(
+      line,
+      `${name} is a sensitive setting, whose value the cluster does not return: set it in each node's configuration`,
+    );
   const isList = entry.value.kind === "list";
   const text = (isList ? itemsOf(entry.value) : [entry.value]).map((value) => textOf({ ...entry, value })).join(",");
   if (text.trim().toLowerCase() === "default") return { line, name, value: null };
@@ -54,7 +57,7 @@ function refuseMisspelled(scope: Scope, { line, key }: Entry): void {
     ({ name }) => name,
   );
   const near = counterpart?.name ?? nearestOf(key.replace(/[_-]/g, "."), known);
-  if (near !== null) throw new Mistake(line, `${scope}s have no setting ${key}; did you mean ${near}?`);
+  if (near !== null) throw new Mistake(line, `unknown ${scope} setting ${key}; did you mean ${near}?`);
 }
 
 function valueOf(where: { line: number; key: string; name: string }, rule: ValueRule, given: string): string {

@@ -32,8 +32,7 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
 
   const add = (name: string, content: Source["content"], folder: string, at?: string) => {
     bytes += "wrong" in content ? 0 : content.length;
-    if (isFull())
-      refuse(name, `with this one the files have more than ${sizeText(FILE_MAX_BYTES)}, which is the limit`);
+    if (isFull()) refuse(name, `with this file, the total size exceeds the limit of ${sizeText(FILE_MAX_BYTES)}`);
     else
       sources.push({
         name,
@@ -47,10 +46,10 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
     if (inside === null) return add(name, readInputFile(path, FILE_MAX_BYTES), pathBeside(path, ".."), path);
     if ("wrong" in inside) return refuse(name, inside.wrong);
     entries += inside.length;
-    if (isFull()) return refuse(name, `more than ${ENTRIES_MAX} files and folders, which is the limit`);
+    if (isFull()) return refuse(name, `the input exceeds the limit of ${ENTRIES_MAX} files and directories`);
     if (depth > DEPTH_MAX) {
       entries = Infinity;
-      return refuse(name, `folders are nested more than ${DEPTH_MAX} levels deep: does a link lead in a circle?`);
+      return refuse(name, `directories are nested more than ${DEPTH_MAX} levels deep: check for a symbolic link loop`);
     }
     for (const entry of inside) if (!isFull()) visitEntry(`${name.replace(/[\\/]+$/, "")}/${entry.name}`, entry, depth);
   };
@@ -69,7 +68,7 @@ export function findSources(inputs: readonly Input[], { recursive }: { readonly 
     const before = sources.length;
     if (input === "") refuse('""', "the path is empty");
     else visit(input, absolutePath(input), 0);
-    if (sources.length === before) refuse(input, "the folder has no file that ends with .yaml, .yml or .json");
+    if (sources.length === before) refuse(input, "the directory contains no .yaml, .yml or .json file");
   }
   // What one folder leaves out may be named beside it.
   const given = new Set(inputs.flatMap((input) => (typeof input === "string" ? absolutePath(input) : [])));

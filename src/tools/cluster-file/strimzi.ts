@@ -52,7 +52,7 @@ export function readKafkaUser(resource: Spec): ClusterFile {
 function loginOf({ line, value }: Entry, { name, namespace }: Spec): "certificate" | SecretKey {
   const { type, password } = fieldsIn(value, ["type", "password", "validityDays", "renewalDays"]);
   if (choiceOf(required(type, "type", line), ["scram-sha-512", "tls", "tls-external"]) !== "scram-sha-512") {
-    if (password) throw new Mistake(password.line, "a user with a certificate has no password");
+    if (password) throw new Mistake(password.line, "a user with TLS authentication cannot have a password");
     return "certificate";
   }
   if (!password) return { namespace, name, key: "password" };
@@ -74,12 +74,15 @@ function aclsOf({ line, value }: Entry, principal: string): readonly WantedAcl[]
 function ruleOf(rule: Tree, principal: string): readonly WantedAcl[] {
   const { line } = rule;
   const fields = fieldsIn(rule, ["type", "resource", "host", "operations", "operation"]);
-  if (fields.operations && fields.operation) throw new Mistake(line, "give either operations or operation");
+  if (fields.operations && fields.operation) throw new Mistake(line, "specify either operations or operation");
   const operations = required(fields.operations ?? fields.operation, "operations", line);
   const permission = fields.type ? choiceOf(fields.type, ["allow", "deny"]) : "allow";
   const host = fields.host ? textOf(fields.host) : ANY;
   if (permission === "deny" && !canMatchHost(host))
-    throw new Mistake(line, "host takes one IP address: a name or a range would deny nobody");
+    throw new Mistake(
+      line,
+      "host requires one IP address: a deny rule with a host name or a range would match no client",
+    );
   const resource = resourceOf(required(fields.resource, "resource", line));
   const known = OPERATIONS[resource.type] ?? [];
   return textsOf(operations).map((word) => {

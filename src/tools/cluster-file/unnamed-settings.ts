@@ -38,14 +38,14 @@ export function unnamedSettingsNotes(file: ClusterFile, state: ClusterState): re
   const about = (all: readonly string[], more: string) =>
     all.length === 0
       ? []
-      : `not in the file, and left as set: ${someNames(all)}. The value default removes a setting${more}`;
+      : `settings that are not in the file are left unchanged: ${someNames(all)}. To remove a setting, set it to default${more}`;
   const owned = [
     ...file.topics.flatMap(({ name, config }) => texts(ofTopic(state, name), config, ` of topic ${name}`)),
     ...file.groups.flatMap(({ name, config }) => texts(ofGroup(state, name), config, ` of group ${name}`)),
   ];
   const defaults = [...state.settings].filter(([name]) => name !== MIN_ISR);
   return [
-    about(owned, ", and --reset-settings all of these"),
+    about(owned, "; to remove all of these, use --reset-settings"),
     about(texts(defaults, file.settings, " of all brokers"), ""),
   ].flat();
 }

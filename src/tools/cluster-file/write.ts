@@ -56,10 +56,12 @@ export function describeCluster(
   const leftOut = [
     ...state.acls.filter((one) => !isWritable(one)).map((one) => `the ACL ${aclKey(one).replace("\0", ": ")}`),
     ...state.quotas.filter(isWildcard).map(({ entity }) => `the quota of ${entityText(entity)}`),
-    ...[...state.settings].flatMap(([name, value]) => (value === null ? [`${name}, whose value is not shown`] : [])),
+    ...[...state.settings].flatMap(([name, value]) =>
+      value === null ? [`${name}, whose value the cluster does not return`] : [],
+    ),
   ];
   const header =
-    state.users.size > 0 ? "# A cluster shows no passwords: to create the users, add passwordFrom to each.\n" : "";
+    state.users.size > 0 ? "# Passwords cannot be exported: to create the users, add passwordFrom to each.\n" : "";
   return { data, text: header + yamlText(data), leftOut };
 }
 

@@ -65,7 +65,7 @@ export function parseDocuments(bytes: Uint8Array, start = 0): readonly Tree[] {
   if (!isSyntax || !PLACEHOLDER.test(text.split("\n", trees.line - start).at(-1) ?? "")) throw trees;
   throw new Mistake(
     trees.line,
-    "variables such as ${…} and {{…}} are not replaced: write the value, or fill them in first, as envsubst and helm template do",
+    "variables such as ${…} and {{…}} are not expanded: write the value, or expand them first with a tool such as envsubst or helm template",
   );
 }
 
@@ -124,8 +124,9 @@ function refuseTooMany(text: string, start: number): void {
     depth += /^[[{]$/.test(lexeme) ? 1 : /^[\]}]$/.test(lexeme) ? -1 : 0;
     if (depth > DEPTH_MAX + 1) throw new Mistake(line, TOO_DEEP);
     if (values > NODES_MAX) throw new Mistake(line, TOO_MANY);
-    if (signs > SIGNS_MAX) throw new Mistake(line, `more than ${SIGNS_MAX} signs without a value between them`);
-    if (tokens > TOKENS_MAX) throw new Mistake(line, `the file has more than ${TOKENS_MAX} words, signs and line ends`);
+    if (signs > SIGNS_MAX)
+      throw new Mistake(line, `more than ${SIGNS_MAX} punctuation characters without a value between them`);
+    if (tokens > TOKENS_MAX) throw new Mistake(line, `the file has more than ${TOKENS_MAX} YAML tokens`);
   }
 }
 
@@ -143,7 +144,7 @@ function* tokensOf(text: string, lines: yaml.LineCounter, start: number): Genera
   yield* parser.end();
 }
 
-const QUOTE_IT = "put a value that begins with *, &, !, @, % or another sign in quotes";
+const QUOTE_IT = "put a value that begins with *, &, !, @, % or another special character in quotes";
 
 /** Some of the parser's messages end with the text that it has found. */
 function syntaxText({ code, message }: yaml.YAMLError): string {
@@ -164,7 +165,7 @@ function treesOf(documents: readonly yaml.Document.Parsed[], lineAt: (position: 
     if (++count > NODES_MAX) throw new Mistake(line, TOO_MANY);
     if (yaml.isAlias(node)) {
       const anchored = anchors.get(node.source);
-      if (anchored === undefined) throw new Mistake(line, `an alias without an anchor before it: ${QUOTE_IT}`);
+      if (anchored === undefined) throw new Mistake(line, `an alias has no preceding anchor: ${QUOTE_IT}`);
       count += anchored.count;
       return anchored.tree;
     }
@@ -185,7 +186,7 @@ function treesOf(documents: readonly yaml.Document.Parsed[], lineAt: (position: 
       const key = convert(pair.key, line, depth);
       const isNull = key.kind === "empty" && key.isNull === true && yaml.isScalar(pair.key);
       const text = key.kind === "text" ? key.text : isNull ? String(pair.key) : null;
-      if (text === null) throw new SyntaxMistake(key.line, "a name is missing before the colon");
+      if (text === null) throw new SyntaxMistake(key.line, "a key is missing before the colon");
       return { line: key.line, key: text, value: convert(pair.value, key.line, depth) };
     });
 
@@ -210,9 +211,11 @@ function splitAtRepeats(entries: readonly Entry[]): readonly (readonly Entry[])[
 
 function scalarOf(node: yaml.Scalar, line: number): Tree {
   const text = String(node.value ?? "");
-  if (Buffer.byteLength(text) > TEXT_MAX_BYTES) throw new Mistake(line, `a text of more than ${TEXT_MAX_BYTES} bytes`);
+  if (Buffer.byteLength(text) > TEXT_MAX_BYTES)
+    throw new Mistake(line, `a string is longer than ${TEXT_MAX_BYTES} bytes`);
   if (node.type !== "PLAIN") return { kind: "text", line, text };
-  if (/^[“”„‘’]/.test(text)) throw new Mistake(line, 'typographic quotes: write straight ones, "like these"');
+  if (/^[“”„‘’]/.test(text))
+    throw new Mistake(line, 'typographic quotes are not supported: use straight quotes, "like these"');
   if (/^(null|Null|NULL)$/.test(text)) return { kind: "empty", line, isNull: true };
   return text === "" || text === "~" ? { kind: "empty", line } : { kind: "text", line, text };
 }
@@ -223,14 +226,14 @@ function merged(entries: readonly Entry[]): readonly Entry[] {
   for (const entry of entries) {
     const earlier = byKey.get(entry.key);
     if (earlier !== undefined)
-      throw new Mistake(entry.line, `${entry.key} is in line ${lineInFile(earlier.line)} already`);
+      throw new Mistake(entry.line, `${entry.key} is already defined on line ${lineInFile(earlier.line)}`);
     byKey.set(entry.key, entry);
   }
   const merge = byKey.get("<<");
   if (merge === undefined) return entries;
   byKey.delete("<<");
   for (const source of merge.value.kind === "list" ? merge.value.items : [merge.value]) {
-    if (source.kind !== "map") throw new Mistake(merge.line, "<< takes an alias of a map, as in <<: *defaults");
+    if (source.kind !== "map") throw new Mistake(merge.line, "<< requires an alias of a mapping, as in <<: *defaults");
     for (const entry of source.entries) if (!byKey.has(entry.key)) byKey.set(entry.key, entry);
   }
   return [...byKey.values()];

@@ -20,7 +20,7 @@ export async function awaitCoordinator(
 ): Promise<string | null> {
   const textOf = (error: unknown) => {
     const cause = UNCREATABLE.exec(refusalIn(error)?.detail ?? "")?.[1];
-    return cause === undefined ? null : `groups have no coordinator: ${cause}; or else ${wayOut}`;
+    return cause === undefined ? null : `no group coordinator is available: ${cause}; alternatively, ${wayOut}`;
   };
   let isSaid = false;
   try {

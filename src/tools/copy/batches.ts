@@ -60,7 +60,9 @@ export function pieceOf(
   const cleared = at.renewsTombstones === true ? TRANSACTIONAL | DELETE_HORIZON : TRANSACTIONAL;
   const { spans, end: rest } = splitBatches(fetched);
   if (spans.length === 0 && fetched.length >= UP_TO_MAGIC_BYTES && magicAt(fetched) < MAGIC)
-    throw new UserError(`offset ${at.from} is in a format of before Kafka 0.11, which only MirrorMaker can bring`);
+    throw new UserError(
+      `offset ${at.from} uses a message format from before Kafka 0.11: use MirrorMaker to copy this topic`,
+    );
   if (spans.length === 0 && rest.reason.startsWith("bad")) throw new UserError(`offset ${at.from} is corrupt`);
   const hidden = new AbortedRecords(aborted);
   const batches: Uint8Array[] = [];

@@ -95,7 +95,7 @@ export async function copy(
     const unservedSchemas = await during(checkSchemas(sides, selection, chosen), () => "checking schemas");
     const isChecked = options.sizeCheck !== false;
     const needs =
-      isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "looking for room") : null;
+      isChecked || options.dryRun === true ? await during(needsOf(sides, plans), () => "checking disk space") : null;
     const room = needs !== null && isChecked ? withWayOut(await roomForCopy(sides, needs)) : UNCHECKED;
     if (room.is === "short" && options.dryRun !== true) throw new UserError(`nothing was copied: ${room.text}`);
     if (room.is !== "enough" && isChecked) warn(room.text);
@@ -117,15 +117,15 @@ export async function copy(
       if (error instanceof UserError) error.append(`\n  ${arrivedText(partitions)}`);
       throw error;
     });
-    const { groups, rewind, hidden } = await during(copying, () => "copying the offsets of groups");
+    const { groups, rewind, hidden } = await during(copying, () => "copying group offsets");
     if (hidden[0] !== undefined)
       warn(
-        `source: this user may not describe group ${someNames(hidden)}, so no offsets of theirs are copied; if ${hidden[0]} reads these topics, an administrator can allow it with "${rightTo(source, "DescribeGroups", hidden[0]).command}"`,
+        `source: this user is not authorized to describe group ${someNames(hidden)}, whose offsets are therefore not copied; if ${hidden[0]} reads these topics, an administrator can grant access with "${rightTo(source, "DescribeGroups", hidden[0]).command}"`,
       );
     const shared = groups.filter(({ type }) => type === "share").map(({ group }) => group);
     if (shared.length > 0)
       line.warn(
-        `of share group ${someNames(shared)} only the start offsets are copied: records beyond them come again, and "${source.aim("kontiki export")}" and "${target.aim("kontiki apply")}" bring the settings`,
+        `only the start offsets of share group ${someNames(shared)} are copied: later records are redelivered. Copy the group settings with "${source.aim("kontiki export")}" and "${target.aim("kontiki apply")}"`,
       );
     const found = {
       hiddenGroups: hidden,
@@ -157,7 +157,7 @@ const UNCHECKED: RoomVerdict = { is: "unknown", text: "--no-size-check" };
 
 function withWayOut(room: RoomVerdict): RoomVerdict {
   const wayOut =
-    "The size is that of the source's logs, with aborted records: --no-size-check copies as far as there is room";
+    "The estimate is the size of the source's logs, including aborted records: use --no-size-check to copy as much as fits";
   return room.is === "short" ? { ...room, text: `${room.text}. ${wayOut}` } : room;
 }
 

@@ -37,14 +37,16 @@ export async function shapeTopic(
   const { settings, refused } = await accepted(target, { ...topic, replicas, settings: kept });
   if (leftOut.length > 0) warn(`${name} is created without ${leftOut.map((one) => one.name).join(", ")}`);
   for (const one of raised)
-    warn(`${name} gets ${one.name}=${one.value}, the least that the target takes; the source has ${one.was}`);
-  for (const one of refused) warn(`${name} is created without ${one.name}=${one.value}, which the target refuses`);
+    warn(`${name} is created with ${one.name}=${one.value}, the target's minimum; the source has ${one.was}`);
+  for (const one of refused) warn(`${name} is created without ${one.name}=${one.value}, which the target rejects`);
   for (const one of settings.filter(demandsSchemas))
     warn(
-      `${name} gets ${one.name}=true: the target refuses producers' records unless their schemas are in its topic ${SCHEMAS_TOPIC}`,
+      `${name} is created with ${one.name}=true: the target rejects produced records unless their schemas are in its topic ${SCHEMAS_TOPIC}`,
     );
   if (given === null && replicas < topic.replicas)
-    warn(`${name} gets ${counted(replicas, "replica")}, not ${topic.replicas}: the target has no more brokers`);
+    warn(
+      `${name} is created with ${counted(replicas, "replica")}, not ${topic.replicas}: the target has too few brokers`,
+    );
   const inForce = new Map([...defaults, ...settings.map((one) => [one.name, one.value] as const)]);
   return { ...topic, replicas, settings, inForce };
 }
@@ -79,7 +81,9 @@ async function accepted(target: ClusterClient, topic: NewTopic) {
     const refusal = await tryWith([...settings, one]);
     if (refusal !== null && ABOUT_RECORDS.includes(one.name)) {
       const command = target.aim(commandOn("topics create", topic.name, `--partitions ${topic.partitions}`));
-      throw refusal.append(`; create it with "${command}" and the settings that you want, and run this again`);
+      throw refusal.append(
+        `; create the topic with "${command}" and the settings that you want, and run this command again`,
+      );
     }
     (refusal === null ? settings : refused).push(one);
   }

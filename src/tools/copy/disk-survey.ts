@@ -38,8 +38,8 @@ export async function checkRoom(
   const { survey, silent } = await surveyDisks(side, bytes);
   const verdict = roomFor(survey, incoming, replaced, aim);
   if (silent.length === 0 || "unknown" in survey) return verdict;
-  const text = `free disk space was not checked: broker ${silent.join(", ")} does not answer`;
-  return { is: "unknown", text: verdict.is === "short" ? `${text}; without it, ${verdict.text}` : text };
+  const text = `free disk space was not checked: broker ${silent.join(", ")} is not responding`;
+  return { is: "unknown", text: verdict.is === "short" ? `${text}; on the remaining brokers, ${verdict.text}` : text };
 }
 
 /**
@@ -72,9 +72,11 @@ export async function pressedTopics(side: ClusterClient, names: readonly string[
 }
 
 async function disksAt(client: KafkaClient, broker: number, bytes: number): Promise<Survey> {
-  const unreported = { unknown: `broker ${broker} does not report the room on its disks` };
+  const unreported = { unknown: `broker ${broker} does not report its free disk space` };
   if (!(await client.may("describe")))
-    return { unknown: `this user may not describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}` };
+    return {
+      unknown: `this user is not authorized to describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}`,
+    };
   if (!(await mayDescribeLogDirs(client))) return unreported;
   const described = await describeLogDirs(client);
   if (hasFailed(described)) return { unknown: errorOf(`the disks of broker ${broker}`, described).message };

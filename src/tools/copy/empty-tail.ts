@@ -38,4 +38,4 @@ export async function emptyTailEnd(leader: KafkaClient, place: Place, offset: nu
 
 /** For a log that is not known to end there. */
 export const noRecordsText = (where: TopicPartition, offset: number): string =>
-  `${partitionKey(where)} has offsets from ${offset} on, and its leader sends no records for them; with tiered storage, raise remote.fetch.max.wait.ms there`;
+  `the leader of ${partitionKey(where)} returns no records at offset ${offset}, although the log end offset is higher; if that cluster uses tiered storage, raise its remote.fetch.max.wait.ms`;

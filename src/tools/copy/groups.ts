@@ -93,7 +93,10 @@ export async function copyGroups(sides: Both, wanted: Wanted): Promise<CopiedGro
 }
 
 async function requireCoordinator({ target, warn }: Both, group: string): Promise<void> {
-  const advice = { warn: (text: string) => warn(`target: ${text}`), wayOut: "--no-groups copies only the records" };
+  const advice = {
+    warn: (text: string) => warn(`target: ${text}`),
+    wayOut: "use --no-groups to copy only the records",
+  };
   const cause = await awaitCoordinator(target, group, advice);
   if (cause !== null) throw new UserError(cause).inCluster("target");
 }
@@ -127,12 +130,14 @@ async function copyGroup(
     const there = await describeGroup(coordinator, group);
     if (isOtherType(membership, there))
       throw new UserError(
-        `group ${group} is a share group in only one of the clusters: delete it here, or name others with --group`,
+        `group ${group} is a share group in only one of the clusters: delete it in the target, or select other groups with --group`,
       );
     const [isActive, isMoved] = [membership.members.length > 0, there.members.length > 0];
     const own = new Map((await read(coordinator, group)).map((one) => [partitionKey(one), one.offset]));
     if (rewind && isMoved)
-      throw new UserError(`group ${group} has members here, so it cannot be set back: stop them first`);
+      throw new UserError(
+        `group ${group} has active members in the target, so its offsets cannot be rewound: stop the consumers first`,
+      );
     const commits = committed.flatMap((one) => {
       const key = partitionKey(one);
       const offset = offsetFor(one.offset, { target: rewind ? null : (own.get(key) ?? null), end: ends.get(key) ?? 0 });
@@ -147,7 +152,7 @@ async function copyGroup(
     });
     const back = changes.filter(isSetBack).map((one) => `${partitionKey(one)} from ${one.old} to ${one.new}`);
     // This comes before the commit, since a copy that fails has no report.
-    if (back.length > 0 && !dryRun && !isRetry) warn(`setting group ${group} back: ${back.join(", ")}`);
+    if (back.length > 0 && !dryRun && !isRetry) warn(`rewinding group ${group}: ${back.join(", ")}`);
     if (commits.length > 0 && !dryRun) await write(coordinator, group, commits);
     const offsets = committed.map(({ topic, partition, offset }): GroupOffset => {
       return { topic, partition, source: offset, target: own.get(partitionKey({ topic, partition })) ?? null };
@@ -158,11 +163,11 @@ async function copyGroup(
     const mayHaveRead = isMoved || (further.length > 0 && (isBeyondCopy || hadMembers(there)));
     const [first] = further;
     const advice = mayHaveRead
-      ? "It may have read in the target, and keeps its offsets"
-      : `If it was set back in the source, run this again with --group ${quoted(group)} --rewind`;
+      ? "The group may have consumed from the target, so its offsets there are kept"
+      : `If the group was rewound in the source, run this command again with --group ${quoted(group)} --rewind`;
     if (first !== undefined && !isMoved)
       warn(
-        `group ${group} is further in the target: at ${first.target} in ${partitionKey(first)}, and at ${first.source} in the source. ${advice}`,
+        `group ${group} is ahead in the target: its offset in ${partitionKey(first)} is ${first.target}, compared with ${first.source} in the source. ${advice}`,
       );
     const state = isActive ? "active" : isBehind ? "behind" : mayHaveRead ? "moved" : first ? "ahead" : "copied";
     return { copied: { group, ...(membership.type === "share" && { type: "share" }), state, offsets }, changes };

@@ -86,7 +86,7 @@ export class PartitionCopy {
     });
     if (step.do === "refuse") throw new UserError(`${this.key}: ${step.why}${wayOut(this.topic)}`);
     if (step.do === "skip" && !sides.skipMissing)
-      throw new UserError(`${this.key}: ${step.why}; --skip-missing goes on without them`);
+      throw new UserError(`${this.key}: ${step.why}; use --skip-missing to continue without those records`);
     await log.skip({ from: target.end, to: step.from });
     if (step.do === "begin" && target.start < step.from)
       await log.raiseStart(step.from, this.from === null ? sides.warn : () => undefined);
@@ -146,12 +146,12 @@ export class PartitionCopy {
 }
 
 export function wayOut(topic: string): string {
-  if (topic !== SCHEMAS_TOPIC) return "; copy into a new topic of this name";
+  if (topic !== SCHEMAS_TOPIC) return "; copy into a newly created topic with this name";
   return [
     "",
-    `${SCHEMAS_TOPIC} is the schema registry: ${OTHER_IDS}`,
+    `${SCHEMAS_TOPIC} stores the schema registry's data: ${OTHER_IDS}`,
     "copy into a cluster that has no schemas yet",
     encodeAgain("the source"),
-    `--exclude ${SCHEMAS_TOPIC} copies the other topics, which is safe if their records name no schema`,
+    `--exclude ${SCHEMAS_TOPIC} copies the other topics, which is safe if their records contain no schema ids`,
   ].join("\n  ");
 }

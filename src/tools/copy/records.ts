@@ -76,7 +76,7 @@ export class RecordsCopy {
     // A full disk may not take the offsets of groups either, and they would be retried for minutes.
     if (isStopped() && this.partitions.some((one) => one.waitsFor > 0))
       throw new Stopped(
-        "stopped while waiting for a disk, before the offsets of groups; the same command continues from here",
+        "stopped while waiting for disk space, before group offsets were copied; run the same command again to resume",
       );
     for (const one of this.partitions) one.isLocated = false;
     await this.#rounds(
@@ -97,7 +97,7 @@ export class RecordsCopy {
       if (isFollowing || reached() > before) movedMs = nowMs;
       if (nowMs - movedMs >= PATIENCE_MS && goesOn())
         throw new UserError(
-          `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; the same command continues from here`,
+          `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; run the same command again to resume`,
         );
       if (this.#fault === null) [soundMs, this.#notedFault] = [nowMs, null];
       else if (!this.#isWaiting && nowMs - soundMs >= NOTE_MS && this.#notedFault !== this.#fault)

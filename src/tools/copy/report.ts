@@ -27,7 +27,7 @@ export function progressText(all: readonly PartitionCopy[], spentMs: number, fol
   const left = sum(all, (one) => Math.max(0, one.goal - one.end));
   if (done === 0) return copied;
   if (all.some((one) => one.waitsFor > 0))
-    return `${Math.floor((100 * done) / (done + left))} %: ${copied}; waiting for a disk`;
+    return `${Math.floor((100 * done) / (done + left))} %: ${copied}; waiting for disk space`;
   return `${Math.floor((100 * done) / (done + left))} %: ${copied}; ${durationText((spentMs * left) / done)} left`;
 }
 
@@ -35,8 +35,8 @@ export function progressText(all: readonly PartitionCopy[], spentMs: number, fol
 export function arrivedText(all: readonly PartitionCopy[]): string {
   const behind = sum(all, behindOf);
   const records = thousands(sum(all, (one) => one.records));
-  const rest = behind === 0 ? "" : `, except for ${counted(behind, "offset")} at the source's end`;
-  return `the records have arrived (${records} in this run)${rest}; run it again for the offsets of groups`;
+  const rest = behind === 0 ? "" : `, except for ${counted(behind, "offset")} at the end of the source's logs`;
+  return `the records were copied (${records} in this run)${rest}; run the command again to copy the group offsets`;
 }
 
 export interface Outcome {
@@ -95,18 +95,18 @@ export function resultOf(outcome: Outcome, mustBeComplete: boolean): CommandResu
     ...(missing === 0 ? [] : [`${counted(missing, "offset")} skipped`]),
     ...(expired.length === 0
       ? []
-      : [`records beyond the source's retention are already gone from ${someNames(expired)}`]),
+      : [`records beyond the source's retention have already been deleted from ${someNames(expired)}`]),
     ...(hiddenGroups.length === 0 ? [] : [`${counted(hiddenGroups.length, "group")} could not be read`]),
     ...(unservedSchemas.length === 0 ? [] : ["Kontiki's registry cannot serve all of the schemas"]),
   ];
   const verdict =
     open.length > 0
-      ? `not complete yet, run it again:\n${open.map((line) => `  ${line}`).join("\n")}`
+      ? `not complete yet, run the command again:\n${open.map((line) => `  ${line}`).join("\n")}`
       : ["the target has all that the source has", ...exceptions].join("; ");
   const parts = [
     table(["TOPIC", "PARTITIONS", "RECORDS", "SIZE", "BEHIND"], topicRows),
     ...(groups.length === 0 ? [] : [table(["GROUP", "OFFSETS", "STATE"], groupRows)]),
-    ...rewindText(rewind, "set back"),
+    ...rewindText(rewind, "rewound"),
     `copied ${counted(records, "record")} in ${(spentMs / 1_000).toFixed(1)} s; ${verdict}`,
   ];
   return {
@@ -142,15 +142,15 @@ function leftToDo(outcome: Outcome): readonly string[] {
   const named = (state: CopiedGroup["state"]) => groups.filter((one) => one.state === state).map((one) => one.group);
   const losses = [
     [
-      "the target's retention has deleted records that the source has, or is about to; raise it or make room, and copy into a new topic, or accept that with --skip-missing:",
+      "retention in the target has deleted, or is about to delete, records that the source still has; raise the retention or free disk space and then copy into a new topic, or accept the loss with --skip-missing:",
       keys(({ loss }) => loss === "deleted" || loss === "expiring"),
     ],
     [
-      "a disk of the target is so full that it deletes records under pressure; make room, or accept that with --skip-missing:",
+      "the target is deleting records because a disk is almost full; free disk space, or accept the loss with --skip-missing:",
       pressed,
     ],
     [
-      "the target compacts what the source keeps; copy into a new topic, or accept that with --skip-missing:",
+      "these topics are compacted in the target but not in the source; copy into a new topic, or accept the loss with --skip-missing:",
       topics.filter((one) => one.isCompactedOnlyThere).map(({ name }) => name),
     ],
   ] as const;
@@ -163,7 +163,7 @@ function leftToDo(outcome: Outcome): readonly string[] {
     ["consumers still read from the source in", named("active")],
     ["the source has later offsets for", named("behind")],
     [
-      "these groups would skip records, because they are further in the target; set them back with --group and --rewind, or name only the others with --group:",
+      "these groups would skip records, because their offsets are ahead in the target; rewind them with --group and --rewind, or select only the other groups with --group:",
       named("ahead"),
     ],
   ] as const;
@@ -193,15 +193,15 @@ export function planResult(
     { figure: one.bytes === null ? "?" : sizeText(one.bytes) },
   ]);
   const verdict = {
-    enough: "the target has room",
-    unknown: "the target's room is unknown",
-    short: "the copy would be refused",
+    enough: "the target has enough disk space",
+    unknown: "the target's free disk space is unknown",
+    short: "the copy would fail the disk space check",
   }[room.is];
   const why = room.is === "enough" ? null : room.text;
   return {
     text: [
       table(["TOPIC", "PARTITIONS", "TARGET", "BEHIND", "SIZE"], rows),
-      ...rewindText(rewind, "would be set back"),
+      ...rewindText(rewind, "would be rewound"),
       `nothing was changed; ${verdict}`,
     ].join("\n\n"),
     data: { dryRun: true, topics, rewind, room: room.is, why },

@@ -71,7 +71,8 @@ export async function fetchStored(
   if (answer.errorCode !== 0) throw errorOf("cannot fetch", answer);
   if (answer.throttleTimeMs > 0) await client.reach.clock.sleep(answer.throttleTimeMs);
   const found = answer.responses[0]?.partitions[0];
-  if (found === undefined) throw new Retriable(`a quota withholds ${partitionKey({ topic, partition })}`);
+  if (found === undefined)
+    throw new Retriable(`the fetch from ${partitionKey({ topic, partition })} was throttled by a quota`);
   return found;
 }
 
@@ -158,5 +159,5 @@ export const largestBatchBytes = (batches: Uint8Array): number =>
 function sizeAdvice({ aim }: KafkaClient, error: string, { topic, records }: Sent): string {
   if ((error !== "MESSAGE_TOO_LARGE" && error !== "RECORD_LIST_TOO_LARGE") || records === null) return "";
   const setting = error === "MESSAGE_TOO_LARGE" ? "max.message.bytes" : "segment.bytes";
-  return `; raise it with "${aim(commandOn("topics alter", topic, `--config ${setting}=${largestBatchBytes(records)}`))}", and run this again`;
+  return `; raise the limit with "${aim(commandOn("topics alter", topic, `--config ${setting}=${largestBatchBytes(records)}`))}", and run this command again`;
 }

@@ -28,14 +28,14 @@ export function resumeAt({ source, target, endsCopied, meetsCopied, hasRecords }
   const isEmpty = target.start === target.end;
   if (target.end > source.end) {
     if (endsCopied)
-      return refuse(`the source ends at offset ${source.end}, below what was copied from it, ${target.end}`);
+      return refuse(`the source ends at offset ${source.end}, but was already copied up to offset ${target.end}`);
     const isSwitched = meetsCopied || source.end === 0;
     return isSwitched ? { do: "continue", from: source.end } : refuse(foreign(target));
   }
   if (!isEmpty && !endsCopied) return refuse(foreign(target));
   if (target.end <= source.start && !hasRecords) return { do: "begin", from: source.start };
   if (target.end < source.start) {
-    const why = `the source has deleted offsets ${target.end} to ${source.start - 1} before they were copied`;
+    const why = `the source deleted offsets ${target.end} to ${source.start - 1} before they were copied`;
     return { do: "skip", lostFrom: target.end, from: source.start, why };
   }
   if (!endsCopied) {
@@ -48,4 +48,4 @@ export function resumeAt({ source, target, endsCopied, meetsCopied, hasRecords }
 const refuse = (why: string): Resume => ({ do: "refuse", why });
 
 const foreign = ({ end }: Extent) =>
-  `the target's offset ${end - 1} was not copied from this source: another producer writes there, or the source topic was created anew`;
+  `the target's offset ${end - 1} was not copied from this source: another producer writes to the target, or the source topic was recreated`;

@@ -80,7 +80,7 @@ export class RoomGate {
 
   /** Says that the command waits, once for each disk. */
   announce({ disk, message }: NoRoom): void {
-    if (!this.#announced.has(disk)) this.user.warn(`waiting for a disk: ${message}`);
+    if (!this.#announced.has(disk)) this.user.warn(`waiting for disk space: ${message}`);
     this.#announced.add(disk);
   }
 

@@ -36,7 +36,11 @@ export class SchemaSurvey {
     const encrypted = this.#subjects(({ isEncrypted }) => isEncrypted);
     const settings = [...this.#settings].flatMap(([subject, names]) => names.map((name) => `${name} of ${subject}`));
     const findings = [
-      [inContexts, "subject", "in a context, whose records cannot be decoded and may be misread by id alone"],
+      [
+        inContexts,
+        "subject",
+        "in a schema context, whose records cannot be decoded and may be misread if the schema is looked up by id alone",
+      ],
       [encrypted, "subject", "with encryption rules, for which clients cannot fetch keys"],
       [settings, "setting", "that would block new versions"],
     ] as const;

@@ -29,7 +29,7 @@ export async function checkSchemas(
   const conflicts = theirs.conflicts(own, topics);
   if (conflicts.length > 0)
     throw new UserError(
-      `nothing was copied: the target has other schemas under the ids of ${counted(conflicts.length, "subject")}: ` +
+      `nothing was copied: the target has different schemas under the schema ids of ${counted(conflicts.length, "subject")}: ` +
         `${someNames(conflicts)}${wayOut(SCHEMAS_TOPIC)}`,
     );
   const unserved = isCopied ? theirs.unserved() : [];
@@ -50,7 +50,7 @@ export async function surveyOf(side: ClusterClient, warn: Sides["warn"]): Promis
     if (hasSchemas(side)) await readSchemas(side, survey);
   } catch (error) {
     if (!isDenied(error)) throw error;
-    warn(`${side.name}: this user may not read ${SCHEMAS_TOPIC}, so its schemas are not checked`);
+    warn(`${side.name}: this user is not authorized to read ${SCHEMAS_TOPIC}, so its schemas are not checked`);
   }
   return survey;
 }

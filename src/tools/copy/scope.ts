@@ -125,7 +125,7 @@ export class CopyScope {
       const isSame = source.topicId(topic.name) === topic.sourceId;
       if (isSame && found.get(topic.name) !== "UNKNOWN_TOPIC_OR_PARTITION") continue;
       this.#byTopic.delete(topic);
-      warn(`${topic.name} was deleted in the source; the target keeps what was copied`);
+      warn(`${topic.name} was deleted in the source; the target keeps the copied records`);
     }
   }
 
@@ -137,7 +137,7 @@ export class CopyScope {
     if (there < count) await addPartitions(target, topic.name, count);
     await target.refresh([topic.name], 0);
     this.#byTopic.set(topic, [...own, ...partitionsOf(topic, own.length, count)]);
-    warn(`${topic.name} has ${counted(count, "partition")} in the source now, and so in the target`);
+    warn(`${topic.name} now has ${counted(count, "partition")} in both the source and the target`);
   }
 
   async #adopt(chosen: Chosen): Promise<void> {
@@ -163,7 +163,7 @@ export class CopyScope {
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       this.#said.set(name, said);
-      warn(`${name} is new in the source, and is left out for now: ${error.message}`);
+      warn(`${name} is new in the source, and is skipped for now: ${error.message}`);
     }
   }
 }

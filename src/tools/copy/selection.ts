@@ -66,7 +66,7 @@ export class TopicSelection {
       .map((one) => {
         const internal = existing.filter(one.matches);
         if (internal.length === 0) return noMatch(one, usual);
-        return `${typed(one)} matches only internal topics, which are copied by name alone: ${someNames(internal)}`;
+        return `${typed(one)} matches only internal topics, which must be selected by exact name: ${someNames(internal)}`;
       });
   }
 
@@ -108,7 +108,7 @@ const typed = ({ option, word }: Omit<Matcher, "matches">) => `${option} ${quote
 
 function noMatch(one: Matcher, existing: readonly string[]): string {
   const advice = missedAsGlob(one, existing).length > 0 ? globAdvice(one.word) : "";
-  return `${typed(one)} matches no topic that this user may describe${advice}`;
+  return `${typed(one)} matches no topic that this user is authorized to describe${advice}`;
 }
 
 /** The pattern for a name with the shell's `*` in it; null for any other word. */

@@ -42,14 +42,14 @@ export class SizeLimits {
       if ((await answered(this.#set(topic, was, SET_BACK_MS))) !== null) continue;
       const change = was === null ? `--remove-config ${LIMIT}` : `--config ${LIMIT}=${was}`;
       warn(
-        `${topic} keeps its raised ${LIMIT}: set it back with "${target.aim(commandOn("topics alter", topic, change))}"`,
+        `${topic} still has its temporarily raised ${LIMIT}: revert it with "${target.aim(commandOn("topics alter", topic, change))}"`,
       );
     }
   }
 
   async #raise(topic: string, bytes: number, refusal: UserError): Promise<UserError> {
     const { source, target, warn } = this.sides;
-    const again = new Retriable(`${topic} does not have its raised ${LIMIT} yet`).inCluster("target");
+    const again = new Retriable(`the raised ${LIMIT} of ${topic} has not taken effect yet`).inCluster("target");
     const before = this.#raised.get(topic);
     const [theirs, own] = [await limitOf(source, topic), await limitOf(target, topic)];
     if (own.bytes >= bytes && before === undefined) return refusal;
@@ -63,11 +63,13 @@ export class SizeLimits {
       if (!isDenied(error)) throw error;
       if (before === undefined) this.#raised.delete(topic);
       const advice = grantAdvice(rightOn(target, { topic }, "alter-configs"));
-      return refusal.append(`. The copy does that itself for a user who may change settings${advice}`);
+      return refusal.append(
+        `. The copy raises the limit automatically if the user is authorized to change topic settings${advice}`,
+      );
     }
     if (before === undefined)
       warn(
-        `${topic} has a batch of ${bytes} bytes, above its ${LIMIT}=${own.bytes}: the target's is raised until the copy ends`,
+        `${topic} has a batch of ${bytes} bytes, above its ${LIMIT}=${own.bytes}: the target's limit is raised until the copy ends`,
       );
     return again;
   }

@@ -73,12 +73,13 @@ async function lookUp({ source, target }: Both, topics: readonly TopicPlan[]): P
 
 export async function roomForCopy({ source, target }: Both, { incoming, behind, fault }: Needs): Promise<RoomVerdict> {
   if (incoming !== null) return checkRoom(target, incoming);
-  if (fault !== undefined) return { is: "unknown", text: `${fault}; the target's room is not checked in advance` };
+  if (fault !== undefined)
+    return { is: "unknown", text: `${fault}; the target's disk space is not checked in advance` };
   if ([...behind.values()].every((offsets) => offsets === 0)) return { is: "enough" };
   const advice = grantAdvice(rightTo(source, "DescribeLogDirs"));
   return {
     is: "unknown",
-    text: `source: it does not show the sizes of its topics, so the target's room is not checked in advance${advice}`,
+    text: `source: topic sizes are not available, so the target's disk space is not checked in advance${advice}`,
   };
 }
 

@@ -94,7 +94,7 @@ export class TargetLog {
     return this.#atLeader(async (leader) => {
       const [{ error }] = await deleteRecords(leader, [{ ...this.place, offset: to }], { timeoutMs: DELETE_MS });
       if (error === "NONE" || error === "POLICY_VIOLATION") return; // a topic that is only compacted
-      if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the start of ${this.key}`, { error });
+      if (error !== "TOPIC_AUTHORIZATION_FAILED") throw errorOf(`the log start offset of ${this.key}`, { error });
       const advice = grantAdvice(rightOn(leader, { topic: this.place.topic }, "delete"));
       warn(`${this.key}: the target's earliest offset cannot be raised to ${to}${advice}`);
     });

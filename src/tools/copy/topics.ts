@@ -73,11 +73,11 @@ export async function planTopics(
   const chosen = await chooseTopics(both, selection, inSource, options);
   const existing = new Set((await target.lookUp(null)).map(({ name }) => name));
   if (source.clusterId !== null && source.clusterId === target.clusterId)
-    throw new UserError(`--from and --bootstrap name the same cluster, ${source.clusterId}`);
+    throw new UserError(`--from and --bootstrap point to the same cluster, ${source.clusterId}`);
   await checkTarget(target);
   if (inSource.includes(SCHEMAS_TOPIC) && selection.omits(SCHEMAS_TOPIC))
     both.warn(
-      existing.has(SCHEMAS_TOPIC) ? `the source's ${SCHEMAS_TOPIC} is left out: ${OTHER_IDS}` : SCHEMAS_LEFT_OUT,
+      existing.has(SCHEMAS_TOPIC) ? `the source's ${SCHEMAS_TOPIC} is not included: ${OTHER_IDS}` : SCHEMAS_LEFT_OUT,
     );
   const plans: TopicPlan[] = [];
   for (const topic of chosen)
@@ -122,8 +122,8 @@ export async function prepareTopics(both: Both, plans: readonly TopicPlan[]): Pr
 export function otherCount({ aim }: ClusterClient, name: string, source: number, target: number): UserError {
   const advice =
     target < source
-      ? `run "${aim(commandOn("topics alter", name, `--partitions ${source}`))}", and this again`
-      : "keys would go to other partitions";
+      ? `run "${aim(commandOn("topics alter", name, `--partitions ${source}`))}", and then run this command again`
+      : "keys would map to different partitions";
   return new UserError(`${name} has ${counted(source, "partition")} in the source, ${target} in the target: ${advice}`);
 }
 
@@ -148,7 +148,9 @@ async function chooseTopics(
 ): Promise<readonly Chosen[]> {
   const internal = selection.names.find(isOfCoordinator);
   if (internal !== undefined)
-    throw new UserError(`${internal} is an internal topic: the offsets of groups come with the topics that they read`);
+    throw new UserError(
+      `${internal} is an internal topic: committed offsets are copied with the topics that they refer to`,
+    );
   const unmatched = selection.unmatched(existing);
   if (unmatched.length > 0 && !mayGrow) throw new UserError(unmatched.join("\n  ")).inCluster("source");
   for (const text of [...unmatched, ...selection.doubts(existing)]) warn(`source: ${text}`);
@@ -168,9 +170,9 @@ async function chooseTopics(
     throw new UserError(
       selection.excludesAny(existing)
         ? "--exclude leaves no topic to copy"
-        : "there are no topics that this user may describe",
+        : "found no topics that this user is authorized to describe",
     ).inCluster("source");
-  warn("there is nothing to copy yet: waiting for a topic that matches");
+  warn("nothing to copy yet: waiting for a matching topic");
   return [];
 }
 
@@ -179,7 +181,7 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
   await target.anyBroker(async (client) => {
     if (client.broker.greeting.state === null)
       throw new UserError(
-        "only Kontiki takes records at their own offsets, and its earlier builds do not: upgrade them; MirrorMaker copies to Apache Kafka",
+        "only a recent version of Kontiki can store records at their original offsets: upgrade the cluster, or use MirrorMaker to copy to Apache Kafka",
       );
     await target.lookUp([], 0);
     for (const broker of target.brokers) {
@@ -191,7 +193,9 @@ export async function checkTarget(target: ClusterClient): Promise<void> {
             (error: unknown) => (error instanceof AppendUnanswered ? false : Promise.reject(error as Error)),
           );
       if (!(await isKnown()) && !(await isKnown()))
-        throw new UserError(`broker ${broker} runs a build that cannot take a copy: upgrade it first`);
+        throw new UserError(
+          `broker ${broker} runs a version that cannot be the target of a copy or restore: upgrade it first`,
+        );
     }
   });
 }

@@ -34,7 +34,7 @@ interface Sides {
 export async function planUsers({ source, target, warn }: Sides, stored: StoredUsers): Promise<UsersPlan> {
   const credentials = await source.anyBroker((client) => checkedCredentials(client, stored, warn));
   return target.anyBroker(async (client) => {
-    if (!takesHashes(client)) throw new UserError("only Kontiki takes the hashes of passwords");
+    if (!takesHashes(client)) throw new UserError("only Kontiki can import password hashes");
     const present = new Set((await describeUserScramCredentials(client, null)).map(({ name }) => name));
     // The administrator's password may be in the nodes' settings, and a stored one would replace it.
     const { login } = client.broker.options;
@@ -46,7 +46,7 @@ export async function planUsers({ source, target, warn }: Sides, stored: StoredU
     const differing = kept.length === 0 ? [] : ((await usersWithOtherHashes(client, kept)) ?? usersOf(kept));
     if (differing.length > 0)
       warn(
-        `user ${someNames(differing)} keeps the password that it has in the target, which may differ from the source's`,
+        `user ${someNames(differing)} keeps its existing password in the target, which may differ from the source's`,
       );
     return { lacking, kept: usersOf(kept) };
   });

@@ -55,5 +55,5 @@ function bytesOf(shown: Shown): Uint8Array | null {
 
 function valueText(read: Decoded): string | null {
   if (read.kind !== "decoded") return read.kind === "plain" ? null : `not decoded: ${read.reason}`;
-  return (read.incomplete ?? read.warnings) === undefined ? read.json : `(--json has a warning) ${read.json}`;
+  return (read.incomplete ?? read.warnings) === undefined ? read.json : `(see the warning in --json) ${read.json}`;
 }

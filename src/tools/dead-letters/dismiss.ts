@@ -16,12 +16,13 @@ import { lookUpGroup } from "../groups/coordinator.js";
 import { givenUpText, sumGivenUp } from "../groups/given-up.js";
 import { unknownGroup } from "../groups/show.js";
 
-const NOT_COUNTED = "what is given up is counted only where all brokers run a current Kontiki";
+const NOT_COUNTED = "discarded records are counted only if all brokers run a recent version of Kontiki";
 
 export async function dismissGivenUp(client: KafkaClient, group: string): Promise<CommandResult> {
   const { membership, committed } = await lookUpGroup(client, group);
   if (isAbsent(membership) && committed.size === 0) throw await unknownGroup(client, group);
-  if (membership.type !== "share") throw new UserError(`group ${group} is no share group: it gives up on no records`);
+  if (membership.type !== "share")
+    throw new UserError(`group ${group} is not a share group, so it has no discarded records`);
   const positions = await withCoordinator(client, group, (at) => describeShareGroupOffsets(at, group));
   if (positions.some(({ givenUp }) => givenUp === null)) throw new UserError(NOT_COUNTED);
   await dismiss(client, group, positions, (_, open) => open);
@@ -29,7 +30,7 @@ export async function dismissGivenUp(client: KafkaClient, group: string): Promis
   const text =
     dismissed.count === 0
       ? `group ${group} has nothing to dismiss`
-      : `dismissed ${givenUpText(dismissed)}; no record or letter was deleted`;
+      : `dismissed ${givenUpText(dismissed)}; no record or dead letter was deleted`;
   return { text, data: { group, dismissed } };
 }
 

@@ -49,7 +49,7 @@ export async function withLetterBox<T>(
     const count = await logs.partitionCount(topic);
     if (count === 0)
       throw new UserError(
-        `topic ${topic} for the dead letters of group ${group} does not exist; "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true" creates it`,
+        `the dead-letter topic ${topic} of group ${group} does not exist; create it with "kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true"`,
       );
     const progress = new Progress(cluster, group, topic);
     const positions = await progress.load();
@@ -88,6 +88,6 @@ async function configuredTopic(client: KafkaClient, group: string): Promise<stri
   const topic = await deadLetterTopic(client, group);
   if (topic !== null) return topic;
   throw new UserError(
-    `group ${group} has no dead letters, because its ${TOPIC_SETTING} is not set; "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}" set it up, and --from TOPIC reads a topic that it had before`,
+    `group ${group} has no dead letters, because its ${TOPIC_SETTING} is not set; to set it up, run "kontiki topics create dlq.NAME --config errors.deadletterqueue.group.enable=true" and then "${commandOn("groups alter", group, `--config ${TOPIC_SETTING}=dlq.NAME`)}". Use --from TOPIC to read a previous dead-letter topic`,
   );
 }

@@ -31,7 +31,8 @@ export async function listLetters(
   const { from, all = false } = options;
   const data = await waitingLetters(client, group, options, line);
   const { topic, total, letters } = data;
-  if (total === 0) return { text: `no dead letters of group ${group} ${all ? "are" : "wait"} in ${topic}`, data };
+  if (total === 0)
+    return { text: `no dead letters of group ${group} ${all ? "are" : "are pending"} in ${topic}`, data };
   const read = registry && (await (await import("./decoded.js")).decodeLetters(registry, client.reach.clock, data));
   const head = [
     "TIME",
@@ -56,7 +57,7 @@ export async function listLetters(
   const more = total > letters.length ? `, of which the oldest ${thousands(letters.length)} are shown (--max)` : "";
   const advice = all
     ? ""
-    : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" puts them back`;
+    : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" republishes them`;
   const text = `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`;
   return { text, data, ...(read && { json: read.json }) };
 }
@@ -76,7 +77,7 @@ export function waitingLetters(
       let taken = 0;
       for await (const letter of lettersIn(box, all ? { ...range, offset: range.start } : range)) {
         total++;
-        line.show(() => `${counted(total, "letter")} read`);
+        line.show(() => `${counted(total, "dead letter")} read`);
         if (taken++ < max) letters.push(shown(letter, letter.record.offset < range.offset));
       }
       letters.sort((a, b) => a.timestamp - b.timestamp).splice(max);

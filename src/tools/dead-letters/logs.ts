@@ -104,7 +104,7 @@ export class Logs {
   }
 
   async producer(): Promise<ProducerId> {
-    const what = "cannot get a producer id; may this user write to the topic?";
+    const what = "cannot get a producer id; check that this user is authorized to write to the topic";
     return (this.#producer ??= await this.cluster.anyBroker((broker) => initProducerId(broker, what)));
   }
 

@@ -42,7 +42,7 @@ export async function planRedrive(
     for await (const { source } of lettersIn(box, range)) {
       waiting.set(source.topic, (waiting.get(source.topic) ?? 0) + 1);
       total++;
-      line.show(() => `${counted(total, "letter")} read`);
+      line.show(() => `${counted(total, "dead letter")} read`);
     }
   if (total === 0) return { waiting, sources: new Set(), targets: new Map(), warnings: [] };
   const own = await topicsOf(box, box.group);
@@ -53,20 +53,22 @@ export async function planRedrive(
   // A forged letter must not make this user's rights read or write a topic of the forger's choice.
   if (others.length > 0 && topics.length === 0)
     throw new UserError(
-      `letters in ${box.topic} name ${someNames(others)}, where group ${box.group} has no offsets. Name each topic whose records may be put back with --topic`,
+      `dead letters in ${box.topic} refer to ${someNames(others)}, for which group ${box.group} has no offsets. Use --topic to specify each topic whose records may be republished`,
     );
   const warnings = others.map(
-    (one) => `${counted(waiting.get(one) ?? 0, "letter")} of topic ${one} will be passed over, also by later runs`,
+    (one) =>
+      `${counted(waiting.get(one) ?? 0, "dead letter")} of topic ${one} will be skipped by this run and by later runs`,
   );
   const targets = new Map<string, number>();
   for (const topic of to === undefined ? sources : [to]) {
     if (topic === box.topic)
-      throw new UserError(`records cannot be put back into ${topic}, which has the dead letters`);
+      throw new UserError(`records cannot be republished to ${topic}, which is the dead-letter topic`);
     const count = await box.logs.partitionCount(topic);
-    if (count === 0) throw new UserError(`topic ${topic} does not exist: create it, or name another one with --to`);
+    if (count === 0)
+      throw new UserError(`topic ${topic} does not exist: create it, or specify another topic with --to`);
     targets.set(topic, count);
     if (to !== undefined && !own.has(to))
-      warnings.push(`group ${box.group} has not read ${to} so far: it may not get these records`);
+      warnings.push(`group ${box.group} has not consumed from ${to} yet, so it might not receive these records`);
   }
   return { waiting, sources, targets, warnings: [...warnings, ...(await sideEffects(box, [...targets.keys()]))] };
 }
@@ -90,13 +92,13 @@ async function sideEffects(box: LetterBox, targets: readonly string[]): Promise<
       return [
         ...(names.length > 0
           ? [
-              `other groups read ${topic}, and will get these records too: ${someNames(names)}. --to names a topic that only ${box.group} reads`,
+              `other groups read ${topic}, and will also receive these records: ${someNames(names)}. Use --to with a topic that only ${box.group} reads`,
             ]
           : []),
         ...(isCompacted ? [`${topic} is compacted: each record will replace newer values of its key`] : []),
       ];
     }),
-    ...(unknown.length > 0 ? [`it is not known what these groups read: ${someNames(unknown)}`] : []),
+    ...(unknown.length > 0 ? [`cannot determine which topics these groups read: ${someNames(unknown)}`] : []),
     ...(silence === null ? [] : [silence]),
   ];
 }

@@ -51,7 +51,7 @@ export class Progress {
     await this.cluster.atCoordinator(this.#group, async (coordinator) => {
       const stored = (await this.#fetch(coordinator)).get(partition);
       if (![this.#known.get(partition), commit].some((one) => isSame(one, stored)))
-        throw new UserError("another redrive of this group is running: this one has stopped");
+        throw new UserError("another redrive of this group is running, so this redrive has stopped");
       await commitOffsets(coordinator, this.#group, [{ topic: this.topic, partition, ...commit }]);
     });
     this.#known.set(partition, commit);

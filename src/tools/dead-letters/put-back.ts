@@ -172,7 +172,7 @@ export class PutBack {
         if (one.status === "rejected") throw one.reason;
         if (one.value !== null)
           throw new UserError(
-            `${chunk[i]?.key} refuses the record of letter ${this.#markOf(String(one.value.line))}: ${one.value.reason}`,
+            `${chunk[i]?.key} rejected the record of dead letter ${this.#markOf(String(one.value.line))}: ${one.value.reason}`,
           );
       }
     }

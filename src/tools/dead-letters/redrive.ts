@@ -53,11 +53,12 @@ export async function redrive(
     const { warnings } = plan;
     const total = [...plan.waiting.values()].reduce((sum, count) => sum + count, 0);
     const warned = warnings.map((one) => `note: ${one}`);
-    const question = `Put back ${counted(Math.min(total, max), "dead letter")} of group ${group}?`;
+    const question = `Republish ${counted(Math.min(total, max), "dead letter")} of group ${group}?`;
     for (const warning of dryRun ? [] : warnings) line.warn(warning);
-    if (!dryRun && warnings.length > 0 && !(await options.ask(question))) throw new UserError("nothing was put back");
+    if (!dryRun && warnings.length > 0 && !(await options.ask(question)))
+      throw new UserError("nothing was republished");
     const tally = new Tally();
-    const onProgress = () => line.show(() => `${thousands(tally.letters)} of ${counted(total, "letter")}`);
+    const onProgress = () => line.show(() => `${thousands(tally.letters)} of ${counted(total, "dead letter")}`);
     const [written, passed] = [new Set<string>(), new Map<string, number>()];
     const run = {
       box,
@@ -74,7 +75,7 @@ export async function redrive(
     try {
       for (const range of box.ranges) if (total > 0 && tally.putBack < max) await new PutBack(run, range).all();
     } catch (error) {
-      if (error instanceof UserError && !dryRun) error.append("\nRun it again to continue where it has stopped.");
+      if (error instanceof UserError && !dryRun) error.append("\nRun the command again to resume.");
       throw error;
     }
     const left = Math.max(0, total - tally.letters);
@@ -87,31 +88,37 @@ export async function redrive(
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       line.warn(
-        `these records count as given up until "${commandOn("dead-letters dismiss", group)}": ${error.message}`,
+        `these records are reported as discarded until you run "${commandOn("dead-letters dismiss", group)}": ${error.message}`,
       );
     }
     const targets = [...plan.targets.keys()].filter((one) => written.has(one));
     const data = { group, topic: box.topic, dryRun, targets, ...tally, left, warnings };
     const lines =
-      total === 0 ? [`no dead letters of group ${group} wait in ${box.topic}`] : summary(tally, targets, dryRun);
-    if (left > 0) lines.push(`${counted(left, "letter")} left for the next run`);
+      total === 0 ? [`no dead letters of group ${group} are pending in ${box.topic}`] : summary(tally, targets, dryRun);
+    if (left > 0) lines.push(`${counted(left, "dead letter")} left for the next run`);
     return { text: [...lines, ...(dryRun ? warned : [])].join("\n"), data, exitCode: tally.gone > 0 ? 1 : 0 };
   });
 }
 
 function summary(tally: Tally, targets: readonly string[], dryRun: boolean): string[] {
-  const into = targets.length === 0 ? "" : ` into ${someNames(targets)}`;
-  return [`${dryRun ? "would put" : "put"} ${counted(tally.putBack, "record")} back${into}`, ...exceptionsOf(tally)];
+  const into = targets.length === 0 ? "" : ` to ${someNames(targets)}`;
+  return [
+    `${dryRun ? "would republish" : "republished"} ${counted(tally.putBack, "record")}${into}`,
+    ...exceptionsOf(tally),
+  ];
 }
 
 /** Says which letters are not simply put back. */
 export function exceptionsOf({ fromCopy, repeated, passedOver, gone, goneRecords }: Omit<Tally, "letters">): string[] {
   const lost = someNames(goneRecords.map((one) => `${partitionKey(one)}@${one.offset}`));
   const notes: readonly (readonly [number, string])[] = [
-    [fromCopy, `${counted(fromCopy, "record")} from the letter's copy, without headers: no longer in the source topic`],
-    [repeated, `${counted(repeated, "letter")} skipped: the record is put back already`],
-    [passedOver, `${counted(passedOver, "letter")} of other topics passed over`],
-    [gone, `${counted(gone, "record")} gone, because neither the source topic nor the letter has a copy: ${lost}`],
+    [
+      fromCopy,
+      `${counted(fromCopy, "record")} recovered from the dead-letter copy, without headers: the original is no longer in the source topic`,
+    ],
+    [repeated, `${counted(repeated, "dead letter")} skipped: the record was already republished`],
+    [passedOver, `${counted(passedOver, "dead letter")} of other topics skipped`],
+    [gone, `${counted(gone, "record")} lost, because neither the source topic nor the dead letter has a copy: ${lost}`],
   ];
   return notes.flatMap(([count, text]) => (count > 0 ? [text] : []));
 }

@@ -94,7 +94,8 @@ export class GroupConsumer {
 
   async #join(): Promise<readonly [readonly TopicPartition[], ReadonlyMap<string, number>]> {
     const { group, follow } = this.plan;
-    let reason = "its members have to join again, and one that was killed has to time out";
+    let reason =
+      "the rebalance is waiting for all members to rejoin, or for the session of a killed member to time out";
     const slow = this.#clock.after(SLOW_JOIN_MS, () => {
       if (!this.#isEnding) this.#note(`still joining group ${group}: ${reason}`);
     });
@@ -151,7 +152,9 @@ export class GroupConsumer {
       await retryFor(this.#clock, SHORT, () => this.#commit(reader));
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
-      throw error.prepend(`the last records are not committed, so group ${this.plan.group} will get them again: `);
+      throw error.prepend(
+        `the offsets of the last records were not committed, so group ${this.plan.group} will receive those records again: `,
+      );
     }
   }
 
@@ -169,12 +172,14 @@ export class GroupConsumer {
   #noteAssignment(assigned: readonly TopicPartition[], committed: ReadonlyMap<string, number>): void {
     const { group, isStartNamed } = this.plan;
     const isAll = assigned.length === this.topics.partitions.length;
-    if (assigned.length === 0) this.#note(`the other members of group ${group} have all partitions`);
+    if (assigned.length === 0) this.#note(`all partitions are assigned to other members of group ${group}`);
     else if (!isAll || !this.#isFirstGeneration)
       this.#note(`group ${group} has assigned ${this.topics.named(assigned)}`);
     if (this.#isFirstGeneration && isStartNamed && assigned.some((one) => committed.has(partitionKey(one)))) {
       const command = this.topics.cluster.aim(`kontiki groups reset ${quoted(group)} --to earliest`);
-      this.#note(`group ${group} continues at its committed offsets, whatever --from says; "${command}" moves them`);
+      this.#note(
+        `group ${group} resumes at its committed offsets, regardless of --from; run "${command}" to reset the offsets`,
+      );
     }
     this.#isFirstGeneration = false;
   }

@@ -88,7 +88,9 @@ async function patternError(client: KafkaClient, pattern: string): Promise<UserE
   const similar = (await visibleTopics(client)).filter((name) => name.includes(word) && !name.startsWith("_")).sort();
   const example =
     similar.length > 0 && similar.length <= SUGGESTED_MAX ? `, as in "kontiki consume ${similar.join(" ")}"` : "";
-  return new UserError(`${pattern} is a pattern, but topics must be named${example}; "kontiki topics list" lists them`);
+  return new UserError(
+    `${pattern} is a pattern, but exact topic names are required${example}; "kontiki topics list" lists them`,
+  );
 }
 
 async function endOf(topics: ReadTopics, start: Start, given: ConsumeOptions["until"], output: Output) {
@@ -100,8 +102,8 @@ async function endOf(topics: ReadTopics, start: Start, given: ConsumeOptions["un
     msOf(end) < msOf(start) ||
     (typeof start === "number" && typeof end === "number" && end < start)
   )
-    throw new UsageError("--from lies after --until, which does not wait for new records");
-  if (msOf(end) > topics.cluster.clock.wallMs()) output.note("--until lies in the future: not waiting for new records");
+    throw new UsageError("--from is later than --until, and --until does not wait for new records");
+  if (msOf(end) > topics.cluster.clock.wallMs()) output.note("--until is in the future: not waiting for new records");
   return end;
 }
 
@@ -139,7 +141,7 @@ function tailOf(
     const keep = (record: Consumed) => {
       if ((roomBytes -= bytesOf(record)) >= 0) return copyOf(record);
       throw new UserError(
-        `--last holds at most ${sizeText(LAST_MAX_BYTES)} of records; "--offset -${wanted.count}" prints the last ${wanted.count} of each partition, whatever their size`,
+        `--last buffers at most ${sizeText(LAST_MAX_BYTES)} of records; "--offset -${wanted.count}" prints the last ${wanted.count} of each partition, regardless of size`,
       );
     };
     const range = { topic, topicId: cluster.topicId(topic), partition, from, end };

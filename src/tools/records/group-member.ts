@@ -158,7 +158,7 @@ export class GroupMember {
     if (name !== "INCONSISTENT_GROUP_PROTOCOL") throw error;
     const command = this.cluster.aim(`kontiki groups describe ${quoted(this.group)}`);
     throw error.append(
-      `: it is no group of consumers, or its members use an assignor other than range, round robin and cooperative-sticky. "${command}" shows them; choose another group, or stop them first`,
+      `: the group is not a consumer group, or its members use an assignor other than range, round robin and cooperative-sticky. "${command}" lists the members; choose another group, or stop the members first`,
     );
   }
 

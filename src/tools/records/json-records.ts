@@ -28,7 +28,7 @@ export function fieldsOf(line: Uint8Array): Fields | null {
     throw new BadLine("is not valid UTF-8: save the input as UTF-8");
   if (text.trim() === "") return null;
   const fields = objectOf(text);
-  if (fields === null) throw new BadLine(`is not a JSON object: each line must be a whole one, ${EXAMPLE}`);
+  if (fields === null) throw new BadLine(`is not a JSON object: each line must be a complete object, ${EXAMPLE}`);
   return fields;
 }
 
@@ -43,7 +43,7 @@ export function recordOf(fields: Fields): RecordToWrite {
   const other = Object.keys(fields).find((name) => !FIELDS.includes(name) && !ADDED_FIELDS.includes(name));
   if (other !== undefined || fields["value"] === undefined)
     throw new BadLine(
-      `${other === undefined ? 'has no "value"' : `has the unknown field ${JSON.stringify(other.slice(0, SHOWN_CHARACTERS))}`}: a record has "value", and may have "key", "headers", "partition" and "timestamp"; to store each line as a value, leave out --input-format`,
+      `${other === undefined ? 'has no "value"' : `has the unknown field ${JSON.stringify(other.slice(0, SHOWN_CHARACTERS))}`}: a record must have "value", and may have "key", "headers", "partition" and "timestamp"; to store each line as a value, omit --input-format`,
     );
   return {
     key: bytesOf("a key", fields["key"]),
@@ -83,7 +83,7 @@ function bytesOf(what: string, given: unknown): Uint8Array | null {
   if (typeof given === "string") return Buffer.from(wellFormed(what, given));
   const base64 = isObject(given) && Object.keys(given).length === 1 ? given["base64"] : undefined;
   if (typeof base64 !== "string")
-    throw new BadLine(`has ${what} that is not a string, null or {"base64": "…"}: JSON in a record goes into a string`);
+    throw new BadLine(`has ${what} that is not a string, null or {"base64": "…"}: encode nested JSON as a string`);
   const bytes = Buffer.from(base64, "base64");
   // Node skips what is not base64, and would store other bytes than were meant.
   if (bytes.toString("base64") !== base64.padEnd(Math.ceil(base64.length / 4) * 4, "="))
@@ -93,7 +93,7 @@ function bytesOf(what: string, given: unknown): Uint8Array | null {
 
 function wellFormed(what: string, text: string): string {
   if (/\p{Surrogate}/u.test(text))
-    throw new BadLine(`has ${what} with half of a surrogate pair, which UTF-8 cannot hold`);
+    throw new BadLine(`has ${what} with half of a surrogate pair, which UTF-8 cannot encode`);
   return text;
 }
 

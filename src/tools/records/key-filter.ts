@@ -22,7 +22,7 @@ export function keyFilter(
       if (bytes.equals(record.key) || key === text || isSameJson(key, json)) selected.push(record);
       else if (read?.kind === "unread" && !isNoted) {
         isNoted = true;
-        note(`--key leaves out keys that cannot be decoded: ${read.reason}`);
+        note(`--key skips records whose keys cannot be decoded: ${read.reason}`);
       }
     }
     return selected;

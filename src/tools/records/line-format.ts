@@ -31,7 +31,7 @@ const FIELDS: { readonly [letter: string]: Field } = {
   "%": () => ["%"],
 };
 export const TOKENS =
-  "%t topic, %p partition, %o offset, %T timestamp, %k key, %s value, %h headers, %K and %S bytes of key and value, %J and %j key and value through their schemas";
+  "%t topic, %p partition, %o offset, %T timestamp, %k key, %s value, %h headers, %K and %S key and value size in bytes, %J and %j key and value decoded with their schemas";
 
 const PART = /%(.?)|\\x([0-9a-fA-F]{2})|\\([nrt0\\])|[^%\\]+|\\/gsu;
 const ESCAPES: { readonly [letter: string]: string } = { n: "\n", r: "\r", t: "\t", 0: "\0", "\\": "\\" };
@@ -46,12 +46,12 @@ export function lineFormat(text: string): LineFormat {
     if (token === undefined) return Buffer.from(ESCAPES[escape ?? ""] ?? part);
     const field = FIELDS[token];
     if (field === undefined)
-      throw new UsageError(`${part} is no token: there are ${TOKENS}, and %% for a percent sign`);
+      throw new UsageError(`${part} is not a format token: use ${TOKENS}, and %% for a percent sign`);
     return field;
   });
   if (parts.some((part) => typeof part === "function")) return parts;
   throw new UsageError(
-    /^json$/i.test(text) ? "for JSON, use --json" : `must have a token, as '%k %s\\n' has: ${TOKENS}`,
+    /^json$/i.test(text) ? "for JSON, use --json" : `must contain a format token, as in '%k %s\\n': ${TOKENS}`,
   );
 }
 

@@ -144,7 +144,7 @@ export class LineRecords {
     if (isJson && whole !== true && nulls === undefined && line.every((byte) => byte <= SPACE)) return null;
     if (whole !== true && number === 1 && isJsonRecord(line))
       this.note(
-        'the input looks like that of "kontiki consume --json", and each whole line is stored as a value: --input-format json reads the records back',
+        'the input looks like the output of "kontiki consume --json", but each whole line is stored as a value: use --input-format json to load the original records',
       );
     if (whole !== true && !isJson && !this.#noted.has("encoding") && isLegacyEncoding(line))
       this.#noteOnce("encoding", `line ${number} is not valid UTF-8: such lines are sent unchanged`);
@@ -159,8 +159,8 @@ export class LineRecords {
   #keyAdvice({ key }: NewRecord): string {
     if (key !== null || !this.target.needsKeys) return "";
     return this.options.format === "json"
-      ? ': give each line a "key", or all of them one with --key'
-      : ": give them with --key-separator or --key";
+      ? ': add a "key" to each line, or set one key for all records with --key'
+      : ": specify keys with --key-separator or --key";
   }
 
   /** The records of one key, or of one partition without keys, stay together and in order. @returns undefined: by the key */
@@ -170,7 +170,7 @@ export class LineRecords {
     if (wanted < partitionCount) return wanted;
     this.#noteOnce(
       "partition",
-      `${topic} has only ${counted(partitionCount, "partition")}: records of the others are placed by their keys, or without a key by their partition modulo ${partitionCount}; the rest keep their partitions, even if producers put their keys elsewhere; --partition auto places all records by their keys`,
+      `${topic} has only ${counted(partitionCount, "partition")}: records saved from higher partitions are partitioned by key, or if they have no key, by their saved partition modulo ${partitionCount}. Other records keep their saved partitions, even if producers would send their keys elsewhere; --partition auto partitions all records by key`,
     );
     return key === null ? wanted % partitionCount : undefined;
   }

@@ -12,7 +12,7 @@ export type SchemaCheck = (lines: readonly Line[], reject: (line: number, proble
 
 const TOPICS_MAX = 5;
 const UNCOMMITTED =
-  "transaction, but would be loaded as committed. Save with --isolation-level read_committed, or give --uncommitted skip or --uncommitted write";
+  "transaction, but would be loaded as committed. Save with --isolation-level read_committed, or use --uncommitted skip or --uncommitted write";
 
 export class LoadCheck {
   /** Keyed by the problem's text, of which there is a fixed number. */
@@ -72,12 +72,12 @@ export class LoadCheck {
         "retention deletes records with the saved timestamps (--timestamp now or keep)",
       topic !== undefined &&
         options.partition === undefined &&
-        "the topic is compacted, and needs each key in one partition (--partition auto or keep)",
+        "the topic is compacted, which requires each key to be in one partition (--partition auto or keep)",
     ].filter((text) => text !== false);
     if (skipped.length === 0) return;
     this.#hasNotedUnknown = true;
     options.note?.(
-      `cannot read the settings of ${target.topic}, which needs the DescribeConfigs permission: not checking whether ${skipped.join(", or whether ")}`,
+      `cannot read the settings of ${target.topic}, which requires the DescribeConfigs permission: not checking whether ${skipped.join(", or whether ")}`,
     );
   }
 
@@ -93,7 +93,7 @@ export class LoadCheck {
     if (isExpired && options.timestamp === undefined)
       this.#reject(
         line,
-        `older than the retention.ms of ${target.topic}, and may be deleted within minutes. Run "kontiki topics alter ${target.topic} --config retention.ms=-1" first, or give --timestamp now; --timestamp keep accepts the deletion`,
+        `older than the retention.ms of ${target.topic}, and may be deleted within minutes. Run "kontiki topics alter ${target.topic} --config retention.ms=-1" first, or use --timestamp now; --timestamp keep accepts the deletion`,
       );
   }
 
@@ -111,7 +111,7 @@ export class LoadCheck {
     const names = Array.from(this.#topics, (name, i) => (i < TOPICS_MAX ? JSON.stringify(name) : "…")).join(", ");
     const effect = this.target.needsKeys ? ", where equal keys replace each other" : "";
     return [
-      `records of several topics (${names}) all go to ${this.target.topic}${effect}. --only-topic NAME loads one of them; --merge-topics accepts all`,
+      `records of several topics (${names}) are all written to ${this.target.topic}${effect}. Use --only-topic NAME to load one topic, or --merge-topics to load all`,
     ];
   }
 

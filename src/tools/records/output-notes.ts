@@ -31,7 +31,7 @@ export class OutputNotes {
     if (transaction !== undefined && !this.form.isLevelNamed && this.#isFirst(transaction)) {
       const which = transaction === "aborted" ? "aborted transactions" : "pending transactions, which may be aborted";
       this.note(
-        `the output includes records of ${which}, the first in ${placeOf(record)}: --isolation-level read_committed leaves them out`,
+        `the output includes records of ${which}, the first in ${placeOf(record)}: use --isolation-level read_committed to exclude them`,
       );
     }
     for (const part of this.form.decoded) this.#checkSchemas(part, record);
@@ -50,7 +50,7 @@ export class OutputNotes {
     const { plain, decoded } = firsts[part];
     if (plain !== undefined && decoded !== undefined)
       this.note(
-        `the ${part} of ${plain} has no schema, unlike that of ${decoded}, so consumers that expect one will fail: with --json, such ${part}s are missing from "decoded"`,
+        `the ${part} of ${plain} has no schema, unlike that of ${decoded}, so consumers that expect a schema will fail: with --json, such ${part}s are missing from "decoded"`,
       );
   }
 

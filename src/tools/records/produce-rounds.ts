@@ -118,5 +118,5 @@ export class Rounds {
 export function withAdvice(reason: string): string {
   const part = /\bthe (key|value) does not start with a schema id/.exec(reason)?.[1];
   if (part === undefined) return reason;
-  return `${reason}; ${part === "key" ? "--key-schema" : "--schema"} writes JSON by the topic's schema`;
+  return `${reason}; use ${part === "key" ? "--key-schema" : "--schema"} to encode JSON input with the topic's schema`;
 }

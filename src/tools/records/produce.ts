@@ -121,7 +121,7 @@ function* countNotes(counts: LineRecords["counts"], records: number, keySeparato
   const separator = `the key separator ${JSON.stringify(keySeparator)}`;
   yield unseparated === records
     ? `no line contains ${separator}: the records have no keys`
-    : `wrote ${counted(unseparated, "line")} without ${separator} with no key: --require-key rejects such lines`;
+    : `${counted(unseparated, "line")} did not contain ${separator}, and got a null key: --require-key rejects such lines`;
 }
 
 /** @param first the number of the chunk's first line */

@@ -96,7 +96,9 @@ export class ReadTopics {
         if ([...ends.values()].some((end) => end >= from)) return from;
       }
     }
-    note(`no partition has offset ${from}, so it is read as a time: ${verb} at ${timeText(sinceMs)}`);
+    note(
+      `no partition has offset ${from}, so the number is interpreted as a timestamp: ${verb} at ${timeText(sinceMs)}`,
+    );
     return { sinceMs };
   }
 }

@@ -111,7 +111,7 @@ export class Reader {
     const leaderless = this.topics.named(byLeader.get(-1) ?? []);
     byLeader.delete(-1);
     if (leaderless !== "" && leaderless !== this.#leaderless)
-      this.#note(`${leaderless} has no leader: its records follow once it has one`);
+      this.#note(`${leaderless} has no leader: its records will be read once a leader is elected`);
     this.#leaderless = leaderless;
     this.#fault = leaderless === "" ? "" : `${leaderless} has no leader`;
     this.#untilMs = this.#nowMs() + (leaderless === "" ? REFRESH_MS : LEADERLESS_MS);
@@ -124,9 +124,9 @@ export class Reader {
     const [before, id] = [this.#topicIds.get(topic), this.topics.idOf(topic)];
     this.#topicIds.set(topic, id);
     if (before === undefined || before === id) return;
-    const text = `topic ${topic} was deleted and created again`;
+    const text = `topic ${topic} was deleted and recreated`;
     if (!this.plan.follow) throw new UserError(`could not read everything: ${text}`);
-    this.#note(`${text}: reading the new one`);
+    this.#note(`${text}: reading the new topic`);
     for (const offsets of [this.#positions, this.#resume])
       for (const key of offsets.keys()) if (partitionOf(key).topic === topic) offsets.delete(key);
   }
@@ -212,7 +212,7 @@ export class Reader {
   /** @param reading the position, if reading had begun. @throws UserError if a bounded read would be incomplete */
   #onMissing(name: string, wanted: number, next: number, reading?: Position): void {
     const count = Math.min(next, reading?.end ?? next) - wanted;
-    const cause = count > 0 ? `${counted(count, "offset")} deleted` : "the log is shorter";
+    const cause = count > 0 ? `${counted(count, "offset")} deleted` : "the log ends before that offset";
     const text = `${name} no longer has offset ${wanted} (${cause})`;
     if (reading !== undefined && !this.plan.follow && this.plan.skipMissing !== true)
       throw new UserError(`could not read everything: ${text}; --skip-missing continues without those records`);
@@ -221,8 +221,8 @@ export class Reader {
 
   /** No committed records behind it are shown, and a transaction may hang. */
   #noteOpenTransaction(name: string, offset: number): void {
-    const effect = this.plan.follow ? "what follows is shown once it has ended" : "what follows is left out";
-    this.#note(`${name} has an open transaction at offset ${offset}: ${effect}; "kontiki transactions list" shows it`);
+    const effect = this.plan.follow ? "later records are shown once the transaction ends" : "later records are omitted";
+    this.#note(`${name} has an open transaction at offset ${offset}: ${effect}; see "kontiki transactions list"`);
   }
 
   #noteNoRecords(end: number): void {
@@ -233,11 +233,11 @@ export class Reader {
     const where = this.#wanted.length === 1 ? `${names}, whose end offset is ${end}` : `any partition of ${names}`;
     const what =
       typeof start === "number"
-        ? `there is no offset ${start} in ${where}`
+        ? `offset ${start} does not exist in ${where}`
         : typeof start === "object" && "sinceMs" in start
-          ? `${has} no record of ${timeText(start.sinceMs)} or later`
+          ? `${has} no record at or after ${timeText(start.sinceMs)}`
           : `${has} no records`;
-    this.#note(`${what}${follow ? ": waiting for new ones, Ctrl-C stops" : ""}`);
+    this.#note(`${what}${follow ? ": waiting for new records, Ctrl-C stops" : ""}`);
   }
 
   async #fetch(client: KafkaClient, open: readonly Position[]): Promise<void> {

@@ -66,7 +66,7 @@ export async function* asUtf8Lines(
     held = null;
     const text = decode(start.subarray(form.skip));
     endsInCr = hasCrAlone(text);
-    if (endsInCr) note("the input's lines end in CR alone: each of them becomes a record");
+    if (endsInCr) note("the input uses CR line endings: each line becomes a record");
     return text;
   };
   const lined = (text: Uint8Array) => (endsInCr ? text.map((byte) => (byte === CR ? LF : byte)) : text);

@@ -24,7 +24,7 @@ export class ResumePoint {
     const skip = noun === "line" ? `through "tail -n +${through + 1}"` : `from ${noun} ${through + 1} on`;
     const same = `to resume without duplicates, send the same input ${skip}`;
     if (this.#next?.size === 0) return same;
-    const order = `${same}. That does not work for a new run of a consumer, which may interleave partitions differently`;
+    const order = `${same}. That does not work if you rerun a consumer to get the input, because it may interleave partitions differently`;
     if (this.#next === null) return order;
     const starts = Array.from(this.#next, ([name, offset]) => `${name} from offset ${offset}`);
     return `${order}: read ${starts.join(", ")}, and other partitions as before`;

@@ -68,7 +68,7 @@ class PartCheck {
     if (lines.some((line) => isFramed(line) === false) && (await this.#hasSubject()))
       this.#noteOnce(
         "plain",
-        `${options.topic} has the subject ${this.#subject}, but ${part}s are written without a schema, so consumers that expect one will fail: ${OPTION[part]} encodes JSON with it; --keep-bytes turns this warning off`,
+        `${options.topic} has the subject ${this.#subject}, but ${part}s are written without a schema, so consumers that expect a schema will fail: use ${OPTION[part]} to encode JSON with the subject's schema; --keep-bytes turns this warning off`,
       );
     if (
       lines.some((line) => line.saved?.decodedParts.includes(part) === false && isFramed(line)) &&
@@ -76,7 +76,7 @@ class PartCheck {
     )
       this.#noteOnce(
         "undecoded",
-        `${part}s without "decoded" keep their schema ids, which may mean other schemas if they were saved with another registry; --keep-bytes turns this warning off`,
+        `${part}s without "decoded" keep their schema ids, which may refer to different schemas if the records were saved with another registry; --keep-bytes turns this warning off`,
       );
   }
 
@@ -92,13 +92,13 @@ class PartCheck {
     if (found === null) {
       const obstacle = await this.#obstacleOf(read);
       if (obstacle === null)
-        return `the ${part}'s schema id is unknown in this registry, or means a schema that cannot read it (--registry names another registry). ${advice}`;
+        return `the ${part}'s schema id is unknown in this registry, or refers to a schema that cannot decode the ${part} (--registry selects another registry). ${advice}`;
       this.#noteOnce(
         "unverified",
         `edits in "decoded" are ignored, and schema ids are not verified: ${obstacle}. ${advice}`,
       );
     } else if (found.has("edited"))
-      return `"decoded" differs from the ${part}'s bytes: one was edited, or the schema id means another schema in this registry. ${advice}`;
+      return `"decoded" differs from the ${part}'s bytes: one of them was edited, or the schema id refers to a different schema in this registry. ${advice}`;
     else if (found.has("rounded"))
       this.#noteOnce("rounded", `${ROUNDED}: writing the saved bytes, which have all digits`);
     return null;
@@ -115,7 +115,7 @@ class PartCheck {
     if (found?.size !== 0)
       this.#noteOnce(
         found === null ? "unverified" : "edited",
-        `"decoded" ${found === null ? "cannot be compared with" : "differs from"} the ${part}'s bytes, first in record ${number}: ${OPTION[part]} writes "decoded", and any edits of the bytes are ignored; --keep-bytes in its place writes the bytes`,
+        `"decoded" ${found === null ? "cannot be compared with" : "differs from"} the ${part}'s bytes, first in record ${number}: ${OPTION[part]} writes "decoded", and any edits of the bytes are ignored; use --keep-bytes instead to write the bytes`,
       );
     return null;
   }
@@ -149,7 +149,7 @@ class PartCheck {
     if (read.cause === "unavailable" || read.cause === "denied") return read.reason;
     // The topic's consumers may use another registry, or the schemas may be imported after the records.
     if (read.cause !== "unknown" || (await this.#hasSubject())) return null;
-    return `${read.reason} and no subject ${this.#subject}, and may later give that id to another schema (--registry names another registry)`;
+    return `${read.reason} and no subject ${this.#subject}, and may later assign that id to another schema (--registry selects another registry)`;
   }
 
   async #hasSubject(): Promise<boolean> {

@@ -33,14 +33,18 @@ export async function checkSchema(registry: RegistryClient, wanted: readonly Wan
       text: `the schema is valid, and ${subject} has no version to compare it with${await similarSubject(registry, subject)}`,
       data,
     };
-  if (own.level === "NONE") return { text: `the schema is valid, and ${subject} takes any (NONE)`, data };
+  if (own.level === "NONE")
+    return { text: `the schema is valid, and ${subject} does not check compatibility (NONE)`, data };
   return { text: `the schema is compatible with ${subject} (${own.level})`, data };
 }
 
 export async function addSchema(registry: RegistryClient, wanted: readonly WantedSubject[]): Promise<CommandResult> {
   const { plans, own } = await plansOf(registry, wanted);
   if (plans.some(({ breaks }) => breaks.length > 0)) {
-    const advice = own.breaks.length > 0 ? "; change the schema, or the subject's level with --compatibility" : "";
+    const advice =
+      own.breaks.length > 0
+        ? "; change the schema, or change the subject's compatibility level with --compatibility"
+        : "";
     throw new UserError(`${breaksText(plans)}\nnothing was changed${advice}`);
   }
   const registrar = new Registrar(registry);
@@ -54,7 +58,7 @@ export async function addSchema(registry: RegistryClient, wanted: readonly Wante
       const registered = await registrar.register(plan);
       assert(registered !== null, "each of these subjects has a schema");
       done.push({ subject, version: registered.version, id: registered.id, added: plan.added !== null });
-      if (plan.added !== null) changed.push(`${subject} has got version ${registered.version}`);
+      if (plan.added !== null) changed.push(`version ${registered.version} was added to ${subject}`);
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       throw error.prepend(`cannot add to ${subject}: `).append(changed.map((line) => `\n  ${line}`).join(""));

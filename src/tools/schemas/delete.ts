@@ -33,7 +33,10 @@ export async function deleteSchemas(
     version === null ? `${subject} with ${counted(versions.length, "version")}` : `version ${version} of ${subject}`;
   const result = (text: string, deleted: boolean) => ({ text, data: { subject, versions, permanent, deleted } });
   if (versions.length === 0)
-    return result(`${version === null ? subject : what} is deleted already; --permanent deletes it for good`, false);
+    return result(
+      `${version === null ? subject : what} is already soft-deleted; use --permanent to delete it permanently`,
+      false,
+    );
 
   const rows = [];
   for (const number of versions) {
@@ -43,8 +46,8 @@ export async function deleteSchemas(
   }
   const shown = table(["SUBJECT", "VERSION", "ID", "TYPE"], rows);
   const how = permanent
-    ? `${what} for good: records with these ids cannot be read any more, unless another subject has the id`
-    : `${what}: producers no longer find it, and records that use it can still be read`;
+    ? `${what} permanently: records with these schema ids can no longer be decoded, unless another subject uses the same id`
+    : `${what}: producers can no longer look it up, but records that use it can still be read`;
   if (dryRun) return result(`${shown}\nwould delete ${how}; ${NOTHING}`, false);
   if (!(await ask(`${shown}\n\nThis deletes ${how}.`)))
     throw new UserError(`deleting ${what} was not confirmed; ${NOTHING}`);
@@ -55,13 +58,15 @@ export async function deleteSchemas(
   const now =
     version === null ? ((await unlessMissing(registry.versions(subject, { deleted: permanent }))) ?? []) : versions;
   if (now.some((number) => !versions.includes(number)))
-    throw new UserError(`${subject} has got a new version meanwhile; ${NOTHING}`);
+    throw new UserError(`a new version was added to ${subject} in the meantime; ${NOTHING}`);
   if (versions.some((number) => live.includes(number))) await remove({ permanent: false });
   if (permanent)
     await remove({ permanent }).catch((error: unknown) => {
-      throw error instanceof UserError ? error.prepend(`deleted ${what}, but not for good: `) : error;
+      throw error instanceof UserError
+        ? error.prepend(`soft-deleted ${what}, but the permanent deletion failed: `)
+        : error;
     });
-  return result(`deleted ${what}${permanent ? " for good" : "; records that use it can still be read"}`, true);
+  return result(`deleted ${what}${permanent ? " permanently" : "; records that use it can still be read"}`, true);
 }
 
 /** @param doomed versions of the subject that go as well */
@@ -72,5 +77,7 @@ async function refuseReferenced(registry: RegistryClient, subject: string, versi
   const others = users.filter((user) => user.subject !== subject || !doomed.includes(user.version));
   if (others.length === 0) return;
   const names = someNames(others.map((user) => `${user.subject} version ${user.version}`));
-  throw new UserError(`version ${version} of ${subject} is imported by ${names}: delete that first; ${NOTHING}`);
+  throw new UserError(
+    `version ${version} of ${subject} is imported by ${names}: delete the importing versions first; ${NOTHING}`,
+  );
 }

@@ -10,7 +10,7 @@ export const LOGIN_VARIABLE = "KONTIKI_REGISTRY_LOGIN";
 export const TOKEN_VARIABLE = "KONTIKI_REGISTRY_TOKEN";
 const MEDIA_TYPE = "application/vnd.schemaregistry.v1+json";
 const RESPONSE_MAX_BYTES = 64 << 20;
-const ENCODE_LOGIN = `in a login, write / ? # and % as %2F %3F %23 and %25, or set ${LOGIN_VARIABLE} to USER:PASSWORD`;
+const ENCODE_LOGIN = `in URL credentials, encode / ? # and % as %2F %3F %23 and %25, or set ${LOGIN_VARIABLE} to USER:PASSWORD`;
 
 export interface RegistryAddress {
   readonly origin: string;
@@ -66,12 +66,12 @@ export function httpTransport(http: Http, { origin, prefix, authorization }: Reg
         })
         .catch((error: unknown) => Promise.reject(failureOf(error, name)));
       if (response.status >= 300 && response.status < 400)
-        throw new UserError(`${name} redirects elsewhere: give --registry the final URL`);
+        throw new UserError(`${name} redirects elsewhere: set --registry to the final URL`);
       if (response.status !== 401) return response;
       throw new UserError(
         authorization === null
-          ? `${name} requires a login: set ${LOGIN_VARIABLE} to USER:PASSWORD, or ${TOKEN_VARIABLE} to a token`
-          : `${name} does not accept this login`,
+          ? `${name} requires authentication: set ${LOGIN_VARIABLE} to USER:PASSWORD, or ${TOKEN_VARIABLE} to a token`
+          : `${name} rejected the credentials`,
       );
     },
   };
@@ -93,17 +93,21 @@ async function exchange(http: Http, request: HttpRequest): Promise<RegistryRespo
 function failureOf(error: unknown, name: string): UserError {
   const [code, reason] = [errorCode(error), errorMessage(error)];
   const lasting = (text: string) => new UserError(`${name} ${text}`);
-  if (code === "ENOTFOUND") return lasting("has no address: check the host of --registry");
+  if (code === "ENOTFOUND") return lasting("cannot be resolved: check the host of --registry");
   if (code === "ECONNREFUSED")
-    return new Retriable(`${name} refuses connections: check the host and port of --registry`);
+    return new Retriable(`${name} refused the connection: check the host and port of --registry`);
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return lasting("has a certificate for other names: give --registry one of those");
+    return lasting(
+      "has a certificate that does not match its host name: use a host name from the certificate in --registry",
+    );
   if (/SELF_SIGNED|^UNABLE_TO_|CERT_UNTRUSTED|CERT_SIGNATURE/.test(code))
-    return lasting("has a certificate from an untrusted authority: name that authority with --registry-ca FILE");
+    return lasting("has a certificate from an untrusted CA: specify the CA certificate with --registry-ca FILE");
   if (code.startsWith("CERT_")) return lasting(`has an invalid certificate: ${reason}`);
   if (/wrong.version.number|packet.length.too.long/i.test(code + reason))
-    return lasting("does not use TLS: write http:// if that is intended");
+    return lasting("does not use TLS: use http:// if that is intended");
   const isCut = code.startsWith("HPE_") || code === "ECONNRESET";
-  const advice = isCut ? `; check the port${name.startsWith("http:") ? ", and whether it needs https://" : ""}` : "";
+  const advice = isCut
+    ? `; check the port${name.startsWith("http:") ? ", and whether the registry requires https://" : ""}`
+    : "";
   return new Retriable(`the connection to ${name} failed: ${reason || code}${advice}`);
 }

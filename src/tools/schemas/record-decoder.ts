@@ -112,7 +112,10 @@ export class RecordDecoder {
     const unknown = this.#unknown[part];
     if (this.clock.nowMs() >= unknown.lastMs + FAILURE_MS) unknown.count = 0;
     if (unknown.count >= UNKNOWN_IDS_MAX)
-      return this.#failure("unknown", `id ${id} was not looked up, after ${UNKNOWN_IDS_MAX} ids that are unknown`);
+      return this.#failure(
+        "unknown",
+        `id ${id} was not looked up, because the previous ${UNKNOWN_IDS_MAX} schema ids were unknown`,
+      );
     const key = cacheKey(id, subject);
     const loading =
       this.#loading.get(key) ??
@@ -206,7 +209,7 @@ function decodeBy(schema: KnownSchema | Failure, { id, body }: Framed, mapEntrie
     });
     return { kind: "decoded", id, type: schema.type, json, ...found };
   } catch (error) {
-    const reason = `it does not fit schema ${id}: ${errorMessage(error)}`;
+    const reason = `the data does not match schema ${id}: ${errorMessage(error)}`;
     return { kind: "unread", id, cause: "invalid-record", reason };
   }
 }

@@ -55,7 +55,7 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
   if ((await unlessMissing(registry.versions(subject))) === null) {
     if (subject !== usual && /\.(avsc|proto|json)$/i.test(subject))
       throw new UserError(
-        `subject ${subject} does not exist; if that is a file, add it with "${commandOn("schemas add", usual, quoted(subject))}", and name ${usual} in its place`,
+        `subject ${subject} does not exist; if that is a file, add it with "${commandOn("schemas add", usual, quoted(subject))}", and specify ${usual} instead`,
       );
     const advice =
       (await similarSubject(registry, subject)) || `; "${commandOn("schemas add", subject, "FILE")}" adds it`;
@@ -64,7 +64,7 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
   const schema = await existingVersion(registry, subject, version ?? "latest");
   const name = `version ${schema.version} of ${subject}`;
   if (message !== undefined && schema.type !== "PROTOBUF")
-    throw new UserError(`${name} is not Protobuf, so it has no messages`);
+    throw new UserError(`${name} is not Protobuf, so it has no message types`);
   rejectRules(name, schema.rules ?? [], choice.skipRules ?? []);
   const notes = new DistinctNotes((text) => choice.warn?.(text));
   const warn = (text: string) => notes.add(kindOfWarning(text), () => `${name}: ${text}`);
@@ -81,18 +81,18 @@ export async function partEncoder(registry: RegistryClient, choice: SchemaChoice
     const objectionTo = (saved: JsonObject) => {
       const [incomplete, savedMessage] = [saved.get("incomplete"), saved.get("message")];
       if (typeof incomplete === "string" && !choice.allowIncomplete)
-        return `was not decoded completely (${incomplete}): leave out the schema to write its bytes, or accept the loss with --allow-incomplete`;
+        return `was not decoded completely (${incomplete}): omit the schema option to write the original bytes, or accept the loss with --allow-incomplete`;
       if (
         typeof savedMessage === "string" &&
         codec.messages?.all.has(savedMessage) &&
         savedMessage !== codec.messages.written
       )
-        return `is a ${savedMessage}, but would be written as a ${codec.messages.written}: name its message with --message or --key-message, or remove "schemas" from the line to convert it`;
+        return `is a ${savedMessage}, but would be written as a ${codec.messages.written}: specify its message type with --message or --key-message, or remove "schemas" from the line to convert it`;
       return undefined;
     };
     return { name, encode, objectionTo };
   } catch (error) {
-    throw error instanceof SchemaError ? new UserError(`cannot write by ${name}: ${error.message}`) : error;
+    throw error instanceof SchemaError ? new UserError(`cannot encode records with ${name}: ${error.message}`) : error;
   }
 }
 
@@ -134,7 +134,7 @@ function encodePart(part: RecordPart, encoder: PartEncoder, bytes: Uint8Array): 
   const second = first instanceof SchemaError && part === "key" ? attempt(encoder, JSON.stringify(text)) : first;
   if (!(second instanceof SchemaError)) return second;
   const reason = first instanceof SchemaError ? first : second;
-  throw new BadLine(`has a ${part} that does not fit ${encoder.name}: ${reason.message}`);
+  throw new BadLine(`has a ${part} that does not match ${encoder.name}: ${reason.message}`);
 }
 
 function attempt(encoder: PartEncoder, json: string): Uint8Array | SchemaError {
@@ -161,7 +161,9 @@ function withJsonTexts(line: Uint8Array, encoders: PartEncoders): Uint8Array {
       checkSaved(json, part, encoder);
       fields.set(part, printJson(read));
     } else if (isBase64(given))
-      throw new BadLine(`has a ${part} in base64 that was not decoded: leave out the schema to write its bytes`);
+      throw new BadLine(
+        `has a ${part} in base64 that was not decoded: omit the schema option to write the original bytes`,
+      );
     else if (given != null && typeof given !== "string") fields.set(part, printJson(given));
   }
   fields.delete("decoded");

@@ -90,7 +90,7 @@ export async function existingVersion(
 }
 
 export async function unknownSubject(registry: RegistryClient, subject: string): Promise<UserError> {
-  const advice = (await similarSubject(registry, subject)) || '; "kontiki schemas list" shows those that do';
+  const advice = (await similarSubject(registry, subject)) || '; "kontiki schemas list" lists the subjects';
   return new UserError(`subject ${subject} does not exist${advice}`);
 }
 

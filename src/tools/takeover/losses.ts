@@ -11,63 +11,63 @@ import type { Findings, Refusal } from "./types.js";
 const CAUSES = {
   retention: {
     kind: "retention",
-    what: "retention deletes records that Kafka has kept, so Kafka probably ran with other settings",
-    fix: "Set the log.retention and log.cleanup.policy values that were in effect in Kafka, and remove variables that it ignored. If they are right, or the topic has its own, Kafka may have run too briefly to check retention, and would delete these records too",
+    what: "retention would delete records that Kafka has kept, so Kafka probably ran with different settings",
+    fix: "Set the log.retention and log.cleanup.policy values that were in effect in Kafka, and remove environment variables that Kafka ignored. If the values are correct, or the topic overrides them, Kafka may have run too briefly to check retention, and would delete these records too",
   },
   "retention-not-given": {
     kind: "retention",
-    what: "Kafka's settings name no retention, and the default of 7 days deletes older records",
-    fix: "Add the log.retention and log.cleanup.policy lines that Kafka ran with; log.retention.hours=-1 keeps all",
+    what: "Kafka's settings do not specify a retention time, and the default of 7 days would delete older records",
+    fix: "Add the log.retention and log.cleanup.policy lines that Kafka ran with; log.retention.hours=-1 disables time-based retention",
   },
   compaction: {
     kind: "compaction",
-    what: "log.cleanup.policy compacts logs that Kafka has never compacted",
+    what: "log.cleanup.policy would compact logs that Kafka has never compacted",
     fix: "Set the log.cleanup.policy that was in effect in Kafka",
   },
   "unknown-logs": {
     kind: "unknown",
-    what: "the disks have records that the metadata does not explain, so it may be an old copy",
+    what: "the disks contain logs that are not in the metadata, so the metadata may be out of date",
     fix: "Use the latest metadata: check --zookeeper-data, zookeeper.connect with its chroot, or metadata.log.dir",
   },
   "incomplete-leader": {
     kind: "missing",
-    what: "the replicas that may lead lack committed records that another replica has",
+    what: "the replicas that are eligible to become leader lack committed records that another replica has",
     fix: "Restore the missing segment files, from a backup or from that replica",
   },
   "delegation-tokens": {
     kind: "credentials",
-    what: "Kontiki has no delegation tokens, so their clients cannot authenticate",
+    what: "Kontiki does not support delegation tokens, so clients that use them cannot authenticate",
     fix: "Give those clients a password or a certificate, and expire the tokens in Kafka",
   },
   "deleted-early": {
     kind: "retention",
     what: "the retention in this node's settings has deleted records that Kafka had kept for longer",
-    fix: 'To get them back, run "kontiki takeover undo" on all nodes, which discards later writes',
+    fix: 'To recover the records, run "kontiki takeover undo" on all nodes, which discards all writes since the takeover',
   },
   "not-taken-over": {
     kind: "unknown",
     what: "Kafka's files have records of topics or partitions that the cluster does not have",
-    fix: "To keep them, move their directories out of log.dirs",
+    fix: "To keep the records, move their partition directories out of log.dirs",
   },
   "records-missing": {
     kind: "missing",
     what: "Kafka's files have committed records that this node's replicas lack",
-    fix: 'Wait until "kontiki status" shows all replicas in sync. If the error remains, move those directories of Kafka out of log.dirs to keep them',
+    fix: 'Wait until "kontiki status" shows all replicas in sync. If the error remains, move Kafka\'s directories for those partitions out of log.dirs to keep the records',
   },
   "not-verified": {
     kind: "unverified",
-    what: "partitions are not on this node, and no controller answers to confirm that they were deleted or reassigned",
+    what: "partitions are not on this node, and no controller responded to confirm that they were deleted or reassigned",
     fix: "Start the cluster, and run this command with all of the node's settings",
   },
   "kafka-ran": {
     kind: "kafka-writes",
-    what: "Kafka has run since the takeover, and only its files have what it was sent",
-    fix: 'To keep those records instead of the ones that Kontiki was sent, run "kontiki takeover undo" on all nodes',
+    what: "Kafka has run since the takeover, and records written to Kafka since then exist only in Kafka's files",
+    fix: 'To keep those records and discard the records written to Kontiki, run "kontiki takeover undo" on all nodes',
   },
   "corrupt-log": {
     kind: "corrupt",
-    what: "Kafka's logs have faults, so Kontiki may not serve them as Kafka did",
-    fix: 'To rebuild a wrong index, create an empty file "suspect" in that partition directory of the node, restart the node, and then accept. That does not restore values that compaction has removed because of a wrong transaction index: move that directory of Kafka out of log.dirs to keep them. To return to Kafka, run "kontiki takeover undo" on all nodes, which discards later writes',
+    what: "Kafka's logs or indexes failed verification, so Kontiki might not serve the same records as Kafka did",
+    fix: 'To rebuild an incorrect index, create an empty file "suspect" in Kontiki\'s directory for that partition, restart the node, and then accept the loss. Rebuilding does not restore values that compaction has removed because of an incorrect transaction index: to keep those values, move Kafka\'s directory for that partition out of log.dirs. To roll back to Kafka, run "kontiki takeover undo" on all nodes, which discards all writes since the takeover',
   },
 } as const;
 

@@ -42,7 +42,8 @@ export async function stillRunning(
   const addresses = ownAddresses(setup.kafkaSettings);
   const ends = await Promise.all(addresses.map((address) => dialOnce(network, address, DIAL_MS)));
   const open = addresses[ends.indexOf(null)];
-  if (open !== undefined) return refuse(`something listens at ${open.host}:${open.port}, one of its listeners`);
+  if (open !== undefined)
+    return refuse(`a process is listening on ${open.host}:${open.port}, one of the configured listeners`);
 
   if (leftLocks.length === 0) return { refusals: [], notes: [] };
   const before = await filesStamp(disk, setup);
@@ -52,14 +53,14 @@ export async function stillRunning(
 
   const unknown = leftLocks.find(({ isHeld }) => isHeld === null);
   if (unknown === undefined) return { refusals: [], notes: [] };
-  const note = `this system cannot tell whether a process holds ${unknown.path}. ${name}'s listeners do not answer here and its files do not change: make sure that it does not run in another container`;
+  const note = `this system cannot tell whether a process holds the lock ${unknown.path}. ${name}'s listeners do not respond here and its files are not changing: make sure that ${name} is not running in another container`;
   return { refusals: [], notes: [note] };
 }
 
 function running(name: string, sign: string): Refusal {
   return {
     code: "kafka-running",
-    message: `${name} still runs: ${sign}. Stop it on every node, and keep it from being started again`,
+    message: `${name} is still running: ${sign}. Stop ${name} on every node, and prevent it from restarting`,
   };
 }
 

@@ -41,8 +41,8 @@ export async function readPlan(disk: Disk, folder: string): Promise<StoredPlan |
   const path = `${folder}/${PLAN_FILE}`;
   const bytes = await disk.readFile(path);
   if (bytes === null) return null;
-  const advice = 'run "kontiki takeover undo" on every node, and begin again';
-  return unpack<StoredPlan>(bytes) ?? refuse("plan-damaged", `${path} is damaged: ${advice}`);
+  const advice = 'run "kontiki takeover undo" on every node, and repeat the takeover';
+  return unpack<StoredPlan>(bytes) ?? refuse("plan-damaged", `${path} is corrupt: ${advice}`);
 }
 
 export function writePlan(disk: Disk, folder: string, stored: StoredPlan): Promise<void> {

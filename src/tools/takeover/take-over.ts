@@ -37,7 +37,7 @@ export async function takeOver(world: World, setup: TakeoverSetup, options: Take
   const { disk } = world;
   const record = await readRecord(disk, setup);
   if (record?.state === "undoing")
-    refuse("undoing", 'the folders were being given back to Kafka: run "kontiki takeover undo" again first');
+    refuse("undoing", 'a rollback to Kafka was started but has not completed: run "kontiki takeover undo" again first');
   if (record !== null && record.state !== "begun" && record.state !== "built") {
     await removePlan(disk, homeOf(setup));
     return { did: "already", report: null, notes: [] };
@@ -65,7 +65,8 @@ async function takePart(node: LocalNode): Promise<"taken-over" | "joined"> {
   await within(world.clock, FIRST_LOOK_MS, lookout.look(), null);
   if (lookout.found === null) {
     const founder = founderOf(setup.voters, options.without);
-    if (founder === null) refuse("no-quorum", "--without names every voter: most of them have to take part");
+    if (founder === null)
+      refuse("no-quorum", "--without excludes every voter: a majority of the voters must participate");
     if (founder.id === setup.nodeId) await new Gathering(node, lookout).run();
     else await followFounder(node, founder, lookout);
   }
@@ -92,4 +93,4 @@ export async function dryRun(world: World, setup: TakeoverSetup, options: Takeov
 }
 
 const TAKEN_OVER =
-  'these folders are taken over already: start the node, or give them back with "kontiki takeover undo"';
+  'these log directories have already been taken over: start the node, or roll back with "kontiki takeover undo"';

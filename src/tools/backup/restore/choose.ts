@@ -26,8 +26,8 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
   if (wanted.backup !== undefined) return { id: wanted.backup, notes: [] };
   const catalog = await requireCatalog(store);
   const { damaged, archived } = catalog;
-  const choice = `choose one of ${commandFor(store, "list")} with --backup`;
-  if (damaged.length > 0) throw new UserError(`the manifest of ${someNames(damaged)} is damaged: ${choice}`);
+  const choice = `choose a backup from ${commandFor(store, "list")} with --backup`;
+  if (damaged.length > 0) throw new UserError(`the manifest of ${someNames(damaged)} is corrupt: ${choice}`);
   const { cluster } = wanted;
   const headers =
     cluster === undefined || catalog.headers.length === 0 ? catalog.headers : ofCluster(catalog.headers, cluster);
@@ -37,7 +37,7 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
   if (candidates.length > 0)
     throw new UserError(`the manifest of ${someNames(candidates)} is archived: retrieve it, or ${choice}`);
   const { chosen, notes } = chooseBackup(await withRecordBytes(store, headers), wanted);
-  if (archived.length > 0) notes.push(`not considered, because the manifest is archived: ${someNames(archived)}`);
+  if (archived.length > 0) notes.push(`ignoring backups whose manifest is archived: ${someNames(archived)}`);
   return { id: chosen.id, notes };
 }
 
@@ -45,7 +45,7 @@ export async function chooseFrom(store: Store, wanted: Wanted): Promise<{ id: st
 export function requireCluster(chosen: Header, { cluster }: Wanted): void {
   if (cluster !== undefined && cluster !== clusterOf(chosen))
     throw new UserError(
-      `nothing was restored: backup ${chosen.id} is of cluster ${clusterOf(chosen)}, not of ${cluster}`,
+      `nothing was restored: backup ${chosen.id} belongs to cluster ${clusterOf(chosen)}, not ${cluster}`,
     );
 }
 
@@ -65,7 +65,7 @@ export async function refusalsIn(store: Store, chosen: Header, wanted: Placed): 
     if (part === "groups" || last === undefined) return `the backup was made ${text}`;
     const without = PARTS.filter((one) => one !== part);
     const command = restoreAgain({ places: wanted.places, topics: null }, { backup: last.id, with: [part], without });
-    return `the cluster had refused its ${part} to this backup; ${command} adds those of ${timeText(last.pointMs)}`;
+    return `this backup was denied access to the cluster's ${part}; run ${command} to add them from the backup of ${timeText(last.pointMs)}`;
   });
 }
 
@@ -82,25 +82,26 @@ export function chooseBackup(headers: readonly Measured[], wanted: Wanted) {
   if (withRecords.length > 1) {
     const lines = withRecords.map(({ chosen, filled = chosen }) => `  ${offerText(chosen, filled)}`);
     throw new UserError(
-      `nothing was restored: there are backups of ${withRecords.length} clusters, and the newest may be from after the loss; choose one:\n${lines.join("\n")}`,
+      `nothing was restored: the location contains backups of ${withRecords.length} clusters, and the newest backup may have been made after the data loss; choose one:\n${lines.join("\n")}`,
     );
   }
   const choice = withRecords[0] ?? choices.at(-1);
   if (choice === undefined) {
     const absent = wanted.topics?.find((name) => !headers.some((one) => has(one, name)));
-    if (absent === undefined) throw new UserError("no one backup has all these topics: restore them one by one");
+    if (absent === undefined)
+      throw new UserError("no single backup contains all these topics: restore them separately");
     const known = new Set(headers.flatMap((one) => one.topics.map(({ name }) => name)));
-    throw new UserError(`no backup has topic ${absent}${didYouMean(absent, [...known])}`);
+    throw new UserError(`no backup contains topic ${absent}${didYouMean(absent, [...known])}`);
   }
   for (const { chosen, notes } of choices.filter((one) => one !== choice))
     choice.notes.push(
-      `the backup of cluster ${clusterOf(chosen)} from ${timeText(chosen.pointMs)} has no records; --backup ${chosen.id} restores that one`,
+      `the backup of cluster ${clusterOf(chosen)} from ${timeText(chosen.pointMs)} has no records; use --backup ${chosen.id} to restore it instead`,
       ...notes.map((note) => `in cluster ${clusterOf(chosen)}: ${note}`),
     );
   const newest = headers.at(-1);
   if (newest !== undefined && !choices.some(({ chosen }) => chosen.clusterId === newest.clusterId))
     choice.notes.push(
-      `this backup is of cluster ${clusterOf(choice.chosen)}, from ${timeText(choice.chosen.pointMs)}; the newest here is of cluster ${clusterOf(newest)}, which has no backup with ${someNames(wanted.topics ?? [])}`,
+      `this backup belongs to cluster ${clusterOf(choice.chosen)}, and is from ${timeText(choice.chosen.pointMs)}; the newest backup belongs to cluster ${clusterOf(newest)}, which has no backup with ${someNames(wanted.topics ?? [])}`,
     );
   return choice;
 }
@@ -142,12 +143,12 @@ function chooseInCluster(headers: readonly Measured[], wanted: Wanted) {
     before === undefined || gone.length === 0
       ? []
       : [
-          `deleted, or made anew, since ${timeText(before.pointMs)}: ${someNames(gone.map(({ name }) => name))}; --backup ${before.id} has what was there`,
+          `topics deleted or recreated since ${timeText(before.pointMs)}: ${someNames(gone.map(({ name }) => name))}; use --backup ${before.id} to restore their earlier contents`,
         ];
   const passed = nearest(fitting);
   if (passed !== undefined && passed.pointMs > chosen.pointMs)
     notes.push(
-      `the backup of ${timeText(passed.pointMs)} is newer, but has no ${lacking(passed).join(", ")}; --backup ${passed.id} restores that one`,
+      `the backup of ${timeText(passed.pointMs)} is newer, but has no ${lacking(passed).join(", ")}; use --backup ${passed.id} to restore it instead`,
     );
   const lastMs = Math.max(chosen.pointMs, passed?.pointMs ?? 0);
   const filled = hasRecords(chosen) ? chosen : fitting.findLast((one) => one.pointMs <= lastMs && hasRecords(one));

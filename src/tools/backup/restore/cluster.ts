@@ -41,7 +41,7 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
   const state = await side.anyBroker((client) => observe(client, { configsOf: () => false, ...interest }));
   if (!state.hasAuthorizer)
     throw new UserError(
-      "the backup has ACLs, and this cluster has no authorizer: set authorizer.class.name on its nodes, or use --without acls",
+      "the backup contains ACLs, but this cluster has no authorizer: set authorizer.class.name on its nodes, or use --without acls",
     );
   const plan = <T>(
     part: ClusterPart,
@@ -97,7 +97,7 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
 function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {
   return side.anyBroker(async (client) => {
     const answer = await importCredentials(client, credentials);
-    if (answer === null) throw new Retriable("a broker has closed the connection: does it run an older build?");
+    if (answer === null) throw new Retriable("a broker has closed the connection: it may be running an older version");
     if (answer.error !== "NONE") throw errorOf("cannot add the users", answer);
   });
 }

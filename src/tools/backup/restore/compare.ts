@@ -46,10 +46,10 @@ export function differences(partitions: readonly Compared[]) {
     names.length === 0 ? [] : [text(someNames(names))];
   return {
     problems: [
-      ...said(gone, (some) => `the topics of ${some} were deleted meanwhile`),
-      ...said(shortened(false), (some) => `restored records of ${some} were deleted meanwhile`),
+      ...said(gone, (some) => `the topics of ${some} were deleted during the restore`),
+      ...said(shortened(false), (some) => `restored records of ${some} were deleted during the restore`),
       ...said(untrimmed, (some) => `the records that the source has deleted are still in ${some}`),
-      ...said(endsEarly, (some) => `${some}: run this again`),
+      ...said(endsEarly, (some) => `${some}: run this command again`),
     ],
     notes: [
       ...said(shortened(true), (some) => `retention has deleted restored records of ${some}`),

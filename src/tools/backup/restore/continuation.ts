@@ -35,8 +35,8 @@ export class Continuations {
     if (tail.start === tail.end)
       return tail.end <= Math.min(log.start, end)
         ? { do: "continue", tail, older: null }
-        : refuse(`is empty up to offset ${tail.end}, so nothing shows where its records were from`);
-    if (tail.mark === null) return refuse("ends with records that no restore has written");
+        : refuse(`is empty up to offset ${tail.end}, so the origin of its earlier records cannot be verified`);
+    if (tail.mark === null) return refuse("ends with records that were not written by a restore");
     const isSameRestore = tail.mark === target.origin && tail.end <= end;
     const why = isSameRestore ? null : await this.#obstacle(target, topic, cut, { ...tail, mark: tail.mark });
     if (why !== null) return refuse(why);
@@ -53,23 +53,25 @@ export class Continuations {
     const epoch = epochOfMark(tail.mark, topic.id, log) ?? (await this.#epochByBackup(tail, topic, log));
     if (epoch === null)
       return (await this.#isOfNamesake(tail.mark, topic, log))
-        ? `is of another ${topic.name}: the topic was deleted and made anew between the backups`
+        ? `was restored from a different topic named ${topic.name}: the topic was deleted and recreated between the backups`
         : "was copied, restored with --until, or restored from another topic";
     if (tail.end > cut.end)
-      return `goes on to offset ${tail.end}, and this restore only to ${cut.end}: it is from a newer backup, or the source has lost records`;
-    if (cut.untilMs < Infinity) return "was restored without --until, and a restore with it does not go on from there";
+      return `ends at offset ${tail.end}, but this restore ends at ${cut.end}: the partition was restored from a newer backup, or the source has lost records`;
+    if (cut.untilMs < Infinity)
+      return "was restored without --until, and --until cannot be combined with an incremental restore";
     const seam = { log, target, start: tail.start, at: tail.end, load: this.#loader(log) };
-    if (!(await hasEpoch(seam, epoch))) return "has records that the source has lost, such as in an unclean election";
+    if (!(await hasEpoch(seam, epoch)))
+      return "has records that the source has lost, for example in an unclean leader election";
     const missed = await missedCommit(seam);
     if (missed !== null)
-      return `lacks offset ${missed}: its transaction was open at the older backup, and is committed in this one. --standby stops before open transactions`;
+      return `lacks offset ${missed}: its transaction was open in the older backup, and is committed in this backup. Use --standby to make restores stop before open transactions`;
     if (!mayMissTombstone(topic, log, tail.end, this.header.pointMs)) return null;
     const stale = await staleKeys(this.store, seam);
     if (stale === null)
-      return `may have keys whose tombstones are in no backup, and more than ${thousands(KEYS_MAX)} changed keys are not compared`;
+      return `may have deleted keys whose tombstones are not in any backup; this cannot be checked, because more than ${thousands(KEYS_MAX)} keys have changed`;
     return stale === 0
       ? null
-      : `has ${counted(stale, "key")} that the source has deleted, and this backup has no tombstone: restore more often than delete.retention.ms`;
+      : `has ${counted(stale, "key")} that the source has deleted, but this backup has no matching tombstone: restore at intervals shorter than delete.retention.ms`;
   }
 
   /** The checks begin with the same file, so the last one is kept. */

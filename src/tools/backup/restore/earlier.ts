@@ -28,17 +28,18 @@ export async function compareWithEarlier(
     if (id === undefined) continue;
     const earlier = await readManifest(store, id).catch((error: unknown) => {
       if (!(error instanceof Damaged)) throw error;
-      notes.push(`${error.message}, so it is unknown whether records were deleted after it`);
+      notes.push(`${error.message}, so it is unknown whether records were deleted after that backup`);
     });
     if (earlier === undefined) continue;
     const losses = lossesSince(earlier, some);
     const grave = losses.filter(({ isAll }) => isAll).map(({ text }) => text);
     if (grave.length > 0 && wanted.backup === undefined)
       throw new UserError(
-        `nothing was restored: the first backup after --until may have nothing of that time: ${someNames(grave, 3)}\n  --backup ${id} restores the last one before it, --backup ${header.id} this one all the same`,
+        `nothing was restored: the first backup after --until may contain no records from that time: ${someNames(grave, 3)}\n  use --backup ${id} to restore the last backup before that time, or --backup ${header.id} to restore the later backup anyway`,
       );
     const texts = losses.map(({ text }) => text);
-    if (texts.length > 0) notes.push(`${someNames(texts)}; --backup ${id} has what was there before --until`);
+    if (texts.length > 0)
+      notes.push(`${someNames(texts)}; use --backup ${id} to restore the last backup before --until`);
   }
   return notes;
 }
@@ -49,7 +50,7 @@ function lossesSince(earlier: Manifest, topics: readonly TopicPlan[]) {
   const filled = new Set(earlier.logs.flatMap(({ topic, chunks }) => (chunks.length > 0 ? topic : [])));
   return topics.flatMap((topic) => {
     const { stored, cuts } = topic;
-    if (!ids.has(stored.id)) return [{ isAll: true, text: `${stored.name} was deleted and made again` }];
+    if (!ids.has(stored.id)) return [{ isAll: true, text: `${stored.name} was deleted and recreated` }];
     if (topic.isEmptied && isThinned(topic) && filled.has(stored.name))
       return [{ isAll: true, text: `compaction has removed the records of ${stored.name}` }];
     return cuts.flatMap(({ log, end }) => {

@@ -66,7 +66,10 @@ export async function requireCoordinator(
     with: options.with?.filter((part) => part !== "groups"),
     without: [...(options.without ?? []), "groups"],
   });
-  const cause = await awaitCoordinator(side, first.group, { warn, wayOut: `${command} leaves their offsets out` });
+  const cause = await awaitCoordinator(side, first.group, {
+    warn,
+    wayOut: `run ${command} to restore without committed offsets`,
+  });
   if (cause !== null) throw new UserError(`nothing was restored: ${cause}`);
 }
 
@@ -78,7 +81,7 @@ export async function activeGroups(side: ClusterClient, groups: readonly StoredG
     const there = await side.atCoordinator(group, (at) => describeGroup(at, group));
     if (isOtherType(stored, there))
       throw new UserError(
-        `nothing was restored: group ${group} is a share group in only one of backup and cluster; delete it, or use --without groups`,
+        `nothing was restored: group ${group} is a share group in the backup or in the cluster, but not in both; delete the group, or use --without groups`,
       );
     if (there.members.length > 0) active.push(group);
   });

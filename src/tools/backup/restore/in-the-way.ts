@@ -64,15 +64,15 @@ export async function refuseInTheWay(
     ...(first === undefined
       ? []
       : [
-          `${restoreAgain(options, beside(first.stored.name, there))} restores ${remade === undefined ? first.stored.name : `only the new ${remade.name}, as of ${timeText(header.pointMs)},`} beside the living topic`,
+          `${restoreAgain(options, beside(first.stored.name, there))} restores ${remade === undefined ? first.stored.name : `only the new ${remade.name}, as of ${timeText(header.pointMs)},`} alongside the existing topic`,
         ]),
   ];
   const ways = [
     ...(inTheWay.some(isOtherRegistry) ? WAYS_PAST_REGISTRY : around),
-    "an interrupted restore goes on with the --backup and --until that it began with",
-    `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, also the records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts them${former === null ? "" : ", for a restore of the deleted topic"}`,
+    "to resume an interrupted restore, use its original --backup and --until options",
+    `--replace deletes ${someNames(inTheWay.map(({ name }) => name))}, including records that are newer than the backup; ${restoreAgain(options, { ...former, replace: true, dryRun: true })} counts the records${former === null ? "" : ", for a restore of the deleted topic"}`,
   ];
-  const refusal = `nothing was restored: this cluster has other records or partitions in ${someNames(names)}`;
+  const refusal = `nothing was restored: this cluster has conflicting records or partitions in ${someNames(names)}`;
   const reasons = inTheWay.flatMap(({ obstacles }) => obstacles.slice(0, 1)).slice(0, REASONS_MAX);
   throw new UserError([refusal, ...reasons, ...ways].join("\n  "));
 }
@@ -84,7 +84,7 @@ function waysToDeleted(deleted: readonly DeletedTopic[], { options, there }: Con
   return deleted.flatMap((one) => {
     const after = `deleted after ${timeText(one.last.pointMs)}`;
     if (one === remade)
-      return `${restoreAgain(options, { ...beside(one.name, there), backup: one.last.id })} restores the ${one.name} that was ${after}, beside the one that was made anew`;
+      return `${restoreAgain(options, { ...beside(one.name, there), backup: one.last.id })} restores the topic ${one.name} that was ${after}, alongside the recreated topic`;
     if (one !== gone[0]) return [];
     const names = gone.filter(({ last }) => last === one.last).map(({ name }) => name);
     return `${restoreAgain(options, { topics: names })} restores only ${someNames(names)}, ${after}, and deletes nothing`;
@@ -108,7 +108,7 @@ export async function checkRights(side: ClusterClient, topics: readonly TopicPla
     const lacking = needed.filter((right) => !isAuthorized(one.topicAuthorizedOperations, right));
     if (lacking.length === 0) continue;
     const advice = grantAdvice(rightOn(side, { topic: name }, ...lacking));
-    throw new UserError(`nothing was deleted: this user may not restore ${name}${advice}`);
+    throw new UserError(`nothing was deleted: this user is not authorized to restore ${name}${advice}`);
   }
 }
 
@@ -117,7 +117,9 @@ export async function checkNotRecreated(side: ClusterClient, topics: readonly To
   const ids = new Map((await side.lookUp(null)).map(({ name, topicId }) => [name, topicId]));
   const recreated = replacedIn(topics).find(({ name, existing }) => (ids.get(name) ?? existing) !== existing);
   if (recreated !== undefined)
-    throw new UserError(`nothing was restored: topic ${recreated.name} was deleted and created again; run this again`);
+    throw new UserError(
+      `nothing was restored: topic ${recreated.name} was deleted and recreated; run this command again`,
+    );
 }
 
 export function countReplaced(side: ClusterClient, topics: readonly TopicPlan[]): Promise<readonly TopicLoss[]> {
@@ -134,11 +136,11 @@ export async function replacedSchemas(side: ClusterClient, topics: readonly Topi
     return schemaLoss(
       side.first,
       topic.name,
-      "--replace deletes them, and the backup may have other schemas under their ids",
+      "--replace deletes them, and the backup may use the same ids for different schemas",
     );
   const ends = await listOffsetsAtLeaders(side, await side.leaders([topic.name]), "latest");
   if (topic.cuts.every(({ log, end }) => ends.get(partitionKey(log)) === end)) return null;
-  return schemaLoss(side.first, topic.name, "--replace deletes those that are newer than the restored state");
+  return schemaLoss(side.first, topic.name, "--replace deletes the schemas that are newer than the restored state");
 }
 
 /** `payments with 1,200 records`. */
@@ -150,6 +152,6 @@ export const replaceQuestion = (losses: readonly TopicLoss[], state: string, not
   [
     lossTable(losses),
     "",
-    `These records and the offsets of their groups are deleted for good. The topics come back ${state}.`,
+    `These records and the committed offsets for these topics will be deleted permanently. The topics will be restored ${state}.`,
     ...notes.map((one) => `note: ${one}`),
   ].join("\n");

@@ -32,7 +32,9 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
     const found = await tailOf(target);
     const isOurs = found.start === found.end || (found.mark !== null && marks.has(found.mark));
     if (isOurs && found.end <= sentTo) return found;
-    throw new UserError(`${key} has records that are not of this restore: stop its producers, and other restores`);
+    throw new UserError(
+      `${key} has records that this restore did not write: stop its producers and any other restores`,
+    );
   };
   let at = await side.withRetries(place, locate);
   /** After an error the log tells how much of it was appended. */
@@ -69,7 +71,8 @@ export async function restoreLog({ store, pace, topicId, isStandby }: LogJob, ta
       await reach(to, origin, async (from) => {
         const piece = pieceOf(bytes, [], { from, origin, renewsTombstones: true });
         first ??= piece?.records;
-        if (piece !== null && (await target.append(piece.batches)).end !== to) throw new Retriable("appended in part");
+        if (piece !== null && (await target.append(piece.batches)).end !== to)
+          throw new Retriable("the records were only partially appended");
       });
       records += first ?? 0;
     }

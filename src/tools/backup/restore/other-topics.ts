@@ -42,6 +42,6 @@ export async function checkOtherTopics(
   if (exposed.size === 0) return;
   const causes = new Set(risks.filter(({ topic }) => exposed.has(topic)).map(({ cause }) => cause));
   throw new UserError(
-    `nothing was restored: the backup's cluster-wide settings (${[...causes].join(", ")}) can delete records of ${someNames([...exposed])}, which this restore does not cover; override them in each topic with "kontiki topics alter", or use --without settings, in place of any --with settings`,
+    `nothing was restored: the backup's cluster-wide settings (${[...causes].join(", ")}) can delete records of ${someNames([...exposed])}, which this restore does not cover; override those settings for each topic with "kontiki topics alter", or use --without settings (and remove any --with settings)`,
   );
 }

@@ -60,14 +60,14 @@ export async function planRestore(
   const untilMs = (options.untilMs ?? Infinity) < header.pointMs ? (options.untilMs as number) : Infinity;
   const notes = [...header.warnings];
   if (options.untilMs !== undefined && options.untilMs > header.pointMs)
-    notes.push(`the backup ends at ${timeText(header.pointMs)}, before --until: later records are not in it`);
+    notes.push(`the backup ends at ${timeText(header.pointMs)}, before --until: later records are not in the backup`);
   const absentParts = CLUSTER_PARTS.filter((part) => manifest.cluster[part] === null && options.with?.includes(part));
   const lacking = new Set([...header.without.filter((part) => isWanted(part, options)), ...absentParts]);
   if (lacking.size > 0) notes.push(`the backup has no ${[...lacking].join(", ")}`);
   if (header.scope !== null && options.topics === null)
     notes.push(`the backup was made with --topic, and has only ${someNames(header.scope)}`);
   if (!isWanted("topics", options) && isWanted("groups", options) && manifest.groups.length > 0)
-    notes.push("no offsets of groups are restored: they only come with their topics");
+    notes.push("no committed offsets are restored: offsets are only restored together with their topics");
 
   if (isInternal(options.as)) throw new UserError(`${options.as} is an internal topic: choose another name`);
   const all = manifest.topics.filter(({ name }) => name !== OFFSETS_TOPIC);
@@ -97,7 +97,7 @@ export async function planRestore(
         : await groupsAt(store, manifest, untilMs);
   if (!history.isExact)
     notes.push(
-      "the commits of groups were compacted before the backup: offsets may be older than at --until, or missing",
+      "offset commits were compacted before the backup: the restored offsets may be missing, or older than they were at the --until time",
     );
   const ends = new Map(topics.flatMap(({ cuts }) => cuts.map(({ log, end }) => [partitionKey(log), { offset: end }])));
   const groups = within(history.groups, ends).map(({ offsets, ...group }) => ({
@@ -107,7 +107,7 @@ export async function planRestore(
   const shared = someNames(groups.filter(({ type }) => type === "share").map(({ group }) => group));
   if (shared !== "")
     notes.push(
-      `share group ${shared} goes on at its start offsets${untilMs < Infinity ? " of the backup's time, not of --until" : ""}: records beyond them come again, with new delivery counts`,
+      `share group ${shared} resumes at its start offsets${untilMs < Infinity ? " as of the backup, not as of --until" : ""}: later records are redelivered, and their delivery counts are reset`,
     );
   const groupSettings = manifest.groupSettings.filter(
     ({ group }) =>
@@ -132,7 +132,7 @@ export async function planRestore(
   );
   if (options.topics === null && spared.length > 0)
     notes.push(
-      `this cluster may be in use, so it gets no ${spared.join(", ")}; --with ${spared.join(",")} adds those that it lacks`,
+      `this cluster may be in use, so ${spared.join(", ")} are not restored; use --with ${spared.join(",")} to add the missing ones`,
     );
   const { plans: added, addedSettings } = await planCluster(side, manifest.cluster, parts);
   const followed = isStandby ? await planStandby(side, store, manifest, { parts, added }) : null;
@@ -147,7 +147,7 @@ export async function planRestore(
   );
   if (deleting.length > 0)
     notes.push(
-      `the cluster gets ${deleting.map(([name, value]) => `${name}=${value ?? "default"}`).join(", ")} from the backup, which can delete records of any topic that has no value of its own`,
+      `the restore sets ${deleting.map(([name, value]) => `${name}=${value ?? "default"}`).join(", ")} cluster-wide, which can delete records of any topic without an override`,
     );
   return { manifest, untilMs, topics, groups, groupSettings, cluster, addedSettings, notes };
 }

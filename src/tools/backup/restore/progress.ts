@@ -44,13 +44,13 @@ export class Progress {
       replace,
     });
     return [
-      "the restore has not ended",
+      "the restore did not complete",
       ...said("complete", "restored"),
-      ...said("incomplete", "incomplete, and without retention until a restore ends"),
+      ...said("incomplete", "incomplete, with retention disabled until a restore completes"),
       ...said("deleting", "being deleted, and not restored yet"),
       ...said("untouched", "unchanged"),
       ...(rest.length === 0 ? [] : [`${rest.join(", ")}: may be missing`]),
-      `${command} goes on`,
+      `run ${command} to resume`,
     ].join("\n  ");
   }
 }

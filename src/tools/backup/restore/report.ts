@@ -80,11 +80,13 @@ export function restoreResult(
   const reading =
     read.files === all.files
       ? `${counted(read.files, "data file")}, ${sizeText(read.bytes)}`
-      : `${thousands(read.files)} of ${counted(all.files, "data file")}, ${sizeText(read.bytes)} of ${sizeText(all.bytes)}: the cluster has the others`;
+      : `${thousands(read.files)} of ${counted(all.files, "data file")}, ${sizeText(read.bytes)} of ${sizeText(all.bytes)}: the cluster already has the rest`;
   const active = groups.filter(({ state }) => state === "active").map(({ group }) => group);
   const problems = [
     ...(done?.problems ?? []),
-    ...(active.length === 0 ? [] : [`consumers have joined ${someNames(active)}: stop them, and run this again`]),
+    ...(active.length === 0
+      ? []
+      : [`consumers have joined ${someNames(active)}: stop them, and run this command again`]),
   ];
   const records = sum(topics, (one) => one.records ?? 0);
   const state = stateText(plan);
@@ -162,10 +164,10 @@ function differenceNotes({ topics, manifest }: Plan, { ends, groups }: Restored,
     ...(waiting.length === 0
       ? []
       : [
-          `stopped before an open transaction: ${someNames(waiting)}; before clients use this cluster, ${command} adds the committed records after it`,
+          `stopped before an open transaction: ${someNames(waiting)}; before clients use this cluster, run ${command} to add the committed records that follow`,
         ]),
     ...(kept.length === 0
       ? []
-      : [`further than in the backup, and not moved back without --standby: group ${someNames(kept)}`]),
+      : [`committed offsets that are ahead of the backup are only rewound with --standby: group ${someNames(kept)}`]),
   ];
 }

@@ -88,9 +88,9 @@ async function checkAll(job: Job) {
   for (const note of refusals) pace.line.warn(note);
   await checkTarget(side);
   const planning = planRestore(side, store, manifest, options, (text) => pace.line.warn(text));
-  const planned = await pace.during(planning, "looking at the cluster");
+  const planned = await pace.during(planning, "checking the cluster");
   const plan = { ...planned, notes: [...chosen.notes, ...refusals, ...planned.notes] };
-  await pace.during(checkFiles(store, plan.topics), "looking at the files");
+  await pace.during(checkFiles(store, plan.topics), "checking the backup files");
   const { topics, notes } = await checkTopics(job, plan);
   await checkRights(side, replacedIn(topics));
   const isDeleting = replacedIn(topics).length > 0 && options.dryRun !== true;
@@ -108,7 +108,7 @@ async function checkAll(job: Job) {
 
 async function checkTopics({ side, pace, options }: Job, plan: Plan) {
   const { topics, notes } = await pace.during(shape(side, plan, options), "checking topics");
-  const aboutRoom = await pace.during(requireRoom(side, topics, options), "looking for room");
+  const aboutRoom = await pace.during(requireRoom(side, topics, options), "checking disk space");
   return { topics, notes: [...plan.notes, ...notes, ...aboutRoom] };
 }
 
@@ -118,7 +118,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const parts = plan.cluster.length === 0 ? "" : ` --with ${plan.cluster.map(({ part }) => part).join(",")}`;
   const until = plan.untilMs === Infinity ? "" : ` --until ${timeText(plan.untilMs)}`;
   pace.line.warn(
-    `restoring with --backup ${plan.manifest.header.id}${until}${parts}; with that, an interrupted restore goes on`,
+    `restoring with --backup ${plan.manifest.header.id}${until}${parts}; use the same options to resume if the restore is interrupted`,
   );
   const settings = plan.cluster.find(
     ({ part, added, changed = [], removed = [] }) => part === "settings" && added + changed.length + removed.length > 0,
@@ -140,7 +140,7 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const resumed = topics.filter(({ action }) => action === "resume" && options.standby !== true);
   const refusals = await restoreGroupSettings(side, plan.groupSettings, options);
   const committing = restoreGroups(side, within(plan.groups, ends), new Set(resumed.map(({ name }) => name)));
-  const groups = await pace.during(committing, "committing the offsets of groups");
+  const groups = await pace.during(committing, "committing group offsets");
   // Before the ACLs, which may take this user's rights away.
   const found = await pace.during(compare(job, work, { pressed, ends }), "comparing the cluster with the backup");
   for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
@@ -176,12 +176,13 @@ async function prepareTopics(side: ClusterClient, topics: readonly Shaped[], pro
       0,
     );
     const old = replaced.find(({ name, existing }) => side.topicId(name) === existing);
-    if (old !== undefined) throw new Retriable(`a broker still has the old ${old.name}`);
+    if (old !== undefined) throw new Retriable(`a broker still reports the old topic ${old.name}`);
     const small = topics.find((one) => isGrowing(one) && side.partitionCount(one.name) < one.stored.partitions);
     if (small !== undefined) throw new Retriable(`a broker lacks the new partitions of ${small.name}`);
   });
   const other = topics.find(({ name, stored }) => side.partitionCount(name) !== stored.partitions);
-  if (other !== undefined) throw new UserError(`a client has created ${other.name} meanwhile: stop it first`);
+  if (other !== undefined)
+    throw new UserError(`a client created ${other.name} during the restore: stop that client first`);
 }
 
 interface Work {

@@ -42,7 +42,7 @@ export async function requireRoom(
   const verdict = await check(() => false);
   if (verdict.is === "short")
     throw new UserError(
-      `nothing was restored: ${verdict.text}\n  the size includes aborted records: with --no-size-check the restore begins, and waits when it reaches that limit`,
+      `nothing was restored: ${verdict.text}\n  the size includes aborted records: with --no-size-check the restore starts anyway, and waits if it reaches that limit`,
     );
   if (verdict.is === "unknown") return [verdict.text];
   const atRisk = topics.filter(({ settings }) => settings.isDeletedEarly);
@@ -63,8 +63,8 @@ export async function pressedTopics(side: ClusterClient, topics: readonly Shaped
 
 export function pressureNote(topics: readonly Shaped[], { sameRetention, places }: Placed): string {
   const names = topics.map(({ name }) => name);
-  const near = `${someNames(names)}: the restore leaves a disk near its reserve`;
-  if (sameRetention === true) return `${near}, and ${UNDER_PRESSURE}=delete is going to delete records`;
+  const near = `${someNames(names)}: after the restore, free disk space is close to the disk reserve`;
+  if (sameRetention === true) return `${near}, and ${UNDER_PRESSURE}=delete will delete records`;
   const command = alterTopic(places, names[0] ?? "", "--config", `${UNDER_PRESSURE}=delete`);
-  return `${near}, so ${UNDER_PRESSURE} is set to keep, and producers have to wait once it is full; after you have made room, ${command} sets it back`;
+  return `${near}, so ${UNDER_PRESSURE} is set to keep, and producers are blocked once the disk is full; after you have freed disk space, run ${command} to revert the setting`;
 }

@@ -44,10 +44,10 @@ export async function checkSchemas(
   const conflicts = theirs.conflicts(own, new Set(topics.map((topic) => topic.stored.name)));
   if (conflicts.length === 0) return [];
   const lines = [
-    `nothing was restored: this cluster has other schemas under the ids of ${counted(conflicts.length, "subject")}: ${someNames(conflicts)}`,
+    `nothing was restored: this cluster has different schemas under the schema ids of ${counted(conflicts.length, "subject")}: ${someNames(conflicts)}`,
     `consumers would fail or read wrong values: restore the topics with ${SCHEMAS_TOPIC} into a cluster that has no schemas`,
     encodeAgain("that cluster"),
-    `${restoreAgain(options, { acceptSchemaConflicts: true })} restores the records with their ids anyway`,
+    `${restoreAgain(options, { acceptSchemaConflicts: true })} restores the records with their original schema ids anyway`,
   ];
   throw new UserError(lines.join("\n  "));
 }

@@ -10,10 +10,10 @@ export const isOtherRegistry = ({ name, action, existing, stored }: TopicPlan): 
   name === SCHEMAS_TOPIC && action === "replace" && existing !== stored.id;
 
 export const WAYS_PAST_REGISTRY: readonly string[] = [
-  `${SCHEMAS_TOPIC} is the schema registry: ${OTHER_IDS}`,
+  `${SCHEMAS_TOPIC} stores the schema registry's data: ${OTHER_IDS}`,
   "restore into a cluster that has no schemas yet",
   encodeAgain("that cluster"),
-  "--topic restores single topics, which is safe if their records name no schema",
+  "--topic restores individual topics, which is safe if their records contain no schema ids",
 ];
 
 /** @param existing the id of the cluster's own topic of schemas */
@@ -22,9 +22,10 @@ export function schemaNotes(
   topics: readonly TopicPlan[],
   existing: Uuid | null,
 ): readonly string[] {
-  if (topics.some(isOtherRegistry)) return [`${SCHEMAS_TOPIC} is replaced by that of another registry: ${OTHER_IDS}`];
+  if (topics.some(isOtherRegistry))
+    return [`${SCHEMAS_TOPIC} is replaced by the topic of a different registry: ${OTHER_IDS}`];
   const stored = manifest.topics.find(({ name }) => name === SCHEMAS_TOPIC);
   if (stored === undefined || stored.id === existing || topics.length === 0) return [];
   if (topics.some((one) => one.stored.name === SCHEMAS_TOPIC)) return [];
-  return [existing === null ? SCHEMAS_LEFT_OUT : `the backup's ${SCHEMAS_TOPIC} is left out: ${OTHER_IDS}`];
+  return [existing === null ? SCHEMAS_LEFT_OUT : `the backup's ${SCHEMAS_TOPIC} is not included: ${OTHER_IDS}`];
 }

@@ -48,21 +48,21 @@ export async function shape(side: ClusterClient, plan: Plan, options: Placed) {
   for (const one of shaped.filter(isNew)) await checkTopic(side, newTopic(one));
   const fewer = shaped.filter((one) => isNew(one) && one.replicas < one.stored.replicas).map(({ name }) => name);
   if (fewer.length > 0 && options.replicas === undefined)
-    notes.push(`${someNames(fewer)}: ${counted(side.brokers.length, "replica")} only, because no more brokers are up`);
+    notes.push(`${someNames(fewer)}: only ${counted(side.brokers.length, "replica")}, because too few brokers are up`);
   const unlimited = shaped.filter(({ settings }) => settings.isRetentionOff).map(({ name }) => name);
   if (unlimited.length > 0)
     notes.push(
-      `with --standby retention is off in ${someNames(unlimited)}; before clients use this cluster, ${restoreAgain(options, { standby: false, replace: false, dryRun: false })} sets it`,
+      `--standby disables retention in ${someNames(unlimited)}; before clients use this cluster, run ${restoreAgain(options, { standby: false, replace: false, dryRun: false })} to enable retention`,
     );
   for (const { name, settings } of shaped) {
     if (settings.leftOut.length > 0) notes.push(`${name} is restored without ${settings.leftOut.join(", ")}`);
     if (settings.removed.length > 0)
-      notes.push(`${name} loses its own ${settings.removed.join(", ")}, which it does not have in the backup`);
+      notes.push(`${name} loses its override of ${settings.removed.join(", ")}, which is not set in the backup`);
     for (const { name: key, was, why } of settings.tooShort)
       notes.push(
         target.sameRetention
-          ? `${name} has ${why}, and its ${key}=${was} is going to delete some`
-          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; ${alterTopic(options.places, name, "--config", `${key}=${was}`)} sets it back`,
+          ? `${name} has ${why}, and its ${key}=${was} will delete some of the restored records`
+          : `${name} has ${why}, so its ${key} is raised to ${settings.after.get(key)}; run ${alterTopic(options.places, name, "--config", `${key}=${was}`)} to revert the setting`,
       );
   }
   return { topics: shaped, notes };

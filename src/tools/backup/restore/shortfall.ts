@@ -73,7 +73,7 @@ export function refuseShortfall(topics: readonly TopicPlan[], untilMs: number, c
       [
         `nothing was restored: ${stopped.length > 0 ? stoppedText(stopped) : thinnedText(thinned)}`,
         wholeAdvice(first, { options, backup, there }),
-        `${restoreAgain(options, { backup })} restores this much all the same`,
+        `${restoreAgain(options, { backup })} performs this partial restore anyway`,
       ].join("\n  "),
     );
   // A mistyped year would otherwise make empty topics.
@@ -91,7 +91,7 @@ export function shortfallNotes(topics: readonly TopicPlan[], context: Context): 
   return [
     ...stopped.slice(0, 1).map((first) => `${stoppedText(stopped)}; ${wholeAdvice(first, context)}`),
     ...thinned.slice(0, 1).map((first) => `${thinnedText(thinned)}; ${wholeAdvice(first, context)}`),
-    ...(later.length === 0 ? [] : [`no record for ${namesOf(later)}: all are later than --until`]),
+    ...(later.length === 0 ? [] : [`no records to restore for ${namesOf(later)}: all are later than --until`]),
     ...(thin.length === 0
       ? []
       : [
@@ -108,15 +108,15 @@ function stoppedText(topics: readonly TopicPlan[]): string {
     .sort((a, b) => b.leftOut.records - a.leftOut.records)
     .map(
       ({ log, end, leftOut }) =>
-        `${partitionKey(log)} ends at offset ${end}, without at least ${counted(leftOut.records, "record")} from ${timeText(leftOut.oldestMs)} on`,
+        `${partitionKey(log)} ends at offset ${end}, omitting at least ${counted(leftOut.records, "record")} dated ${timeText(leftOut.oldestMs)} or later`,
     );
-  return `records from before --until are left out, because they follow one with a later timestamp: ${someNames(texts, 3)}`;
+  return `some records from before --until are omitted, because they follow a record with a later timestamp: ${someNames(texts, 3)}`;
 }
 
 const thinnedText = (topics: readonly TopicPlan[]) =>
-  `no record for ${namesOf(topics)}: compaction had run before the backup, and left none from before --until`;
+  `no records to restore for ${namesOf(topics)}: compaction ran before the backup, and left no records from before --until`;
 
 function wholeAdvice({ stored, name }: TopicPlan, { options, backup, there }: Context): string {
   const changes = { ...beside(stored.name, new Set([...there, name])), backup, untilMs: undefined };
-  return `${restoreAgain(options, changes)} restores all that the backup has of ${stored.name}, under another name`;
+  return `${restoreAgain(options, changes)} restores all backed-up records of ${stored.name} under another topic name`;
 }

@@ -80,10 +80,12 @@ export async function planStandby(
   });
   const staying = namesOf([...own].map(({ entry }) => entry));
   const notes = [
-    ...refused.map(({ text }) => `changes and removals follow ${text.split("; ")[0]}`),
+    ...refused.map(({ text }) => `changes and removals are applied to the standby ${text.split("; ")[0]}`),
     ...(staying.length === 0
       ? []
-      : [`other than in the backup, and kept because no earlier backup has them so: ${someNames(staying)}`]),
+      : [
+          `these entries differ from the backup, but are kept because they did not come from an earlier backup: ${someNames(staying)}`,
+        ]),
   ];
   const settings = differing.filter((one) => one.part === "settings" && !own.has(one));
   return { plans, notes, changedSettings: new Map(settings.map(({ key, goal }) => [key, goal?.value ?? null])) };

@@ -33,15 +33,16 @@ export function topUpNotes(topics: readonly TopicPlan[], { options, backup, ther
     return [
       ...said(
         expired,
-        (some) => `the source has deleted records that stay here: ${some}; --standby deletes them, see ${command}`,
+        (some) =>
+          `records that the source has deleted remain in this cluster: ${some}; --standby deletes them, see ${command}`,
       ),
-      ...said(holes, (some) => `neither backup has ${some}`),
+      ...said(holes, (some) => `neither this backup nor the previously restored backup contains ${some}`),
     ];
   }
   const isWhole = options.topics === null && topics.length > 0;
   const others = [...there].flatMap((name) => (isWhole && !topics.some((one) => one.name === name) && name) || []);
   return [
     ...said(expired, (some) => `--standby deletes the records that the source has deleted: ${some}`),
-    ...said(others, (some) => `not in the backup, and not deleted: ${some}`),
+    ...said(others, (some) => `topics that are not in the backup are kept: ${some}`),
   ];
 }

@@ -4,14 +4,14 @@ import { isUnfinished, PrivateFolder } from "../../../platform/host/disk/private
 import { byKey, checkKey, getWhole, type Range, type Store, type StoredObject, StoreError } from "./store.js";
 
 const ADVICE: { readonly [code: string]: string } = {
-  ENOSPC: "the disk is full; remove old backups, or choose another folder",
-  EDQUOT: "the disk quota is used up; remove old backups, or choose another folder",
+  ENOSPC: "the disk is full; remove old backups, or choose another directory",
+  EDQUOT: "the disk quota is exceeded; remove old backups, or choose another directory",
   EACCES: "permission denied; backups are private to the user who made them",
   EPERM: "permission denied; backups are private to the user who made them",
   EROFS: "the file system is read-only",
-  ENOTDIR: "a part of the path is a file, not a folder",
-  EEXIST: "a part of the path is a file, not a folder",
-  EISDIR: "it is a folder, not a file",
+  ENOTDIR: "a component of the path is a file, not a directory",
+  EEXIST: "a component of the path is a file, not a directory",
+  EISDIR: "the path is a directory, not a file",
 };
 
 export class FolderStore implements Store {
@@ -44,7 +44,7 @@ export class FolderStore implements Store {
     try {
       yield* this.#folder.read(key, start, end);
     } catch (error) {
-      if (errorCode(error) === "ENOENT") throw new StoreError("missing", `there is no ${this.location}/${key}`);
+      if (errorCode(error) === "ENOENT") throw new StoreError("missing", `${this.location}/${key} does not exist`);
       throw this.#failure("read", key, error);
     }
   }

@@ -24,7 +24,7 @@ export async function openStore(
   // A mistyped URL must not become a folder named `s3:` in a container that is about to end. One letter is a drive.
   if (location.trim() === "" || /^\s*([a-z][a-z\d+.-]+:[/\\]|s3(:|\/\/))/i.test(location))
     throw new UsageError(
-      "the place of a backup must be a folder or s3://bucket/prefix; --s3-endpoint names the server",
+      "the backup location must be a directory or s3://bucket/prefix; specify the server with --s3-endpoint",
     );
   return new FolderStore(absolutePath(homePath(location)));
 }

@@ -64,8 +64,8 @@ class SchemaFiles {
     const schema = source === null || isRead ? null : this.#schemaOf(entry, source, trail);
     const known = this.subjects.get(subject);
     if (schema !== null && known?.schema != null && known.schema.text !== schema.text) {
-      const both = listed([known.schema, schema].map(({ path }) => path ?? "one that is written out"));
-      throw new Mistake(line, `${subject} would get two schemas, ${both}: give the import a reference`);
+      const both = listed([known.schema, schema].map(({ path }) => path ?? "an inline schema"));
+      throw new Mistake(line, `${subject} would get two schemas, ${both}: specify a reference for the import`);
     }
     const level = entry.level ?? known?.level ?? null;
     const isImport = trail.importers.length > 0;
@@ -85,7 +85,7 @@ class SchemaFiles {
     if (type === null)
       throw new Mistake(
         line,
-        `${path} does not end with .avsc, .proto or .json: give its type, avro, protobuf or json`,
+        `${path} does not end with .avsc, .proto or .json: specify its type as avro, protobuf or json`,
       );
     const importers = path === null ? [] : [path, ...trail.importers];
     const references = [...entry.references];
@@ -113,7 +113,7 @@ class SchemaFiles {
   #read(line: number, path: string, { importers }: Trail): string {
     if (importers.includes(path)) {
       const circle = [path, ...importers].toReversed().join(" -> ");
-      throw new Mistake(line, `a registry cannot hold imports that lead in a circle: ${circle}`);
+      throw new Mistake(line, `a schema registry does not support circular imports: ${circle}`);
     }
     if (importers.length > SCHEMA_LIMITS.depth)
       throw new Mistake(line, `imports are nested more than ${SCHEMA_LIMITS.depth} levels deep`);
@@ -144,13 +144,13 @@ class SchemaFiles {
     const [first, second] = named.length === 1 ? named : defining;
     if (second === undefined) return first?.path ?? null;
     const all = listed(defining.map((file) => file.name));
-    throw new Mistake(line, `${all} define ${name}: rename the right one to ${name}.avsc, or give a reference`);
+    throw new Mistake(line, `${all} define ${name}: rename the correct file to ${name}.avsc, or specify a reference`);
   }
 
   #findById(line: number, id: string, folder: string): string | null {
     const files = this.#declaring(folder, "id", id);
     if (files.length <= 1) return files[0]?.path ?? null;
-    throw new Mistake(line, `${listed(files.map(({ name }) => name))} have the $id ${id}: give a reference`);
+    throw new Mistake(line, `${listed(files.map(({ name }) => name))} have the $id ${id}: specify a reference`);
   }
 
   #declaring(folder: string, kind: keyof Declared, name: string) {

@@ -49,7 +49,7 @@ export async function planSchemas(registry: RegistryClient, wanted: readonly Wan
 
 /** One for each break. */
 export function breakProblems({ wanted: { line, subject, schema }, level, breaks }: SubjectPlan): readonly Problem[] {
-  const what = `subject ${subject}: ${schema?.path ?? "the schema"} breaks ${level}`;
+  const what = `subject ${subject}: ${schema?.path ?? "the schema"} breaks ${level} compatibility`;
   return breaks.map((found) => ({ line, message: `${what}: ${breakText(found)}` }));
 }
 
@@ -135,7 +135,7 @@ class Planner {
     if (lost.length === 0) return;
     const request = `DELETE /config/${encodeURIComponent(subject)}`;
     throw new Unplanned(
-      `the default compatibility would also remove its ${listed(lost)}: name a level, or send ${request} to the registry`,
+      `reverting to the default compatibility would also remove the subject's ${listed(lost)}: specify a compatibility level, or send ${request} to the registry`,
     );
   }
 
@@ -163,7 +163,7 @@ class Planner {
     const wanted = this.#wanted.get(subject);
     if (version === null && wanted?.schema != null) {
       if (trail.includes(subject))
-        throw new Unplanned(`references lead in a circle: ${[...trail, subject].join(" -> ")}`);
+        throw new Unplanned(`circular schema references: ${[...trail, subject].join(" -> ")}`);
       const planned = await this.plan(wanted, trail);
       if (planned === null) throw new Unplanned();
       return planned.plan.found?.version ?? null;
@@ -171,7 +171,9 @@ class Planner {
     const known = await unlessMissing(this.registry.version(subject, version ?? "latest"));
     if (known !== null) return known.version;
     const what = version === null ? `subject ${subject}` : `version ${version} of ${subject}`;
-    throw new Unplanned(`the reference ${name} is to ${what}, which does not exist: add that first`);
+    throw new Unplanned(
+      `the reference ${name} points to ${what}, which does not exist: add the referenced schema first`,
+    );
   }
 
   async #sourceOf({ type, text, references }: WantedSchema): Promise<TypedSource> {
@@ -221,9 +223,9 @@ function flawOf(
   } catch (error) {
     if (!(error instanceof SchemaError)) throw error;
     const lacking = missing.filter((name) => error.message.includes(name.replace(type === "AVRO" ? /.*\./ : /^/, "")));
-    const beside = path === null ? "" : "put its file beside this one, or ";
+    const beside = path === null ? "" : "put its file in the same directory, or ";
     const advice =
-      lacking.length === 0 ? "" : `; to import ${listed(lacking)}, ${beside}give a reference to its subject`;
+      lacking.length === 0 ? "" : `; to import ${listed(lacking)}, ${beside}specify a reference to its subject`;
     return `${path ?? "the schema"} is not valid ${TYPE_NAMES[type]}: ${error.message}${advice}`;
   }
 }
@@ -231,6 +233,6 @@ function flawOf(
 /** Confluent's registry adds the whole earlier schema to its reasons. */
 function reportedBreak(messages: readonly string[]): Break {
   const reasons = messages.filter((message) => !/^\{(oldSchema|validateFields|compatibility)\b/.test(message));
-  const message = reasons.join("; ") || "the registry gives no reason";
+  const message = reasons.join("; ") || "the registry reported no reason";
   return { version: null, direction: null, kind: "INCOMPATIBLE", path: "", message };
 }

@@ -17,10 +17,10 @@ export function readSchemaEntry(entry: Entry): SchemaEntry {
   if (subject === "" || /\p{Cc}/u.test(subject)) throw new Mistake(line, "the name is empty or has control characters");
   const entries = value.kind === "text" ? [{ ...entry, key: "file" }] : entriesOf(value, SCHEMA_EXAMPLE);
   const { file, schema, type, compatibility, references } = fieldsOf(entries, FIELDS, SYNONYMS);
-  if (file && schema) throw new Mistake(line, "give either file or schema");
+  if (file && schema) throw new Mistake(line, "specify either file or schema");
   if (!file && !schema && (type || references || !compatibility))
-    throw new Mistake(line, `file is missing, as in ${SCHEMA_EXAMPLE}`);
-  if (schema && !type) throw new Mistake(line, `a schema needs its type: ${SCHEMA_TYPES.join(", ")}`);
+    throw new Mistake(line, `file is missing; expected an entry such as ${SCHEMA_EXAMPLE}`);
+  if (schema && !type) throw new Mistake(line, `an inline schema requires a type: ${SCHEMA_TYPES.join(", ")}`);
   return {
     line,
     subject,
@@ -36,7 +36,7 @@ function schemaText(entry: Entry): string {
   const pieces = itemsOf(entry.value);
   if (pieces.length > 0 && pieces.every((piece) => piece.kind === "text"))
     return pieces.map((value) => textOf({ ...entry, value })).join("");
-  throw new Mistake(entry.line, "schema takes a text: put it in single quotes, or below a line schema: |");
+  throw new Mistake(entry.line, "schema must be a string: put it in single quotes, or use a block scalar (schema: |)");
 }
 
 function wordOf<const Word extends string>(entry: Entry, words: readonly Word[]): Word {
@@ -60,6 +60,6 @@ function versionOf(entry: Entry): number {
   if (version >= 1 && version <= VERSION_MAX) return version;
   throw new Mistake(
     entry.line,
-    `version: ${textOf(entry)} must be a whole number from 1 on; leave it out for the latest`,
+    `version: ${textOf(entry)} must be a positive integer; omit it to use the latest version`,
   );
 }

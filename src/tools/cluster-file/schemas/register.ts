@@ -31,7 +31,9 @@ export class Registrar {
     const id = await this.registry.register(subject, schema);
     const registered = await this.registry.lookUp(subject, schema);
     if (registered === null)
-      throw new UserError(`the schema got the id ${id}, and ${subject} does not show it yet: try again`);
+      throw new UserError(
+        `the schema was registered with id ${id}, but is not visible under ${subject} yet: try again`,
+      );
     this.#versions.set(subject, registered.version);
     return registered;
   }

@@ -54,7 +54,7 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
     if (node === null)
       refuse(
         "no-takeover",
-        `nothing was taken over in this node's folders: run "kontiki takeover" first, or check --config and log.dirs`,
+        `no takeover was found in this node's log directories: run "kontiki takeover" first, or check --config and log.dirs`,
       );
     const { record } = node;
     await checkComplete(world, node);
@@ -96,7 +96,7 @@ export function finishTakeover(world: World, source: Source, options: EndingOpti
 
 export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Finished): readonly string[] {
   return [
-    `Kafka's files in ${folders.join(", ")} have ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again: this ends the way back for the whole cluster`,
+    `Kafka's files in ${folders.join(", ")} use ${sizeText(freedBytes + sharedBytes)}. Without them Kafka cannot be started again: removing them makes a rollback impossible for the whole cluster`,
     ...warnings,
   ];
 }
@@ -104,7 +104,8 @@ export function removalLines({ folders, freedBytes, sharedBytes, warnings }: Fin
 /** The cluster must have worked, and not just been written. */
 async function checkComplete(world: World, { record }: TakenNode): Promise<void> {
   const { state, folders } = record;
-  if (state === "undoing") refuse("undoing", 'an undo has begun: run "kontiki takeover undo" again');
+  if (state === "undoing")
+    refuse("undoing", 'a rollback was started but has not completed: run "kontiki takeover undo" again');
   if (state === "begun" || state === "built")
     refuse("not-complete", 'the takeover is not complete: run "kontiki takeover" again on every node');
   if (state !== "done") return;
@@ -117,7 +118,7 @@ async function checkComplete(world: World, { record }: TakenNode): Promise<void>
   if (!hasRun)
     refuse(
       "not-started",
-      "this node has not run in its cluster yet: start all nodes, and see that clients work, before Kafka's files are removed",
+      "this node has not run in its cluster yet: start all nodes and verify that clients work before you remove Kafka's files",
     );
 }
 
@@ -127,7 +128,7 @@ async function listKafkas(disk: Disk, record: TakenOver, from: string): Promise<
   if (owner !== null && (owner.nodeId !== record.nodeId || (owner.clusterId ?? record.clusterId) !== record.clusterId))
     refuse(
       "other-folder",
-      `${from}/${META_PROPERTIES} is not that of the Kafka that was taken over: nothing was removed`,
+      `${from}/${META_PROPERTIES} does not belong to the Kafka node that was taken over: nothing was removed`,
     );
   if ((await disk.isLocked?.(`${from}/.lock`)) === true)
     refuse("kafka-running", `a process holds the lock ${from}/.lock: stop Kafka first`);

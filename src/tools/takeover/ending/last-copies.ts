@@ -34,7 +34,9 @@ export async function lastCopies(world: World, node: TakenNode, options: EndingO
     const { from } = folder;
     const hasRun = await hasRunOn(world.disk, folder);
     if (hasRun)
-      check.findings.note(`Kafka has run on ${from} since the takeover: all that it was sent since then is lost`);
+      check.findings.note(
+        `Kafka has run on ${from} since the takeover: all records written to Kafka since then will be lost`,
+      );
     for (const { topic, problems } of await verifyFolder(world, from, options.onProgress))
       for (const detail of problems) check.findings.lose({ cause: "corrupt-log", subject: topic, detail });
     const { survey } = await surveyFolder(world, from, options.onProgress, { depth: "quick" });

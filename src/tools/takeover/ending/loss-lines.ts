@@ -24,33 +24,33 @@ const NAMES_SHOWN = 10;
 
 /** The nodes are stopped, so none can be asked. */
 const ON_EVERY_NODE =
-  'if "kontiki takeover finish" has run on any other node, Kafka is not whole any more: go on only once "kontiki takeover undo --dry-run" has passed on every node';
+  'if "kontiki takeover finish" has run on any other node, Kafka\'s data is incomplete: continue only after "kontiki takeover undo --dry-run" has passed on every node';
 
 const INTERNAL: ReadonlyMap<string, string> = new Map([
-  ["__consumer_offsets", "offsets and members of groups"],
-  ["__transaction_state", "states of transactions"],
-  ["__share_group_state", "states of share groups"],
+  ["__consumer_offsets", "group offsets and membership"],
+  ["__transaction_state", "transaction state"],
+  ["__share_group_state", "share group state"],
 ]);
 
 const KINDS: readonly (readonly [KeptType, string])[] = [
-  ["topic", "settings of topics"],
-  ["broker", "settings of brokers"],
-  ["group", "settings of groups"],
-  ["client-metrics", "subscriptions to metrics"],
-  ["user", "passwords or quotas of users"],
+  ["topic", "topic settings"],
+  ["broker", "broker settings"],
+  ["group", "group settings"],
+  ["client-metrics", "client metrics subscriptions"],
+  ["user", "user passwords or quotas"],
   ["acl", "ACLs"],
-  ["client", "quotas of clients"],
-  ["user-client", "quotas of users' clients"],
-  ["ip", "quotas of addresses"],
+  ["client", "client quotas"],
+  ["user-client", "quotas by user and client id"],
+  ["ip", "IP quotas"],
 ];
 
 export function lossLines(loss: Loss): readonly string[] {
-  const restored = `a failed start of Kafka has erased log start offsets, which the undo restores: ${someNames(loss.restoredStarts)}`;
+  const restored = `a failed start of Kafka has erased log start offsets, which the rollback restores: ${someNames(loss.restoredStarts)}`;
   return [...writtenLines(loss), ...(loss.restoredStarts.length > 0 ? [restored] : [])];
 }
 
 function writtenLines({ nodeId, atMs, hasRun, isAlone, written, metadata, added }: Loss): readonly string[] {
-  if (!hasRun) return [`the takeover of node ${nodeId} is not complete, so nothing was written here that Kafka lacks`];
+  if (!hasRun) return [`the takeover of node ${nodeId} is not complete, so a rollback loses no data on this node`];
   const names = (what: string, all: readonly string[] = []) =>
     all.length === 0
       ? []
@@ -68,23 +68,28 @@ function writtenLines({ nodeId, atMs, hasRun, isAlone, written, metadata, added 
         : `${internal}: ${counted(count, "change")}`;
     }),
     ...names("topics that were created", metadata?.created),
-    ...names("topics that were deleted, and come back", metadata?.deleted),
-    ...names("new partitions of topics", metadata?.grown),
+    ...names("topics that were deleted, and will reappear", metadata?.deleted),
+    ...names("partitions added to topics", metadata?.grown),
     ...KINDS.flatMap(([type, what]) => names(what, metadata?.kept[type])),
   ];
   const since = `since the takeover at ${dateTimeText(atMs)}`;
   return [
     lost.length === 0
-      ? `node ${nodeId} has found nothing that was written ${since}`
-      : `lost on node ${nodeId}, written ${since}:`,
+      ? `node ${nodeId} found no data written ${since}`
+      : `a rollback loses this data on node ${nodeId}, written ${since}:`,
     ...lost.map((line) => `  ${line}`),
-    ...(written.isExact ? [] : ["the node has not stopped in order, so its journal may have more records"]),
+    ...(written.isExact
+      ? []
+      : ["the node was not shut down cleanly, so its journal (write-ahead log) may contain more records"]),
     ...(metadata?.isExact === true
       ? []
       : [
-          `changes of topics, settings, users and ACLs are lost too, and this node ${metadata === null ? "has no list of them" : "knows only the latest"}`,
+          `changes to topics, settings, users and ACLs are also lost; this node ${metadata === null ? "cannot list them" : "can list only the most recent"}`,
         ]),
     ...(isAlone ? [] : [ON_EVERY_NODE]),
-    ...added.map((path) => `${path} was not Kafka's, and stays: take it out of the settings before Kafka starts`),
+    ...added.map(
+      (path) =>
+        `${path} was not one of Kafka's log directories, and is not deleted: remove it from the settings before you start Kafka`,
+    ),
   ];
 }

@@ -55,7 +55,7 @@ export async function findNode(disk: Disk, source: Source): Promise<TakenNode | 
       const all = stored.folders.map(({ from, into }) => (into === ourFolderIn(from) ? from : into)).join(", ");
       refuse(
         "folder-missing",
-        `the settings do not lead to all folders of the takeover: name ${all} in log.dirs again`,
+        `the settings do not include all directories of the takeover: list ${all} in log.dirs again`,
       );
     }
     const added = paths.filter((path) => !record.folders.some(({ from, into }) => path === from || path === into));
@@ -82,7 +82,13 @@ export async function withNode<T>(
     for (const into of new Set(before.record.folders.map((folder) => folder.into))) {
       if (!(await disk.exists(into))) continue;
       const lock = await disk.lock(`${into}/${ENDING_LOCK}`);
-      locks.push(lock ?? refuse("in-use", `another undo or finish works on ${into}: let it end first`));
+      locks.push(
+        lock ??
+          refuse(
+            "in-use",
+            `another "takeover undo" or "takeover finish" is running on ${into}: wait for it to complete`,
+          ),
+      );
     }
     return await work(await findNode(disk, source));
   } finally {

@@ -46,7 +46,7 @@ export async function undoTakeover(world: World, source: Source, options: Ending
     if (state === "finishing" || state === "finished")
       refuse(
         "finished",
-        'there is no way back: Kafka\'s files were removed by "kontiki takeover finish", or this node never had any',
+        'rollback is not possible: Kafka\'s files were removed by "kontiki takeover finish", or this node never had any',
       );
     const locks = await lockFolders(disk, node);
     try {
@@ -74,7 +74,7 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   if (config === undefined && record.state === "done" && record.isAlone !== true && !acceptLoss.includes(UNVERIFIED))
     refuse(
       "not-verified",
-      `without valid settings it cannot be checked that the cluster is stopped, and this node may have the only copy of some records. Correct the settings, or stop all nodes and add --accept-loss ${UNVERIFIED}. Nothing was changed`,
+      `cannot verify that the cluster is stopped, because the settings are invalid, and this node may have the only copy of some records. Correct the settings, or stop all nodes and add --accept-loss ${UNVERIFIED}. Nothing was changed`,
     );
   const voters = config?.voters.filter(({ id }) => id !== record.nodeId) ?? [];
   const lookout = new Lookout(world, voters);
@@ -85,7 +85,7 @@ async function checkClusterStopped(world: World, record: TakenOver, options: End
   if (image?.broker(nodeId(record.nodeId))?.directories.length === 0) return;
   refuse(
     "cluster-running",
-    `the cluster still runs as Kontiki on node ${lookout.found.nodeId}, and this node may have the only copy of some records. To return to Kafka, stop all nodes and check that "kontiki takeover undo --dry-run" passes on each. Nothing was changed`,
+    `Kontiki is still running on node ${lookout.found.nodeId}, and this node may have the only copy of some records. To roll back to Kafka, stop all nodes and check that "kontiki takeover undo --dry-run" passes on each. Nothing was changed`,
   );
 }
 
@@ -125,13 +125,16 @@ async function lossOf(
     const isOwn =
       own === null ? await isEmpty(disk, into) : own.clusterId === record.clusterId && own.nodeId === record.nodeId;
     if (!isOwn)
-      refuse("other-folder", `${into} is not a folder of this takeover: mount the right disk there, or move it away`);
+      refuse(
+        "other-folder",
+        `${into} does not belong to this takeover: mount the correct disk there, or move the directory elsewhere`,
+      );
   }
   const fault = await faultInKafkas(world, record, ends, surveys);
   if (fault !== null)
     refuse(
       "kafka-incomplete",
-      `Kafka's files are not as they were: ${fault}. This node may have the only copy, so nothing was removed: put Kafka's files back first`,
+      `Kafka's files have changed since the takeover: ${fault}. This node may have the only copy of the data, so nothing was removed: restore Kafka's files first`,
     );
   const hasRun = record.state === "done";
   let metadata = null;
@@ -165,7 +168,7 @@ async function faultInKafkas(
     if (origin === "kraft" && (await disk.exists(`${from}/${METADATA_FOLDER}`)))
       hasMetadata = (await readKraft(world, from)).rank[0] >= 0;
   }
-  if (!hasMetadata) return `${METADATA_FOLDER} is missing or damaged`;
+  if (!hasMetadata) return `${METADATA_FOLDER} is missing or corrupt`;
   const isWhole = ({ topic, partition, end, bytes }: LogEnd) => {
     const log = logs.get(folderName(topic, partition));
     // A Kafka that has run has deleted by its own rules.
@@ -209,14 +212,17 @@ async function withoutRecord(disk: Disk, source: Source, { ask }: EndingOptions)
   const folders = [];
   const places = allFolders(await placesOf(disk, source.read().values, source.environment, null));
   if (!(await Promise.all(places.map(({ from }) => disk.exists(from)))).includes(true))
-    refuse("no-data", `there is no folder ${someNames(places.map(({ from }) => from))}: check --config and log.dirs`);
+    refuse(
+      "no-data",
+      `directory ${someNames(places.map(({ from }) => from))} does not exist: check --config and log.dirs`,
+    );
   for (const { from } of places) {
     const fence = ourFolderIn(from);
     if (!(await disk.exists(fence))) continue;
     if (!(await isEmpty(disk, fence)))
       refuse(
         "no-record",
-        `${fence} has no ${TAKEOVER_FILE}, so it is unknown what it holds: move it away if it is not needed`,
+        `${fence} has no ${TAKEOVER_FILE}, so its contents cannot be identified: move the directory elsewhere if it is not needed`,
       );
     const lock = await disk.lock(`${fence}/.lock`);
     await (lock ?? refuse("in-use", `a takeover is running on ${fence}: stop it first`)).release();

@@ -44,7 +44,7 @@ export type Described = Omit<KafkaCluster, "origin" | "clusterId" | "rank" | "vo
 export function describeState(state: KraftState): Described {
   const level = state.features.get("metadata.version") ?? 0;
   const { kept, refusals, notes } = keptOf(state, level);
-  const tokens = `not carried over: ${counted(state.tokens.size, "delegation token")} (their clients need another login)`;
+  const tokens = `not carried over: ${counted(state.tokens.size, "delegation token")} (their clients require other credentials)`;
   return {
     version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
     brokers: [...state.brokers].sort(([a], [b]) => a - b).map(([id, rack]) => ({ id: nodeId(id), rack })),
@@ -60,20 +60,22 @@ export function describeState(state: KraftState): Described {
 
 function versionRefusals({ features, isEmpty }: KraftState, level: number): readonly Refusal[] {
   if (features.has("confluent.metadata.version"))
-    return [{ code: "confluent-server", message: `the metadata is that of Confluent Server; ${USE_COPY}` }];
+    return [{ code: "confluent-server", message: `the metadata was written by Confluent Server; ${USE_COPY}` }];
   if (level > LAST_LEVEL) {
-    const message = `metadata.version is at level ${level}, of a Kafka after 4.4; use a newer Kontiki, or ${USE_COPY}`;
+    const message = `metadata.version is at level ${level}, which is newer than Kafka 4.4; use a newer Kontiki, or ${USE_COPY}`;
     return [{ code: "new-kraft", message }];
   }
   if (isEmpty || level >= RELEASES[0][0]) return [];
-  const upgrade = 'run Kafka 3.3 to 3.9 on it and "kafka-features.sh upgrade --metadata 3.3"';
-  return [{ code: "old-kraft", message: `the metadata is that of KRaft before Kafka 3.3; ${upgrade}, or ${USE_COPY}` }];
+  const upgrade = 'upgrade to a Kafka version from 3.3 to 3.9 and run "kafka-features.sh upgrade --metadata 3.3"';
+  return [
+    { code: "old-kraft", message: `the KRaft metadata version is older than Kafka 3.3; ${upgrade}, or ${USE_COPY}` },
+  ];
 }
 
 function migrationRefusals({ migrationState }: KraftState): readonly Refusal[] {
   if (SETTLED_MIGRATION.has(migrationState)) return [];
   const message =
-    "a migration from ZooKeeper to KRaft is under way; finalize it (start the controllers without " +
+    "a migration from ZooKeeper to KRaft is in progress; finalize it (start the controllers without " +
     "zookeeper.metadata.migration.enable) or revert it, and stop Kafka again";
   return [{ code: "migration-under-way", message }];
 }
@@ -131,7 +133,7 @@ function keptOf(state: KraftState, level: number): Findings & { readonly kept: r
   }
   const message =
     `Kontiki cannot enforce ${counted(unsupported.length, "ACL")}: ${someNames(unsupported)}; ` +
-    "start Kafka, replace or remove them with kafka-acls.sh, and stop it again";
+    "start Kafka, replace or remove those ACLs with kafka-acls.sh, and stop Kafka again";
   const built = builder.build();
   return {
     kept: built.kept,

@@ -52,7 +52,7 @@ export class KraftState {
       if (pending !== null) throw damaged("a transaction begins inside another");
       this.#pending = [];
     } else if (record.kind === "end" || record.kind === "abort") {
-      if (pending === null) throw damaged("a transaction ends that has not begun");
+      if (pending === null) throw damaged("a transaction has an end record but no begin record");
       this.#pending = null;
       if (record.kind === "end") for (const change of pending) this.#apply(change);
     } else if (pending === null) this.#apply(record);
@@ -107,7 +107,7 @@ export class KraftState {
 
   #topic(id: Uuid): KraftTopic {
     const topic = this.topics.get(id);
-    if (topic === undefined) throw damaged(`a record names the topic id ${id}, which no topic has`);
+    if (topic === undefined) throw damaged(`a record refers to the unknown topic id ${id}`);
     return topic;
   }
 

@@ -72,7 +72,7 @@ async function replaySegment(disk: Disk, folder: string, name: string, replay: R
       );
       if (found === null) return to - position;
       if (found.header.baseOffset > replay.snapshot.end)
-        throw damaged(`${name} has no intact batch at position ${position}, but further on`);
+        throw damaged(`${name} has an invalid batch at position ${position}, followed by valid batches`);
       replay.skipTo(found.header.baseOffset); // the snapshot has what is damaged
       from = found.position;
     }
@@ -107,17 +107,17 @@ class Replay {
 
   onBatch(header: BatchHeader, batch: Uint8Array): void {
     const { baseOffset, lastOffset, leaderEpoch } = header;
-    if (baseOffset !== this.next) throw damaged(`the offset ${baseOffset} stands where ${this.next} belongs`);
+    if (baseOffset !== this.next) throw damaged(`found offset ${baseOffset} where ${this.next} was expected`);
     const controls = header.control ? readRecords(batch).map(decodeControl) : [];
     const before = this.#epoch ?? leaderEpoch;
     if (leaderEpoch < before || (leaderEpoch > before && controls[0]?.kind !== "leader-change"))
-      throw damaged(`the epoch goes from ${before} to ${leaderEpoch} at offset ${baseOffset}`);
+      throw damaged(`the epoch changes unexpectedly from ${before} to ${leaderEpoch} at offset ${baseOffset}`);
     this.#epoch = leaderEpoch;
     this.next = lastOffset + 1;
     if (lastOffset < this.snapshot.end) return;
 
     if (leaderEpoch < this.snapshot.epoch) this.#isSuperseded = true;
-    else if (this.#isSuperseded) throw damaged(`its snapshot does not fit the epochs before offset ${baseOffset}`);
+    else if (this.#isSuperseded) throw damaged(`its snapshot does not match the epochs before offset ${baseOffset}`);
     if (this.#isSuperseded) return;
     for (const control of controls) if (control.kind === "kraft-voters") this.voters = control.voters;
     // Before Kafka 4.0 a snapshot may end inside a batch.

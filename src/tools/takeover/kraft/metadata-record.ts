@@ -56,7 +56,10 @@ export function decodeRecord(value: Uint8Array | null): KraftRecord {
   const reader = new Reader(value);
   const frame = reader.uvarint();
   if (frame === 0)
-    throw new Unreadable("old-kraft", `is of the KRaft preview in Kafka 2.8, which no later Kafka reads; ${USE_COPY}`);
+    throw new Unreadable(
+      "old-kraft",
+      `was written by the KRaft preview in Kafka 2.8, whose format no later Kafka reads; ${USE_COPY}`,
+    );
   if (frame !== FRAME) throw unknownRecord(`a record with frame version ${frame}`);
   const [type, version] = [reader.uvarint(), reader.uvarint()];
   const unread = UNREAD.get(type);
@@ -86,6 +89,6 @@ export function decodeControl({ key, value }: Pick<RecordView, "key" | "value">)
     throw unknownRecord(`a control record of type ${type}`);
   if (kind !== "kraft-voters") return { kind };
   const version = new Reader(value).int16();
-  if (!kraft.VotersRecord.speaks(version)) throw unknownRecord(`a record of voters in version ${version}`);
+  if (!kraft.VotersRecord.speaks(version)) throw unknownRecord(`a voters record in version ${version}`);
   return { kind, voters: kraft.VotersRecord.decode(value, version).voters };
 }

@@ -67,21 +67,21 @@ function refusalOf(error: unknown): Refusal {
   if (!(error instanceof DiskFault)) throw error;
   return {
     code: "metadata-unreadable",
-    message: `cannot be read (${error.message}); run this as a user who may read it`,
+    message: `cannot be read (${error.message}); run this command as a user with read permission`,
   };
 }
 
 function missing(what: string): Unreadable {
   return new Unreadable(
     "no-metadata",
-    `is missing: ${what}; it is in metadata.log.dir, or else the first of log.dirs, of a Kafka that has run with KRaft`,
+    `is missing: ${what}; Kafka in KRaft mode stores its metadata in metadata.log.dir, or by default in the first directory of log.dirs`,
   );
 }
 
 async function clusterIdOf(disk: Disk, folder: string): Promise<string> {
   const bytes = await disk.readFile(`${folder}/${META_PROPERTIES}`);
   const id = bytes === null ? undefined : metaValues(Buffer.from(bytes).toString("utf8")).get("cluster.id");
-  if (id === undefined || id === "") throw missing(`no ${META_PROPERTIES} beside it has a cluster.id`);
+  if (id === undefined || id === "") throw missing(`the parent directory has no ${META_PROPERTIES} with a cluster.id`);
   return id;
 }
 
@@ -89,7 +89,8 @@ async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
   const path = `${folder}/${METADATA_FOLDER}`;
   const names = (await disk.list(path)).map(({ name }) => name);
   const snapshots = snapshotsAmong(names);
-  if (snapshots.length === 0 && !names.some((name) => name.endsWith(".log"))) throw missing("it has no log");
+  if (snapshots.length === 0 && !names.some((name) => name.endsWith(".log")))
+    throw missing("the directory has no log segment or snapshot");
 
   const { snapshot, skipped } = await newestWhole(disk, path, snapshots);
   // The snapshot of offset 0 is what formatting wrote. The first leader copies its records into the log.
@@ -97,14 +98,18 @@ async function replayFolder(disk: Disk, folder: string): Promise<Replayed> {
   const replayed = await replayLog(disk, path, names, start);
   const [newest] = skipped;
   if (newest !== undefined && (replayed.end < newest.end || replayed.epoch < newest.epoch))
-    throw damaged(`the snapshot ${newest.name} is not whole, and the log does not make up for it`);
+    throw damaged(`the snapshot ${newest.name} is incomplete, and the log does not contain the missing records`);
   const notes = [
-    ...skipped.map(({ name }) => `${path}/${name} is not whole: the log was read instead`),
+    ...skipped.map(({ name }) => `${path}/${name} is incomplete: the log was read instead`),
     ...replayed.notes,
   ];
   if (!replayed.state.isEmpty) return { ...replayed, notes };
   const state = snapshot.state.isEmpty ? await bootstrapState(disk, folder) : snapshot.state;
-  return { ...replayed, state, notes: [...notes, `${path} has no metadata yet, beside what formatting gave it`] };
+  return {
+    ...replayed,
+    state,
+    notes: [...notes, `${path} contains only the bootstrap metadata from storage formatting`],
+  };
 }
 
 async function newestWhole<Named extends LogEnd & { readonly name: string }>(
@@ -123,7 +128,7 @@ async function newestWhole<Named extends LogEnd & { readonly name: string }>(
 async function bootstrapState(disk: Disk, folder: string): Promise<KraftState> {
   if (!(await disk.exists(`${folder}/${BOOTSTRAP}`))) return new KraftState();
   const whole = await readSnapshot(disk, `${folder}/${BOOTSTRAP}`);
-  if (whole === null) throw damaged(`its log is empty, and ${BOOTSTRAP} is not whole`);
+  if (whole === null) throw damaged(`its log is empty, and ${BOOTSTRAP} is incomplete`);
   return whole.state;
 }
 

@@ -1,7 +1,7 @@
 /** Why a copy of Kafka's metadata cannot be read to its end, each with the way round. */
 import type { Refusal } from "../types.js";
 
-export const USE_COPY = 'move this cluster with "kontiki copy" while Kafka runs';
+export const USE_COPY = 'migrate this cluster with "kontiki copy" while Kafka is running';
 
 /** The message is a clause; `readKraft` puts the folder before it. */
 export class Unreadable extends Error implements Refusal {
@@ -14,17 +14,17 @@ export class Unreadable extends Error implements Refusal {
   }
 }
 
-const REPLACE = `put a copy of this folder from another stopped controller in its place, or ${USE_COPY}`;
+const REPLACE = `replace this directory with a copy from another stopped controller, or ${USE_COPY}`;
 
 export function damaged(what: string): Unreadable {
-  return new Unreadable("metadata-damaged", `is damaged: ${what}; ${REPLACE}`);
+  return new Unreadable("metadata-damaged", `is corrupt: ${what}; ${REPLACE}`);
 }
 
 /** @param end exclusive */
 export function gap(from: number, end: number): Unreadable {
   return new Unreadable(
     "metadata-gap",
-    `lacks the offsets ${from} to ${end - 1}, which no whole snapshot has; ${REPLACE}`,
+    `lacks the offsets ${from} to ${end - 1}, and no complete snapshot covers them; ${REPLACE}`,
   );
 }
 

@@ -116,7 +116,7 @@ async function clear(disk: Disk, found: SurveyedFolder, into: string): Promise<v
   const kafkas = new Set(found.logs.map(keyOf));
   const isSource = names.includes(META_PROPERTIES) && (await fingerprintOf(disk, into)) === found.fingerprint;
   if (names.includes(BOOT_ID) || isSource || folders.some((name) => !kafkas.has(name))) {
-    const message = `${into} has data that no takeover of ${found.survey.path} has left there: move it away, or choose another folder`;
+    const message = `${into} contains data that was not written by a takeover of ${found.survey.path}: move the data elsewhere, or choose another directory`;
     refuse([{ code: "folder-in-use", message }]);
   }
   await makeDirectoryDurably(disk, into);
@@ -151,8 +151,8 @@ function plannedLogs(
   return {
     logs,
     notes: [
-      ...note(ofOthers, "of an earlier topic of that name"),
-      ...note(unassigned, "no replica of this broker"),
+      ...note(ofOthers, "from an earlier topic with the same name"),
+      ...note(unassigned, "not assigned to this broker"),
       ...(holed.length > 0 ? [holes] : []),
     ],
   };

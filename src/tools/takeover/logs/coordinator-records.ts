@@ -73,7 +73,7 @@ export class CoordinatorRecords implements Replayer {
     const notes =
       needed.length < all.length
         ? [
-            "not carried over: what previews of share and streams groups stored about their topics (it is in the metadata)",
+            "not carried over: topic metadata stored by preview versions of share groups and streams groups (the cluster metadata has the same information)",
           ]
         : [];
     if (needed.length === 0) return { refusals: [], notes };
@@ -84,7 +84,7 @@ export class CoordinatorRecords implements Replayer {
       this.topic === TRANSACTIONS_TOPIC
         ? "Let those transactional ids expire in Kafka"
         : "Stop those groups and delete them in Kafka, which deletes their offsets too";
-    const message = `${log} has records that Kontiki cannot read (type ${types}${whose}), as a preview or a later release of Kafka writes them. ${remove}, or use kontiki copy`;
+    const message = `${log} has records that Kontiki cannot read (type ${types}${whose}), probably written by a preview feature or a later release of Kafka. ${remove}, or use kontiki copy`;
     return { refusals: [{ code: "unknown-record", message }], notes };
   }
 

@@ -130,12 +130,12 @@ export class LogWalk {
         this.refusal = oldFormat(topic);
         this.problems.push(`${file.path} has messages in format 0 or 1 after offset ${this.end - 1}`);
       } else if (!mayBeTorn || (isRunning && (await isCorruptAt(this.walking, file, position))))
-        this.refusal = this.#corrupt(`${file.path} is damaged at byte ${position}, behind offset ${this.end - 1}`);
+        this.refusal = this.#corrupt(`${file.path} is corrupt at byte ${position}, after offset ${this.end - 1}`);
       else if (!isRunning) {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);
         if (cut > 0)
           this.notes.push(
-            `${folder} ends at offset ${this.end}, as Kafka would end it: ${sizeText(cut)} from a torn write on are left out`,
+            `${folder} is truncated to offset ${this.end}, as in Kafka's log recovery: ${sizeText(cut)} from a torn write to the end of the log are omitted`,
           );
       }
       return;
@@ -224,9 +224,9 @@ export class LogWalk {
     following: number,
   ): Refusal | null {
     if (baseOffset < this.end || lastOffset >= following || lastOffset - file.base > SEGMENT_OFFSETS_MAX)
-      return this.#corrupt(`${file.path} has offset ${baseOffset} behind offset ${this.end - 1}`);
+      return this.#corrupt(`${file.path} has the unexpected offset ${baseOffset} after offset ${this.end - 1}`);
     if (leaderEpoch < this.epochs.last && !this.#isKnownFall(leaderEpoch, baseOffset))
-      return this.#unusable(baseOffset, `leader epoch ${leaderEpoch} behind ${this.epochs.last}`);
+      return this.#unusable(baseOffset, `leader epoch ${leaderEpoch} after epoch ${this.epochs.last}`);
     return maxTimestamp < TIMESTAMP_END ? null : this.#unusable(baseOffset, "the largest possible timestamp");
   }
 

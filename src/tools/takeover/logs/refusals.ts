@@ -1,27 +1,27 @@
 /** What in Kafka's folders stops a takeover, and the way round each. */
 import type { Refusal } from "../types.js";
 
-const RESTART = "Start it, wait until it is in sync, stop it in order, and try again";
+const RESTART = "Start the original broker, wait until its replicas are in sync, shut it down cleanly, and try again";
 
 /** It names no partition, so that a topic is refused once. */
 export function oldFormat(topic: string): Refusal {
   return {
     code: "old-message-format",
-    message: `topic ${topic} has messages in format 0 or 1, from before Kafka 0.11, which Kontiki does not read. In Kafka, remove message.format.version and log.message.format.version, then let retention delete those messages, or write them to a new topic and delete this one`,
+    message: `topic ${topic} has messages in format 0 or 1, from before Kafka 0.11, which Kontiki does not read. In Kafka, remove message.format.version and log.message.format.version, then let retention delete those messages, or write them to a new topic and delete the old topic`,
   };
 }
 
 export function damagedLog(folder: string, what: string): Refusal {
   return {
     code: "damaged-log",
-    message: `${what}, and records would be lost if the log ended there. If another broker has this partition in sync, move ${folder} out of log.dirs and start Kafka, which fetches it again. Otherwise use kontiki copy for what Kafka can still read`,
+    message: `${what}, and truncating the log there would lose records. If another broker has an in-sync replica of this partition, move ${folder} out of log.dirs and start Kafka, which replicates the partition again. Otherwise use kontiki copy for the records that Kafka can still read`,
   };
 }
 
 export function oddBatch(folder: string, offset: number, what: string): Refusal {
   return {
     code: "unusable-batch",
-    message: `${folder} has a batch with ${what} at offset ${offset}, which Kontiki cannot store. Let Kafka delete the segment that has it, or write the topic's records to a new one`,
+    message: `${folder} has a batch with ${what} at offset ${offset}, which Kontiki cannot store. Let Kafka delete the segment that contains the batch, or write the topic's records to a new topic`,
   };
 }
 
@@ -39,14 +39,14 @@ export function shortLog(
 ): Refusal {
   return {
     code: "short-log",
-    message: `${folder} ends at offset ${end}, but the broker had synced it up to ${recoveryPoint}: files are missing. Put them back, or let the broker settle it. ${RESTART}`,
+    message: `${folder} ends at offset ${end}, but the broker had flushed the log up to offset ${recoveryPoint}: files are missing. Restore the files, or let the broker recover the log. ${RESTART}`,
   };
 }
 
 export function unreadableCheckpoint(path: string): Refusal {
   return {
     code: "unreadable-file",
-    message: `${path} cannot be read, and only the broker can write it anew. ${RESTART}`,
+    message: `${path} cannot be read, and only the broker can recreate it. ${RESTART}`,
   };
 }
 
@@ -54,7 +54,7 @@ export function unreadableCheckpoint(path: string): Refusal {
 export function unreadableTopicId(path: string): Refusal {
   return {
     code: "unreadable-file",
-    message: `${path} cannot be read. Put that of another partition or replica of this topic in its place`,
+    message: `${path} cannot be read. Replace it with the same file from another partition or replica of this topic`,
   };
 }
 

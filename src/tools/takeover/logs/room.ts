@@ -111,23 +111,25 @@ function sumOf(a: DiskNeeds, b: DiskNeeds): DiskNeeds {
 export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Findings {
   const { freeBytes, totalBytes, freeFiles = Infinity } = space;
   const refuse = (message: string) => ({ refusals: [{ code: "no-room", message }], notes: [] });
-  const copying = `${sizeText(needs.unlinkableBytes)} of segments have to be copied: hard links need the same mount and permission to write Kafka's files`;
+  const copying = `${sizeText(needs.unlinkableBytes)} of segments must be copied: hard links require the same mount and write permission on Kafka's files`;
   if (needs.bytes > freeBytes) {
     const remedy =
       needs.unlinkableBytes > 0
-        ? `${copying}. Provide that, or enlarge the disk`
-        : "Free some space or enlarge the disk. After a clean shutdown of Kafka less has to be copied";
-    return refuse(`${into} needs ${sizeText(needs.bytes)}, and ${sizeText(freeBytes)} are free. ${remedy}`);
+        ? `${copying}. Meet those requirements, or enlarge the disk`
+        : "Free some disk space or enlarge the disk. Less data has to be copied after a clean shutdown of Kafka";
+    return refuse(`${into} requires ${sizeText(needs.bytes)}, but only ${sizeText(freeBytes)} are free. ${remedy}`);
   }
   const inodes = needs.files + needs.links + FILES_OF_A_NODE; // tmpfs counts a link as an inode
   if (inodes > freeFiles)
-    return refuse(`${into} needs ${inodes} inodes, and ${freeFiles} are free. Delete files or enlarge the file system`);
+    return refuse(
+      `${into} requires ${inodes} inodes, but only ${freeFiles} are free. Delete files or enlarge the file system`,
+    );
 
   const notes = needs.unlinkableBytes > 0 ? [`${into}: ${copying}`] : [];
   const writable = Math.max(0, freeBytes - needs.bytes - reserveBytesOf(totalBytes, DEFAULT_RESERVE));
   if (writable < needs.linkedBytes)
     notes.push(
-      `${into} has space for ${sizeText(writable)} of new records, and retention frees none of Kafka's ${sizeText(needs.linkedBytes)} until "kontiki takeover finish". Run that before the disk is full, or producers are rejected`,
+      `${into} has space for ${sizeText(writable)} of new records, and retention cannot free Kafka's ${sizeText(needs.linkedBytes)} until you run "kontiki takeover finish". Run that command before the disk is full, or writes will be rejected`,
     );
   return { refusals: [], notes };
 }

@@ -85,7 +85,9 @@ export async function surveyFolder(
   ];
   const strays = names.filter((name) => name.endsWith("-stray"));
   const notes = [
-    ...(strays.length > 0 ? [`not carried over: ${someNames(strays)} in ${path}, which the broker had set aside`] : []),
+    ...(strays.length > 0
+      ? [`not carried over: ${someNames(strays)} in ${path}, which the broker had marked as stray`]
+      : []),
     ...logs.flatMap((log) => log.notes),
   ];
   const activeMs = entries.find(({ name }) => name === HIGH_WATERMARKS)?.modifiedMs;
@@ -144,7 +146,7 @@ function isOnlyAppended(before: readonly DiskEntry[], after: readonly DiskEntry[
 function withoutOwner(path: string): Refusal {
   return {
     code: "no-owner",
-    message: `${path} has partitions, but no ${META_PROPERTIES} that names their broker: restore that file, or take the folder out of log.dirs`,
+    message: `${path} has partitions, but no ${META_PROPERTIES} that identifies their broker: restore that file, or remove the directory from log.dirs`,
   };
 }
 
@@ -158,7 +160,7 @@ export function refusalsAcross(folders: readonly SurveyedFolder[]): readonly Ref
       .filter((name) => !held.has(FUTURE.exec(name)?.[1] ?? ""))
       .map((name) => ({
         code: "unfinished-move",
-        message: `${survey.path}/${name} is this broker's only copy of that partition, from a move between its folders: start the broker with all of its log.dirs, let the move end, and stop it`,
+        message: `${survey.path}/${name} is this broker's only copy of that partition, left by an unfinished move between log directories: start the broker with all of its log.dirs, wait for the move to complete, and stop the broker`,
       })),
   );
 }

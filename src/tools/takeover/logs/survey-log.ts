@@ -103,7 +103,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   });
   const lowered = falls.map(
     (fall) =>
-      `${folder}: the leader epoch falls to ${fall.epoch} at offset ${fall.start}, as in a recreated topic. Earlier records keep their offsets and content, and get that epoch`,
+      `${folder}: the leader epoch falls to ${fall.epoch} at offset ${fall.start}, as happens in a recreated topic. Earlier records keep their offsets and content, and are assigned that epoch`,
   );
   const producerFiles = isVoid ? [] : [...walk.snapshots, ...producers.filesAt(end)];
   const epochs = walk.epochs.settle(kafkasEpochs, { start, end });

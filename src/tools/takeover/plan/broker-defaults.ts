@@ -57,7 +57,9 @@ export function keepKafkasDefaults(
   for (const [name, value] of first)
     if (name === MIN_ISR || origin !== "kontiki-zookeeper") stored.set("broker", "", name, value);
   if (lines.size > 0)
-    findings.note(`kept as in Kafka, by settings of the cluster that override the nodes' files: ${listed([...lines])}`);
+    findings.note(
+      `Kafka's values are preserved as dynamic settings, which override the nodes' configuration files: ${listed([...lines])}`,
+    );
 }
 
 /** Deleting a segment that is linked to Kafka's frees nothing, so under pressure one after the other would go. */
@@ -72,7 +74,7 @@ export function keepUnderPressure(nodes: readonly Compared[], stored: Stored, fi
   if (isInFile) stored.set("broker", "", UNDER_PRESSURE, "keep");
   if (wasDeleting || isInFile)
     findings.note(
-      `not carried over: ${UNDER_PRESSURE}=delete (deleting frees no room until "kontiki takeover finish"; set it again after that)`,
+      `not carried over: ${UNDER_PRESSURE}=delete (deleting segments frees no disk space until you run "kontiki takeover finish"; set it again after that)`,
     );
 }
 

@@ -16,22 +16,22 @@ export function checkNode(cluster: KafkaCluster, survey: NodeSurvey, findings: F
   if (other !== undefined)
     findings.refuse(
       "other-cluster",
-      `node ${nodeId} has data of cluster ${other}, and the metadata is that of ${cluster.clusterId}: check ${cluster.origin === "kraft" ? "log.dirs and metadata.log.dir" : "log.dirs, and zookeeper.connect with its chroot,"} on every node`,
+      `node ${nodeId} has data of cluster ${other}, but the metadata belongs to cluster ${cluster.clusterId}: check ${cluster.origin === "kraft" ? "log.dirs and metadata.log.dir" : "log.dirs, and zookeeper.connect with its chroot,"} on every node`,
     );
   if (copy.origin !== cluster.origin)
     findings.refuse(
       "other-origin",
-      `the metadata of node ${nodeId} is of the kind "${copy.origin}", and that of others "${cluster.origin}": finish the migration in Kafka first, or give each node the settings that it last ran with`,
+      `node ${nodeId} has "${copy.origin}" metadata, but other nodes have "${cluster.origin}" metadata: finish the migration in Kafka first, or use the settings that each node last ran with`,
     );
   for (const folder of folders.filter((one) => one.nodeId !== null && one.nodeId !== nodeId))
     findings.refuse(
       "other-node",
-      `${folder.path} belongs to node ${folder.nodeId}, and is given to node ${nodeId}: correct node.id or log.dirs`,
+      `${folder.path} belongs to node ${folder.nodeId}, but is configured on node ${nodeId}: correct node.id or log.dirs`,
     );
   if (!survey.roles.broker && brokersWithReplicas(cluster).includes(nodeId))
     findings.refuse(
       "not-a-broker",
-      `node ${nodeId} has replicas, and is to run as a controller only: add broker to its process.roles`,
+      `node ${nodeId} has replicas, but is configured as a controller only: add broker to its process.roles`,
     );
 }
 
@@ -46,30 +46,39 @@ export function checkAttendance(
   for (const id of present.filter((one, i) => present.indexOf(one) !== i))
     findings.refuse("duplicate-node", `two nodes have the id ${id}: give each the node.id that it had in Kafka`);
   for (const id of without.filter((one) => present.includes(one)))
-    findings.refuse("left-out-but-here", `node ${id} takes part, and is left out: remove it from --without`);
+    findings.refuse(
+      "left-out-but-here",
+      `node ${id} is excluded, but is running the takeover: remove it from --without`,
+    );
   const missing = missingNodes(surveys, { without });
   if (missing.length > 0)
     findings.refuse(
       "missing-node",
-      `the takeover has not run on ${named("node", missing)}: run it on all nodes at the same time, or leave out one that is gone with --without`,
+      `the takeover has not run on ${named("node", missing)}: run it on all nodes at the same time, or exclude a lost node with --without`,
     );
   checkVoters(surveys, without, findings);
   for (const { id } of cluster.brokers.filter((one) => ![...present, ...without, ...missing].includes(one.id)))
-    findings.noteFor(String(id), (ids) => `brokers that have no replicas and took no part are forgotten: ${ids}`);
+    findings.noteFor(
+      String(id),
+      (ids) => `brokers that have no replicas and did not participate in the takeover are unregistered: ${ids}`,
+    );
 }
 
 function checkVoters(surveys: readonly NodeSurvey[], without: readonly NodeId[], findings: FindingsBuilder): void {
   const views = groupBy(surveys, ({ voterAddresses }) => voterAddresses.toSorted().join(",").toLowerCase());
   if (views.size > 1) {
     const each = Array.from(views, ([voters, nodes]) => `${voters} on ${named("node", nodes.map(idOf))}`);
-    return findings.refuse("other-voters", `the voters differ (${each.join("; ")}): give all nodes the same ones`);
+    return findings.refuse(
+      "other-voters",
+      `the voters differ (${each.join("; ")}): configure the same voters on all nodes`,
+    );
   }
   const voters = ascending(surveys.flatMap((survey) => survey.voters));
   const gone = voters.filter((id) => without.includes(id));
   if (gone.length > 0 && gone.length * 2 >= voters.length)
     findings.refuse(
       "no-quorum",
-      `without ${named("node", gone)}, the ${named("voter", voters)} could elect no leader: most of them have to take part`,
+      `without ${named("node", gone)}, the ${named("voter", voters)} cannot elect a leader: a majority of the voters must participate`,
     );
   for (const { nodeId } of surveys.filter((one) => voters.includes(one.nodeId) && !one.roles.controller))
     findings.refuse("not-a-controller", `node ${nodeId} is a voter: add controller to its process.roles`);

@@ -93,7 +93,7 @@ function checkLeftBehind(cluster: KafkaCluster, without: readonly NodeId[], find
     findings.lose({ cause: "delegation-tokens", subject: "delegation-tokens", detail: counted(tokens, "token") });
   if (origin !== "kraft" && without.length > 0)
     findings.note(
-      `stop ZooKeeper as soon as the takeover is done: otherwise ${named("broker", without)} can restart the old cluster there, and acknowledge records that this cluster never gets`,
+      `stop ZooKeeper as soon as the takeover is done: otherwise ${named("broker", without)} can restart the old cluster, and acknowledge records that the new cluster never receives`,
     );
 }
 

@@ -47,7 +47,8 @@ export function checkedKept(
       findings.refuseFor(
         name,
         "tiered-topic",
-        (names) => `tiered topics have only their newest records on disk: ${names}. "kontiki copy" reads all of them`,
+        (names) =>
+          `topics with tiered storage have only their newest records on local disk: ${names}. Use "kontiki copy", which reads all records`,
       );
   if (cluster.origin === "kontiki-zookeeper") return current;
 
@@ -81,9 +82,13 @@ function ofTopic(entry: Kept, check: Check): Values {
   const source = Object.entries({ ...limits, ...others }).map(([name, value]) => ({ name, value, isOwn: true }));
   const { kept, raised, leftOut } = settingsFor(source, TOPIC_DEFAULTS);
   for (const { name: key } of leftOut)
-    check.leftOut.push({ key, of: "topic", why: topicSetting(key) === null ? whyUnknown(key) : "no effect here" });
+    check.leftOut.push({
+      key,
+      of: "topic",
+      why: topicSetting(key) === null ? whyUnknown(key) : "no effect in Kontiki",
+    });
   for (const { name: key, value } of raised)
-    check.findings.noteFor(entry.name, (names) => `${key} is raised to ${value}, its least value here: ${names}`);
+    check.findings.noteFor(entry.name, (names) => `${key} is raised to ${value}, the minimum in Kontiki: ${names}`);
   const values = kept.map(({ name, value }) => [name, value ?? ""] as const);
   for (const [key, value] of values) refuseWrong(entry, key, wrongTopicSetting(key, value, entry.name), check);
   return Object.fromEntries(values);
@@ -100,13 +105,13 @@ function ofBroker(entry: Kept, key: string, given: string, check: Check): string
   if (key === `log.${TIMESTAMP_DIFFERENCE}`) return null;
   const setting = brokerSetting(key);
   if (setting?.update === "read-only" || /^(listener\.name\.|ssl\.|sasl\.)/.test(key))
-    return leaveOut("it is read at the start: put it into the node's file");
+    return leaveOut("Kontiki reads this setting only at startup: add it to the node's configuration file");
   if (setting === null) return leaveOut(whyUnknown(key));
   if (key === CORDONED && given.trim() !== "*")
-    return given.trim() === "" ? null : leaveOut("it names Kafka's folders");
-  if (setting.update === "per-broker" && entry.name === "") return leaveOut("it is set for each broker");
+    return given.trim() === "" ? null : leaveOut("the value refers to Kafka's log directories");
+  if (setting.update === "per-broker" && entry.name === "") return leaveOut("this setting must be set per broker");
   const value = raisedToLeast(key, given);
-  if (value !== given) check.findings.note(`${key} is raised to ${value}, its least value here`);
+  if (value !== given) check.findings.note(`${key} is raised to ${value}, the minimum in Kontiki`);
   refuseWrong(entry, key, invalidReason(setting, value), check);
   return value;
 }
@@ -129,7 +134,7 @@ function demandInFile({ name }: Kept, key: string, value: string, { surveys, fin
         String(nodeId),
         "setting-differs",
         (ids) =>
-          `${key} was changed while Kafka ran, and is read at the start here: set ${key}=${value} on node ${ids}`,
+          `${key} was changed dynamically in Kafka, but Kontiki reads it only at startup: set ${key}=${value} on node ${ids}`,
       );
   }
   return null;
@@ -141,7 +146,7 @@ function refuseStoredLogins({ name }: Kept, key: string, { findings }: Check): n
     name === "" ? "all brokers" : `broker ${name}`,
     "stored-logins",
     (names) =>
-      `${key} of ${names} was changed while Kafka ran, and is read from the file alone here: put that value into Kafka's file, restart Kafka, and remove the stored one with kafka-configs.sh --delete-config`,
+      `${key} of ${names} was changed dynamically in Kafka, but Kontiki reads it only from the configuration file: add the value to Kafka's configuration file, restart Kafka, and remove the dynamic value with kafka-configs.sh --delete-config`,
   );
   return null;
 }
@@ -169,5 +174,5 @@ function refuseWrong({ type, name }: Kept, key: string, wrong: string | null, { 
 }
 
 function whyUnknown(key: string): string {
-  return droppedText(key) === null ? "unknown here" : "no longer a setting";
+  return droppedText(key) === null ? "unknown to Kontiki" : "no longer a setting";
 }

@@ -66,4 +66,4 @@ export class FindingsBuilder {
 }
 
 /** The way round most faults of a stopped Kafka: it mends them itself. */
-export const RUN_KAFKA_AGAIN = "start Kafka again, wait until all replicas are in sync, and stop it in order";
+export const RUN_KAFKA_AGAIN = "start Kafka again, wait until all replicas are in sync, and shut Kafka down cleanly";

@@ -61,7 +61,7 @@ function matchTopic(
       topic.name,
       "topic-id",
       (names) =>
-        `the folders of one topic have different ids, and ZooKeeper has none: ${names}. Move the folders of the earlier topic of that name out of log.dirs, or use "kontiki copy"`,
+        `the partition directories of one topic have different topic ids, and ZooKeeper has no id for the topic: ${names}. Move the directories of the earlier topic with that name out of log.dirs, or use "kontiki copy"`,
     );
   const isOwn = (log: FoundLog) => (log.topicId ?? id) === id;
   const own = logs.filter((log) => isOwn(log) && isReplica(log));
@@ -71,7 +71,7 @@ function matchTopic(
         `${placeOf(log)} in ${log.folder}`,
         "duplicate-log",
         (names) =>
-          `a broker has two logs of one partition, and Kafka would not start either: ${names}. Move the older one out of log.dirs`,
+          `a broker has two logs for the same partition, which would also prevent Kafka from starting: ${names}. Move the older log out of log.dirs`,
       );
   // Kafka elects its last known member. In a Kontiki, that is the replica which has lost records.
   const partitions =
@@ -110,7 +110,7 @@ function checkLeftovers(
       continue;
     }
     findings.explained.push(loss);
-    const what = isCurrent ? "that are no replicas any more" : "of topics that Kafka has deleted";
+    const what = isCurrent ? "that are no longer assigned to their broker" : "of topics that Kafka has deleted";
     findings.noteFor(isCurrent ? placeOf(log) : log.topic, (names) => `not carried over: logs ${what}: ${names}`);
   }
 }

@@ -33,13 +33,13 @@ export function checkCopy(cluster: KafkaCluster, surveys: readonly NodeSurvey[],
   if (lacking.length * 2 >= voters.length)
     return findings.refuse(
       "no-majority",
-      `the metadata of most of Kafka's ${named("voter", voters)} is needed, and that of ${named("node", lacking)} is missing: the others may lack topics or changes of replicas. Run the takeover there too, on Kafka's folders`,
+      `the takeover requires the metadata of a majority of Kafka's ${named("voter", voters)}, but the metadata of ${named("node", lacking)} is missing: the other voters may lack topics or replica changes. Run the takeover on the missing voters too, with Kafka's directories`,
     );
   const ahead = holders.filter((holder) => compareRanks(holder.cluster, cluster) > 0).map(({ nodeId }) => nodeId);
   if (ahead.length > 0)
     findings.refuse(
       "metadata-behind",
-      `the metadata on ${named("broker", ahead)} is newer than on every controller, so the controllers' folders may be old copies: give them their latest ones, or ${RUN_KAFKA_AGAIN}`,
+      `the metadata on ${named("broker", ahead)} is newer than on every controller, so the controllers' directories may be out of date: use the controllers' latest directories, or ${RUN_KAFKA_AGAIN}`,
     );
 }
 

@@ -16,14 +16,15 @@ export interface TopicPolicy extends Cleanup {
 
 const DOUBTS: { readonly [doubt in Doubt]: (partitions: string, brokers: string) => string } = {
   "missing-log": (partitions, brokers) =>
-    `Kafka counts on logs that are missing on ${brokers}, or have another topic id: ${partitions}. Check that log.dirs names all folders, and that their disks are mounted; else ${RUN_KAFKA_AGAIN}`,
+    `logs that Kafka's metadata expects on ${brokers} are missing or have a different topic id: ${partitions}. Check that log.dirs lists all log directories, and that their disks are mounted; otherwise ${RUN_KAFKA_AGAIN}`,
   "only-left-out": (partitions, brokers) =>
-    `without ${brokers}, no replica has all committed records of ${partitions}: take it over too, or give those records up in Kafka first, by an unclean election or by deleting the topic`,
+    `without ${brokers}, no replica has all committed records of ${partitions}: include ${brokers} in the takeover, or first discard those records in Kafka, by an unclean leader election or by deleting the topic`,
   "left-out-after-crash": (partitions, brokers) =>
-    `without ${brokers}, committed records of ${partitions} may be lost, since no other in-sync replica stopped cleanly: take it over too, or run Kafka without it until these partitions have leaders, and stop it in order`,
-  "no-candidate": (partitions) => `Kafka knows no replica that may lead ${partitions}: ${RUN_KAFKA_AGAIN}`,
+    `without ${brokers}, committed records of ${partitions} may be lost, because no other in-sync replica was shut down cleanly: include ${brokers} in the takeover, or run Kafka on the other brokers until these partitions have leaders, and shut Kafka down cleanly`,
+  "no-candidate": (partitions) =>
+    `Kafka's metadata has no replica that is eligible to lead ${partitions}: ${RUN_KAFKA_AGAIN}`,
   "old-metadata": (partitions, brokers) =>
-    `the logs on ${brokers} have records of a later leader than the metadata knows, so it may be an old copy: ${partitions}. Give the latest metadata, or ${RUN_KAFKA_AGAIN}`,
+    `the logs on ${brokers} have a later leader epoch than the metadata, so the metadata may be out of date: ${partitions}. Use the latest metadata, or ${RUN_KAFKA_AGAIN}`,
 };
 
 export function planTopic(
@@ -60,7 +61,8 @@ function checkShape({ name, partitions }: FoundTopic, findings: FindingsBuilder)
     findings.refuseFor(
       name,
       "reassignment",
-      (names) => `replicas are being moved: ${names}. Start Kafka again, and let the move finish or cancel it`,
+      (names) =>
+        `a partition reassignment is in progress: ${names}. Start Kafka again, and let the reassignment finish or cancel it`,
     );
   if (partitions.some(({ replicas }) => replicas.length > REPLICAS_MAX))
     findings.refuseFor(
@@ -92,7 +94,7 @@ function noteRisks(
     findings.noteFor(
       name,
       (names) =>
-        `fewer replicas remain than min.insync.replicas, so nothing is committed until a broker replaces the one that is left out: ${names}`,
+        `fewer replicas remain than min.insync.replicas, so no records are committed until the excluded broker is replaced: ${names}`,
     );
   if (electsUnclean && isr.length < replicas.length)
     findings.noteFor(

@@ -96,13 +96,13 @@ function stopText({ nodes }: ClusterReport, isDryRun: boolean): readonly string[
 
 function retentionLines({ expired, overdue, beyondKafka }: RetentionReport): readonly string[] {
   const amount = ({ bytes, topics }: RetentionReport["expired"]) => `${sizeText(bytes)} of ${someNames(topics)}`;
-  if (beyondKafka.bytes > 0) return [`retention deletes ${amount(beyondKafka)} that Kafka would have kept`];
+  if (beyondKafka.bytes > 0) return [`retention will delete ${amount(beyondKafka)} that Kafka would have kept`];
   if (overdue.bytes > 0)
     return [
-      `retention deletes ${amount(expired)} at its first check. ${amount(overdue)} was already due while Kafka ran, so it had other retention settings than the given ones`,
+      `retention will delete ${amount(expired)} at its first check. By these settings, ${amount(overdue)} had already expired while Kafka was running, so Kafka must have used different retention settings`,
     ];
   const same = "retention deletes nothing that Kafka would have kept";
-  return [expired.bytes > 0 ? `${same}; ${amount(expired)} are due in both` : same];
+  return [expired.bytes > 0 ? `${same}; ${amount(expired)} would expire in Kafka too` : same];
 }
 
 function sum(numbers: readonly number[]): number {

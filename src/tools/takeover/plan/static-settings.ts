@@ -30,19 +30,19 @@ function checkRights(broker: Compared, hasAcls: boolean, findings: FindingsBuild
   const [had, has] = [kafka.value(AUTHORIZER) !== "", node.value(AUTHORIZER) !== ""];
   const line = `${AUTHORIZER}=${STANDARD_AUTHORIZER}`;
   if (had && !has)
-    return refuse((ids) => `Kafka has an authorizer, and node ${ids} would allow everything: add ${line}`);
+    return refuse((ids) => `Kafka has an authorizer, but node ${ids} would allow every request: add ${line}`);
   if (has && !had)
     return refuse(
       (ids) =>
-        `node ${ids} has an authorizer, and Kafka's settings have none, so clients may be locked out: remove ${AUTHORIZER} until the takeover is done, or add it to Kafka's settings if Kafka had it`,
+        `node ${ids} has an authorizer, but Kafka's settings have none, so clients may be locked out: remove ${AUTHORIZER} until the takeover is done, or add it to Kafka's settings if Kafka ran with an authorizer`,
     );
   if (!has) {
     if (!hasAcls) return;
     if (kafka.given(AUTHORIZER) === "" || node.given(AUTHORIZER) === "")
-      return findings.note("the ACLs are carried over, and have no effect without an authorizer");
+      return findings.note("the ACLs are carried over, but have no effect without an authorizer");
     return refuse(
       (ids) =>
-        `the cluster has ACLs, and node ${ids} would allow everything: add ${line} and Kafka's super.users, or the line "${AUTHORIZER}=" if Kafka ran without an authorizer`,
+        `the cluster has ACLs, but node ${ids} would allow every request: add ${line} and Kafka's super.users, or the line "${AUTHORIZER}=" if Kafka ran without an authorizer`,
     );
   }
   if (kafka.value(UNRULED) !== node.value(UNRULED)) refuseDifference(broker, UNRULED, findings);
@@ -59,7 +59,7 @@ export function checkExposure({ survey }: Compared, findings: FindingsBuilder): 
       String(survey.nodeId),
       "exposed-controllers",
       (ids) =>
-        `any client that reaches the controller listener could change the ACLs, because it accepts plaintext: on node ${ids}, make it SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes reach it`,
+        `any client that can reach the controller listener could change the ACLs, because the listener accepts plaintext: on node ${ids}, map the listener to SSL in listener.security.protocol.map, or add kontiki.controller.accepts=PLAINTEXT if only the nodes can reach it`,
     );
 }
 

@@ -34,21 +34,21 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
     const store = `listener.name.${name.toLowerCase()}.ssl.keystore.location`;
     if ("failure" in result)
       refuse(
-        `no TLS handshake is possible with its certificate (${result.failure}). Use an EC key or an RSA key of at least 2048 bits, signed with SHA-256, and ssl.cipher.suites that fit it`,
+        `no TLS handshake is possible with its certificate (${result.failure}). Use an EC key or an RSA key of at least 2048 bits, signed with SHA-256, and ssl.cipher.suites that match the key`,
       );
     else if (check.hasPeers && isServer && result.asServer !== null)
       refuse(
-        `other nodes would not connect to this one, because ${result.asServer}. Another certificate goes into ${store}`,
+        `other nodes would not connect to this node, because ${result.asServer}. Configure a different certificate in ${store}`,
       );
     else if (check.hasPeers && isClient && result.asClient !== null)
       refuse(
-        `other nodes would reject this one, because ${result.asClient}. Nodes also present their certificates as clients: set ${store} to a trusted one with extendedKeyUsage=serverAuth,clientAuth`,
+        `other nodes would reject this node, because ${result.asClient}. Nodes also present their certificates as clients (mTLS): set ${store} to a trusted certificate with extendedKeyUsage=serverAuth,clientAuth`,
       );
     const isForClients = config.listeners.some((listener) => listener.name === name);
     const checksPeers = (check.hasPeers && (isServer || isClient)) || (isForClients && tls.clients !== "none");
     if (checksPeers && tls.current().trustsKeyIssuers === true)
       refuse(
-        "the trust store is a key store. Kafka trusts only the key's own certificate, but a node would accept every certificate from its CA. Set ssl.truststore.location to a PEM file with exactly the certificates to trust",
+        "the trust store is a key store. Kafka trusts only the key's own certificate, but Kontiki would accept every certificate from the same CA. Set ssl.truststore.location to a PEM file with exactly the certificates to trust",
       );
     for (const subject of checksPeers && !config.settings.of(name).has(PARTIAL_CHAINS)
       ? withoutIssuer(tls.current())
@@ -57,7 +57,7 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
         `"${subject}"`,
         "certificate",
         (names) =>
-          `the trust store has ${names} without the root CA, which a node requires and Kafka does not. Set ${PARTIAL_CHAINS}=true to trust every certificate in the store, or false if no client or node depends on these`,
+          `the trust store has ${names} without the root CA, which Kontiki requires and Kafka does not. Set ${PARTIAL_CHAINS}=true to trust every certificate in the store, or false if no client or node depends on these certificates`,
       );
     const { untilMs } = tls.state();
     if (untilMs !== null && untilMs - check.nowMs < EXPIRES_SOON_MS)

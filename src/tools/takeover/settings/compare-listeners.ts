@@ -24,25 +24,26 @@ export function compareListeners(kafka: Given, listeners: readonly ListenerConfi
   const notes: string[] = [];
   for (const { name, port } of listeners.length === 0 ? [] : ofBrokers.filter((one) => one.name !== between)) {
     const own = listeners.find(({ bind }) => bind.port === port) ?? listeners.find((one) => one.name === name);
-    if (own?.bind.port !== port) notes.push(`no listener of this node has the port ${port} of Kafka's ${name}`);
+    if (own?.bind.port !== port)
+      notes.push(`no listener of this node uses port ${port}, the port of Kafka's listener ${name}`);
     if (own === undefined) continue;
     const protocol = protocols.get(name) ?? name;
     const { tls, sasl } = own.security;
     const refuse = (what: string) =>
       refusals.push({
         code: "weaker-listener",
-        message: `Kafka's listener ${name} demands ${what}, and this node's ${own.name} (${own.security.protocol}) does not: give it the same security, or its clients are locked out and others let in`,
+        message: `Kafka's listener ${name} requires ${what}, but this node's ${own.name} (${own.security.protocol}) does not: configure the same security, or existing clients will be locked out and unauthorized clients admitted`,
       });
-    if (protocol.startsWith("SASL_") && sasl === null) refuse("a login");
+    if (protocol.startsWith("SASL_") && sasl === null) refuse("SASL authentication");
     else if (protocol.endsWith("SSL") && tls === null) refuse("TLS");
     else if (protocol === "SSL" && settings.of(name).text("ssl.client.auth")?.trim() === "required")
-      if (sasl === null && tls?.clients !== "required") refuse("a certificate of each client");
+      if (sasl === null && tls?.clients !== "required") refuse("client certificates");
     const jaas = sasl === null ? "" : (settings.of(name, "PLAIN").text("sasl.jaas.config") ?? "");
     const users = [...jaas.matchAll(/\buser_([^\s=]+)\s*=/g)].map(([, user = ""]) => user);
     const missing = users.filter((user) => sasl?.plainUsers?.has(user) !== true && sasl?.administrator?.name !== user);
     if (missing.length > 0)
       notes.push(
-        `not carried over: the PLAIN passwords of ${missing.join(", ")} on ${name}, which are in Kafka's settings. Those who have no SCRAM credential need "kontiki users add"`,
+        `not carried over: the PLAIN passwords of ${missing.join(", ")} on ${name}, which are in Kafka's settings. Run "kontiki users add" for each of these users that has no SCRAM credential`,
       );
   }
   return { refusals, notes };

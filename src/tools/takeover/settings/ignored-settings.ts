@@ -17,7 +17,7 @@ export function ignoredSettings(given: Given): ReadonlyMap<string, string> {
     if (near === null ? OF_START_SCRIPTS.test(name) : !NEVER_IGNORED.test(near))
       notes.set(
         name,
-        `${name} is not a setting, and stays ignored as in Kafka${near === null ? "" : `; ${near} may be meant`}`,
+        `${name} is not a setting, and is ignored as in Kafka${near === null ? "" : `; did you mean ${near}?`}`,
       );
   }
   return notes;

@@ -45,17 +45,17 @@ export function checkImageVariables(
     const readsPlain = !isBitnami || (BITNAMI_ALIASES.test(suffix) && plain in variables);
     const [read, ignored] = readsPlain ? [plain, prefixed] : [prefixed, plain];
     if (!variables[ignored] || variables[ignored] === (variables[read] ?? setting?.default)) continue;
-    const message = `${ignored} sets ${name} here, but ${reader} it: remove it to keep Kafka's behaviour, or set ${read} to the same value to apply it`;
+    const message = `${ignored} sets ${name} in Kontiki, but ${reader} the variable: remove it to keep Kafka's behaviour, or set ${read} to the same value to apply it`;
     if (affectsDataOrAccess(name)) refuse(message);
     else findings.note(message);
   }
   for (const [old, current] of isBitnami ? Object.entries(BITNAMI_RENAMED) : [])
     if (variables[old] && variables[old] !== variables[current])
-      refuse(`${old} was read by Bitnami's image, and is not read here: rename it to ${current}`);
+      refuse(`${old} was read by Bitnami's image, but Kontiki ignores it: rename it to ${current}`);
   if ((isBitnami || origin === "kraft") && !places.has("advertised.listeners"))
     for (const variable of ["KAFKA_ADVERTISED_HOST_NAME", "KAFKA_ADVERTISED_PORT"].filter((one) => variables[one]))
       refuse(
-        `${variable} sets the advertised address here, but this Kafka ignored it: remove it, or set KAFKA_ADVERTISED_LISTENERS`,
+        `${variable} sets the advertised address in Kontiki, but this Kafka ignored it: remove it, or set KAFKA_ADVERTISED_LISTENERS`,
       );
   return findings.build();
 }

@@ -113,7 +113,7 @@ async function checkIdentity(
     : `add ${principals.map((name) => `User:${name}`).join(";")} to super.users on all nodes`;
   findings.refuse(
     "certificate",
-    `voter ${voter.id} would not count as a node, because its certificate has another principal than this node's: ${advice}`,
+    `voter ${voter.id} would not be authorized as a cluster node, because its certificate has a different principal from this node's: ${advice}`,
   );
 }
 

@@ -40,14 +40,14 @@ export function quorumOverlay(given: Given, nodeId: number, voters: readonly Vot
   const isAlone = isLocal && voters.length === 1;
   const protocol = protocols.get(name) ?? (!isAlone && betweenProtocol.endsWith("SSL") ? "SSL" : "PLAINTEXT");
   if (protocol === "PLAINTEXT" && betweenProtocol !== "PLAINTEXT" && !isLocal && !settings.has(ACCEPTS)) {
-    const message = `Kafka's brokers log in to each other by ${betweenProtocol}, and anybody could connect to the new listener ${name}: add ${name}:SSL to ${MAP}, or ${ACCEPTS}=PLAINTEXT if only the nodes reach its port`;
+    const message = `Kafka's brokers authenticate to each other with ${betweenProtocol}, but the new listener ${name} would accept unauthenticated connections: add ${name}:SSL to ${MAP}, or set ${ACCEPTS}=PLAINTEXT if only the nodes can reach its port`;
     throw new TakeoverRefused([{ code: "open-controller", message }]);
   }
 
   const isNew = own !== undefined && !listeners.some((one) => one.name === name);
   const clash = listeners.find((one) => isNew && one.port === own.port);
   if (clash !== undefined) {
-    const message = `voter ${nodeId} is to listen at port ${clash.port}, which the listener ${clash.name} has: give each of --voters, or of ${VOTERS}, a port that is free`;
+    const message = `voter ${nodeId} is configured with port ${clash.port}, which the listener ${clash.name} already uses: choose a free port for each voter in --voters or ${VOTERS}`;
     throw new TakeoverRefused([{ code: "port-taken", message }]);
   }
   const host =

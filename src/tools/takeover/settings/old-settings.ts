@@ -16,7 +16,7 @@ const MISSED: ReadonlyMap<string, string> = new Map([
   ["log.message.downconversion.enable", "records are never converted for old clients"],
   ["quota.producer.default", 'set a default with "kontiki quotas set"'],
   ["quota.consumer.default", 'set a default with "kontiki quotas set"'],
-  ["delegation.token.master.key", "nobody can log in with a delegation token"],
+  ["delegation.token.master.key", "clients cannot authenticate with delegation tokens"],
 ]);
 
 export function withoutOldSettings(given: Given, origin: Origin): Findings & { readonly overlay: Overlay } {
@@ -42,10 +42,10 @@ export function withoutOldSettings(given: Given, origin: Origin): Findings & { r
   if (origin !== "zookeeper" || major >= 3)
     return { overlay, notes: [...notes, `${names}: ignored, as in Kafka since 3.0`], refusals: [] };
   if (major < 3 && text("listeners") === null) {
-    const note = `${lines} stands for ${names}, as in Kafka 2. If this is Kafka 3, which ignores them, remove them`;
+    const note = `using ${lines}, derived from ${names} as in Kafka 2. If this is Kafka 3, which ignores the old settings, remove them`;
     return { overlay: { ...overlay, ...addresses }, notes: [...notes, note], refusals: [] };
   }
-  const message = `${names}: Kafka 2 takes its address from there and Kafka 3 does not, and ZooKeeper does not record the version. For Kafka 2, add ${lines}. For Kafka 3, remove ${names}`;
+  const message = `${names}: Kafka 2 derives its address from these settings but Kafka 3 ignores them, and ZooKeeper does not record the version. For Kafka 2, add ${lines}. For Kafka 3, remove ${names}`;
   return { overlay, notes, refusals: [{ code: "ambiguous-address", message }] };
 }
 

@@ -20,7 +20,7 @@ const FROM = "kontiki.takeover.from";
 export async function placesOf(disk: Disk, own: Given, environment: Environment, kafka: Given | null): Promise<Places> {
   const { data, metadata } = foldersIn(own, environment);
   const [first] = data;
-  if (first === undefined) throw new SettingsError("log.dirs is required: the folders of Kafka's partitions");
+  if (first === undefined) throw new SettingsError("log.dirs is required: set it to Kafka's log directories");
   const sources = listOf(own.get(FROM) ?? "").map((path) => absolutePath(path));
   const [firstSource] = sources;
   if (firstSource === undefined) {
@@ -29,14 +29,14 @@ export async function placesOf(disk: Disk, own: Given, environment: Environment,
   }
   if (new Set(sources).size !== data.length || sources.length !== data.length)
     throw new SettingsError(
-      `${FROM} has ${new Set(sources).size} and log.dirs ${data.length} folders: name one of Kafka's for each, in the same order`,
+      `${FROM} and log.dirs list ${new Set(sources).size} and ${data.length} directories: specify one Kafka log directory for each entry of log.dirs, in the same order`,
     );
   const apart = kafka === null ? null : foldersIn(kafka, environment).metadata;
   const candidates = apart === null ? sources : [...sources, apart];
   for (const from of candidates) {
     const into = [...data, metadata ?? first].find((path) => isWithin(path, from) || isWithin(from, path));
     if (into !== undefined)
-      throw new SettingsError(`${FROM}: ${from} and ${into} overlap: give the node a folder beside Kafka's`);
+      throw new SettingsError(`${FROM}: ${from} and ${into} overlap: use a directory that is separate from Kafka's`);
   }
   let from = firstSource;
   for (const path of candidates) if (await disk.exists(`${path}/${METADATA_FOLDER}`)) from = path;

@@ -36,6 +36,6 @@ export function emptyBrokers(surveys: readonly NodeSurvey[]): readonly Refusal[]
     .filter(({ nodeId, roles, folders }) => roles.broker && folders.length === 0 && brokers.includes(nodeId))
     .map(({ nodeId }) => ({
       code: "empty-broker",
-      message: `broker ${nodeId} has replicas, and none of Kafka's files: mount its volume. If that is lost, leave it out with --without ${nodeId} (in a container: KONTIKI_TAKEOVER_WITHOUT) on every node, and it joins as an empty broker`,
+      message: `broker ${nodeId} has assigned replicas, but none of Kafka's files: mount its volume. If the volume is lost, exclude the broker with --without ${nodeId} (in a container: KONTIKI_TAKEOVER_WITHOUT) on every node; it then joins as an empty broker`,
     }));
 }

@@ -51,7 +51,7 @@ export async function foundQuorum(
   await beginFolder(world, folder, FIRST_TERM);
   const snapshots = new SnapshotFiles(world, `${folder}/log`);
   if ((await snapshots.write(point, { voters, learners: [] }, snapshotBlocks(image))) === null)
-    throw new DiskFault("full", folder, "no room for the cluster's metadata");
+    throw new DiskFault("full", folder, "not enough disk space for the cluster's metadata");
   await identify(world, folder, agreement, agreement.founder);
 }
 

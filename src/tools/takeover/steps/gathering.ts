@@ -105,14 +105,14 @@ export class Gathering {
     if (missing.length > 0) {
       // The addresses of brokers that are no voters are unknown, so they cannot be probed.
       const hasVoter = this.node.setup.voters.some(({ id }) => missing.includes(id));
-      const hint = hasVoter ? this.lookout.occupiedText(missing) : ". If Kafka still runs there, stop it first";
+      const hint = hasVoter ? this.lookout.occupiedText(missing) : ". If Kafka is still running there, stop it first";
       return this.#waitFor(`waiting for the takeover on ${named("node", missing)}${hint}`);
     }
     if (awaitsFirstBroker(seats.map(({ survey }) => survey)))
       return this.#waitFor("waiting for the takeover on a broker that has Kafka's files");
     if (this.#replaced.size > 0)
       return this.#waitFor(
-        `waiting for the end of an earlier takeover on ${named("node", [...this.#replaced.values()])}`,
+        `waiting for an earlier takeover process to exit on ${named("node", [...this.#replaced.values()])}`,
       );
     const agreement = this.#agreement;
     const present = seats.map(({ survey, digest }) => ({ id: survey.nodeId, digest }));
@@ -124,7 +124,8 @@ export class Gathering {
       seat.sent = agreement.id;
     }
     const building = seats.filter(({ built }) => built?.by !== agreement.id).map(({ survey }) => survey.nodeId);
-    if (building.length > 0) return this.#say(`waiting for ${named("node", building)} to build`, building);
+    if (building.length > 0)
+      return this.#say(`waiting for ${named("node", building)} to build the new log directories`, building);
 
     // A node may have built long ago, and its line may be dead without a sign. So each is asked once more.
     if (!this.#round.isValid) {
@@ -216,7 +217,7 @@ export class Gathering {
       await this.#changed.wait(untilMs - world.clock.nowMs());
     if (!hasFounded || uninformed().length === 0) return;
     notes.push(
-      `${named("node", uninformed())} did not answer at the end. Where the takeover is not done, run it again once this node has started`,
+      `${named("node", uninformed())} did not confirm completion. After this node has started, run the takeover again on any node where it did not complete`,
     );
   }
 

@@ -43,7 +43,7 @@ export async function joinRunning(
     return "joined";
   }
   if ((image?.broker(setup.nodeId)?.directories.length ?? 0) > 0) {
-    const message = `cluster ${hello.clusterId} runs as Kontiki, and knows broker ${setup.nodeId} with other folders, so Kafka's files here are out of date. To go back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To go on with Kontiki, give this node an empty volume, and keep this one: it has the only copy of partitions without another in-sync replica`;
+    const message = `cluster ${hello.clusterId} is running Kontiki, and broker ${setup.nodeId} is registered with different log directories, so Kafka's files on this node are out of date. To roll back to Kafka, stop all nodes and run "kontiki takeover undo" on each. To continue with Kontiki, start this node on an empty volume, and keep the current volume: it has the only copy of any partition without another in-sync replica`;
     refuse("already-running", message);
   }
   refuseIfAny([...source.refusals, ...(await stillRunning(world, setup)).refusals]);
@@ -51,7 +51,7 @@ export async function joinRunning(
   await writeEnds(world.disk, homeOf(setup), []);
   await node.finish("done");
   node.notes.push(
-    'the cluster was taken over without this node. It starts empty, and fetches what it needs from the others; "kontiki takeover finish" frees the room of Kafka\'s files',
+    'the cluster was taken over without this node. The node starts empty, and replicates its data from the other nodes; "kontiki takeover finish" deletes Kafka\'s files to free disk space',
   );
   return "joined";
 }
@@ -64,6 +64,8 @@ async function awaitImage(node: LocalNode, voters: readonly Voter[]): Promise<Me
   for (;;) {
     const image = await imageOf(node.world, voters, ASK_MS);
     if (image !== null) return image;
-    node.sayWaiting("the cluster runs as Kontiki: waiting for its metadata, for which most of its voters have to run");
+    node.sayWaiting(
+      "the cluster is running Kontiki: waiting for its metadata, which requires a majority of the voters to be running",
+    );
   }
 }

@@ -141,8 +141,8 @@ const LAST = 2;
 function* inParts(message: Message, maxBytes: number): Generator<Uint8Array> {
   const bytes = pack(message);
   if (bytes.length > maxBytes) {
-    const sizes = `${Math.ceil(bytes.length / 2 ** 20)} MiB, and nodes exchange at most ${maxBytes / 2 ** 20} MiB`;
-    const text = `the ${message.kind} of this takeover has ${sizes}: delete topics or segments that are not needed, or use \`kontiki copy\``;
+    const sizes = `${Math.ceil(bytes.length / 2 ** 20)} MiB, but nodes exchange at most ${maxBytes / 2 ** 20} MiB`;
+    const text = `the takeover's "${message.kind}" message is ${sizes}: delete topics or segments that are not needed, or use \`kontiki copy\``;
     throw new TakeoverRefused([{ code: "too-large", message: text }]);
   }
   for (let at = 0; at < bytes.length; at += PART_BYTES) {

@@ -110,7 +110,7 @@ export class LocalNode {
   async checkUnchanged(stamp: string): Promise<void> {
     if ((await filesStamp(this.world.disk, this.setup)) === stamp) return;
     const message =
-      "Kafka's files have changed since they were read: keep Kafka from being started, and run the takeover again on every node";
+      "Kafka's files have changed since they were read: prevent Kafka from restarting, and run the takeover again on every node";
     refuse("kafka-ran", message);
   }
 
@@ -124,7 +124,7 @@ export class LocalNode {
     assert(this.stored?.built != null, "the cluster is founded only when this node has built");
     if ((await filesStamp(this.world.disk, this.setup)) === this.stored.stamp) return;
     const message =
-      'Kafka\'s files have changed since the cluster was founded from them, so it may lack records: stop all nodes, run "kontiki takeover undo" on each, and begin again';
+      'Kafka\'s files have changed since the new cluster was bootstrapped from them, so the new cluster may lack records: stop all nodes, run "kontiki takeover undo" on each, and repeat the takeover';
     refuse("kafka-ran", message);
   }
 
@@ -211,7 +211,10 @@ export class LocalNode {
       await makeDirectoryDurably(disk, into);
       const lock = await disk.lock(`${into}/.lock`);
       if (lock === null)
-        refuse("in-use", `${into} is in use by another takeover, or by a node: let it end, or stop it`);
+        refuse(
+          "in-use",
+          `${into} is in use by another takeover, or by a node: wait for that process to exit, or stop it`,
+        );
       this.#locks.set(into, lock);
     }
   }
@@ -238,7 +241,7 @@ export async function occupiedFolders(
     const isBegun = record !== null && (await world.disk.exists(`${into}/${TAKEOVER_FILE}`));
     const hasRun = names.includes("boot-id") || ((await readIdentity(world, `${into}/quorum`))?.starts ?? 0) > 0;
     if (names.length === 0 || (isBegun && !hasRun)) continue;
-    const message = `${into} is not empty, and may have the data of a node that ran there: move it away if it is not needed`;
+    const message = `${into} is not empty, and may contain the data of a node that ran there: move the directory elsewhere if it is not needed`;
     refusals.push({ code: "folder-not-empty", message });
   }
   return refusals;

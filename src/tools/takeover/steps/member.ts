@@ -30,9 +30,11 @@ export async function followFounder(node: LocalNode, founder: Voter, lookout: Lo
     const absent = missingNodesText([{ id: founder.id, address: founder, end: line.end }]);
     const hint = lookout.occupiedText([founder.id]);
     if (ending === "late")
-      node.sayWaiting('the cluster is founded without this node: waiting until its voters run, by "kontiki node"');
+      node.sayWaiting(
+        'the cluster was bootstrapped without this node: waiting for its voters to be started with "kontiki node"',
+      );
     else if (node.builtBy !== null)
-      node.sayWaiting(`waiting for ${absent}: run the takeover there, or start that node if it is done`);
+      node.sayWaiting(`waiting for ${absent}: run the takeover there, or start that node if its takeover is complete`);
     else if (refusals.length === 0) node.sayWaiting(`waiting for the takeover on ${absent}${hint}`);
     await clock.sleep(RETRY_MS);
   }
@@ -106,7 +108,7 @@ async function converse(
       case "replaced":
         return refuse(
           "duplicate-node",
-          `another node with the id ${node.setup.nodeId} has come, from ${message.by}: run one takeover for each node, with the settings that Kafka had there`,
+          `another node with the id ${node.setup.nodeId} has connected from ${message.by}: run one takeover for each node, with the settings that Kafka used on that node`,
         );
       case "refused":
         return message.refusals;
@@ -122,17 +124,17 @@ async function checkLogStarts({ world, setup }: LocalNode, { folders }: NodeSurv
   const ends = (await readEnds(world.disk, homeOf(setup))) ?? [];
   if (folders.every((folder) => lostStarts(folder, ends).size === 0)) return;
   const message =
-    'a failed start of Kafka has erased its log start offsets, so deleted records would return: run "kontiki takeover undo" on every node, which restores them, and begin again';
+    'a failed start of Kafka has erased its log start offsets, so deleted records would reappear: run "kontiki takeover undo" on every node to restore the offsets, and repeat the takeover';
   refuse("log-starts-lost", message);
 }
 
 function checkFounder({ setup, options, source }: LocalNode, greeting: Greeting, founder: NodeId): void {
   if (greeting.nodeId !== founder) {
-    const message = `node ${greeting.nodeId} answers at the address of node ${founder}: give every node the same voters`;
+    const message = `node ${greeting.nodeId} responds at the address of node ${founder}: configure the same voters on all nodes`;
     refuse("other-founder", message);
   }
   if (greeting.build !== options.build) {
-    const message = `node ${founder} runs Kontiki ${greeting.build}, and node ${setup.nodeId} ${options.build}: use one version for the takeover`;
+    const message = `node ${founder} runs Kontiki ${greeting.build}, but node ${setup.nodeId} runs ${options.build}: use the same version on all nodes for the takeover`;
     refuse("other-version", message);
   }
   if (greeting.clusterId !== null && source.clusterId !== null && greeting.clusterId !== source.clusterId)

@@ -22,7 +22,7 @@ export async function refusalsOf(work: Promise<unknown>): Promise<readonly Refus
 }
 
 export function refuseOtherCluster(own: string, voter: NodeId, theirs: string): never {
-  const message = `this node's folders belong to cluster ${own}, and node ${voter} to cluster ${theirs}: check the voters' addresses, and the volumes of both`;
+  const message = `this node's log directories belong to cluster ${own}, but node ${voter} belongs to cluster ${theirs}: check the voters' addresses, and the volumes of both nodes`;
   return refuse("other-cluster", message);
 }
 
@@ -35,6 +35,6 @@ export function noData({ folders, metadata }: TakeoverSetup): Refusal {
   const paths = (folders.length > 0 ? folders : [metadata]).map(({ from }) => from).join(", ");
   return {
     code: "no-kafka-data",
-    message: `there is nothing to take over in ${paths}: check that Kafka's volume is mounted, and that log.dirs or kontiki.takeover.from leads to its meta.properties. For a new cluster, ask for no takeover`,
+    message: `found nothing to take over in ${paths}: check that Kafka's volume is mounted, and that log.dirs or kontiki.takeover.from points to the directory with its meta.properties. To create a new cluster, start the node without a takeover`,
   };
 }

@@ -42,7 +42,7 @@ export class Lookout {
     }
     const ids = awaited.filter((id) => this.#occupied.has(id));
     if (ids.length === 0) return "";
-    return `. Kafka probably still runs on ${named("node", ids)}, whose controller port is open: stop it on every node`;
+    return `. Kafka is probably still running on ${named("node", ids)}, whose controller port is open: stop Kafka on every node`;
   }
 
   /** Asks each voter once, unless that is under way. */

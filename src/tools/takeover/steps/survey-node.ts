@@ -70,15 +70,15 @@ export async function lookAtSource(disk: Disk, setup: TakeoverSetup): Promise<So
 
   const refusals = folders.flatMap(({ path, meta, owner, clusterId: its }): Refusal[] => {
     if (meta === null) {
-      const message = `${path} has no ${META_PROPERTIES}: mount its disk, or put that file back. If the disk is lost or Kafka never used it, take it out of the settings`;
+      const message = `${path} has no ${META_PROPERTIES}: mount its disk, or restore that file. If the disk is lost or Kafka never used it, remove the directory from the settings`;
       return [{ code: "folder-missing", message }];
     }
     if (owner !== String(setup.nodeId)) {
-      const message = `${path} belongs to node ${owner ?? "unknown"}, and this is node ${setup.nodeId}: use the settings that Kafka had with this folder`;
+      const message = `${path} belongs to node ${owner ?? "unknown"}, but this is node ${setup.nodeId}: use the settings that Kafka used with this directory`;
       return [{ code: "other-node", message }];
     }
     if (its === null || its === clusterId) return [];
-    const message = `${path} belongs to cluster ${its}, and another folder of this node to ${String(clusterId)}: use the settings that Kafka had with these folders`;
+    const message = `${path} belongs to cluster ${its}, but another directory of this node belongs to ${String(clusterId)}: use the settings that Kafka used with these directories`;
     return [{ code: "other-cluster", message }];
   });
   return { kind: "kafka", clusterId, refusals };
@@ -142,7 +142,7 @@ function readCluster(
   const [listener] = commaList(settings["controller.listener.names"] ?? "");
   if (origin === "kraft") return readKraft(world, setup.metadata.from, listener);
   if (data !== undefined) return readZooKeeper(world, { origin, settings, data });
-  const waiting = `waiting for ZooKeeper at ${settings["zookeeper.connect"] ?? ""}: for its answers, or until it has noticed that killed brokers are gone`;
+  const waiting = `waiting for ZooKeeper at ${settings["zookeeper.connect"] ?? ""} to respond, or to expire the sessions of killed brokers`;
   const timer = world.clock.after(SILENT_MS, () => onWaiting?.(waiting));
   return readZooKeeper(world, { origin, settings, waitsForSessions: isDryRun !== true }).finally(() => timer.cancel());
 }
@@ -151,7 +151,7 @@ function readCluster(
 function unnamedVoters(setup: TakeoverSetup, cluster: KafkaCluster, without: readonly NodeId[]): readonly Refusal[] {
   const brokers = brokersWithReplicas(cluster).filter((id) => !without.includes(id));
   if (setup.isQuorumAssumed !== true || brokers.every((id) => id === setup.nodeId)) return [];
-  const message = `the cluster has ${named("broker", brokers)}, so its new controllers have to be named: give every node --voters id@host:port,... with three of the brokers and a free port on each (in a container: KAFKA_CONTROLLER_QUORUM_VOTERS)`;
+  const message = `the cluster has ${named("broker", brokers)}, so you must choose its new controllers: on every node, pass --voters id@host:port,... with three of the brokers and a free port on each (in a container: KAFKA_CONTROLLER_QUORUM_VOTERS)`;
   return [{ code: "no-voters", message }];
 }
 

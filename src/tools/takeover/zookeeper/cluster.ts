@@ -40,14 +40,14 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
   const { root } = tree;
   const id = root === null ? null : find(root, paths.CLUSTER_ID);
   if (root === null || id === null)
-    refuse("no-cluster", `there is no cluster in ${where}: check zookeeper.connect and its chroot`);
+    refuse("no-cluster", `no cluster was found in ${where}: check zookeeper.connect and its chroot`);
   const isKontiki = find(root, paths.REGISTRATIONS) !== null;
   if (isKontiki !== (origin === "kontiki-zookeeper"))
     refuse(
       "other-origin",
       isKontiki
-        ? `the cluster in ${where} is one of Kontiki: give the settings that it ran with, which have kontiki.coordination=zookeeper`
-        : `the cluster in ${where} is one of Apache Kafka: give the settings that it ran with, which have no kontiki.coordination`,
+        ? `the cluster in ${where} is a Kontiki cluster: use the settings that it ran with, which include kontiki.coordination=zookeeper`
+        : `the cluster in ${where} is an Apache Kafka cluster: use the settings that it ran with, which do not include kontiki.coordination`,
     );
 
   const asked = childrenOf(root, paths.DELETIONS)
@@ -74,8 +74,8 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
     notes: [
       ...asked.map((name) =>
         deletes
-          ? `not carried over: topic ${name} (its deletion was asked for)`
-          : `topic ${name} stays although its deletion was asked for: Kafka has delete.topic.enable=false`,
+          ? `not carried over: topic ${name} (marked for deletion)`
+          : `topic ${name} is kept although it is marked for deletion: Kafka has delete.topic.enable=false`,
       ),
       ...notes,
       ...leftBehind(root),
@@ -103,7 +103,7 @@ function running(root: Znode, isKontiki: boolean): Refusal[] {
   const ids = readBrokers(root, paths.BROKERS).map(({ id }) => id);
   if (ids.length === 0) return [];
   const who = ids.length === 1 ? `broker ${ids.join()} is` : `brokers ${ids.join(", ")} are`;
-  const message = `${isKontiki ? "Kontiki" : "Kafka"} still runs, since ${who} registered in ZooKeeper: stop all brokers, and leave ZooKeeper running. One that was killed stays registered until its session ends`;
+  const message = `${isKontiki ? "Kontiki" : "Kafka"} is still running: ${who} registered in ZooKeeper. Stop all brokers, and leave ZooKeeper running. A killed broker stays registered until its session expires`;
   return [{ code: "kafka-running", message }];
 }
 
@@ -114,7 +114,7 @@ function migration(root: Znode): Refusal[] {
   const isClaimed = controller?.has("kraftControllerEpoch") === true && controller.int("kraftControllerEpoch") >= 0;
   // Kafka's zookeeper-security-migration tool creates the node without data (KAFKA-19480).
   if (!isClaimed && (find(root, MIGRATION)?.data.length ?? 0) === 0) return [];
-  const message = `a migration to KRaft has begun, so ZooKeeper may not have the newest metadata. If it is finished, give the settings that Kafka runs with now, which have process.roles. If not, finish it with Kafka, or revert it, which includes deleting ${paths.CONTROLLER} and ${MIGRATION} in ZooKeeper`;
+  const message = `a migration to KRaft has begun, so ZooKeeper might not have the newest metadata. If the migration is finished, use Kafka's current settings, which include process.roles. If not, finish the migration with Kafka, or revert it, which includes deleting ${paths.CONTROLLER} and ${MIGRATION} in ZooKeeper`;
   return [{ code: "migration", message }];
 }
 
@@ -124,7 +124,7 @@ function reassignment(root: Znode): Refusal[] {
   const moves = node === null ? [] : JsonNode.of(REASSIGNMENTS, node).objects("partitions");
   if (moves.length === 0) return [];
   const topics = [...new Set(moves.map((move) => move.text("topic")))].join(", ");
-  const message = `${REASSIGNMENTS} asks to move ${counted(moves.length, "partition")} of ${topics}: start Kafka, and let that finish or cancel it`;
+  const message = `${REASSIGNMENTS} has a pending reassignment for ${counted(moves.length, "partition")} of ${topics}: start Kafka, and let the reassignment finish or cancel it`;
   return [{ code: "reassignment", message }];
 }
 

@@ -71,7 +71,7 @@ export class JsonNode {
 export function unreadable(path: string, what: string): never {
   return refuse(
     "unknown-znode",
-    `${path} in ZooKeeper is not as Apache Kafka writes it (its ${what}): correct that node, or move this cluster with kontiki copy`,
+    `${path} in ZooKeeper is not in Apache Kafka's format (invalid ${what}): correct that znode, or migrate this cluster with kontiki copy`,
   );
 }
 

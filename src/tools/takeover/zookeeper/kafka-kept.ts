@@ -54,7 +54,7 @@ function readBrokers({ root, builder, notes }: Reading): void {
         builder.setting("broker", name === DEFAULT ? "" : name, key, value);
       else
         notes.push(
-          `not carried over: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: put it into the broker's own settings)`,
+          `not carried over: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: add it to the broker's configuration file)`,
         );
     }
   }
@@ -94,7 +94,7 @@ function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): v
     const folder = `${ACL_TREES[pattern]}/${typeName}`;
     for (const [name, node] of childrenOf(root, folder)) {
       const path = `${folder}/${name}`;
-      const type = named(RESOURCE_CODES, typeName) ?? unreadable(path, "type of resource");
+      const type = named(RESOURCE_CODES, typeName) ?? unreadable(path, "resource type");
       for (const entry of JsonNode.of(path, node).objects("acls")) {
         builder.acl({
           type,
@@ -107,7 +107,9 @@ function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): v
         });
       }
       if (node.children.size > 0)
-        notes.push(`not carried over: the ACLs below ${path} (a starting Kafka reads none with a slash in its name)`);
+        notes.push(
+          `not carried over: the ACLs below ${path} (at startup, Kafka does not load ACLs whose resource name contains a slash)`,
+        );
     }
   }
 }

@@ -16,6 +16,6 @@ export async function kontikiFolderRefusals({ disk }: Pick<World, "disk">, path:
   let isSettled = (await has(path, [CLEAN_SHUTDOWN])) && !(await has(path, UNSETTLED));
   for (const name of await logFolders(disk, path)) isSettled &&= !(await has(`${path}/${name}`, UNSETTLED));
   if (isSettled) return [];
-  const message = `Kontiki has not stopped in order in ${path}, so the segments there may lack acknowledged records: start the cluster on ZooKeeper once more if it does not run, and stop each broker with SIGTERM`;
+  const message = `Kontiki was not shut down cleanly in ${path}, so the segments there may lack acknowledged records: start the cluster in ZooKeeper mode if it is not running, and stop each broker with SIGTERM`;
   return [{ code: "unclean-stop", message }];
 }

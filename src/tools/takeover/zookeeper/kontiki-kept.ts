@@ -21,12 +21,15 @@ export function readKontikiKept(root: Znode, topics: ReadonlySet<string>): Kept[
 export function readFeatureLevel(root: Znode): number {
   const node = find(root, paths.OWN);
   if (node === null)
-    refuse("no-cluster", "this cluster has never had a controller, so it has nothing to take over: start a new one");
+    refuse(
+      "no-cluster",
+      "this cluster has never had a controller, so it has nothing to take over: start a new cluster",
+    );
   const level = JsonNode.of(paths.OWN, node).int("feature_level");
   if (level > FEATURE_LEVEL)
     refuse(
       "feature-level",
-      `the cluster is at feature level ${level}, and this build knows ${FEATURE_LEVEL}: take it over with the build that it ran`,
+      `the cluster is at feature level ${level}, but this version supports at most ${FEATURE_LEVEL}: run the takeover with the version that the cluster was running`,
     );
   return level;
 }

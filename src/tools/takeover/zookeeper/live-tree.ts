@@ -6,7 +6,8 @@ import { whileProgressing } from "../../../platform/world/while-progressing.js";
 import type { World } from "../../../platform/world/world.js";
 import { insert, refuse, znode, type Znode, type ZnodeTree } from "./tree.js";
 
-export const USE_FILES = "give its files with --zookeeper-data FOLDER (its dataDir, and its dataLogDir if it has one)";
+export const USE_FILES =
+  "specify ZooKeeper's files with --zookeeper-data DIR (its dataDir, and its dataLogDir if it has one)";
 
 const SESSION_MS = 30_000;
 /** How long ZooKeeper may leave a round of requests without an answer. */
@@ -97,18 +98,18 @@ class TreeReader {
       if (answers === null)
         refuse(
           "zookeeper-unreachable",
-          `${this.client.awaits ?? "ZooKeeper does not answer"}. Start it, or, also if it demands TLS or SASL, ${USE_FILES}`,
+          `${this.client.awaits ?? "ZooKeeper is not responding"}. Start ZooKeeper. Alternatively, or if it requires TLS or SASL, ${USE_FILES}`,
         );
       for (const { path, answer } of answers) {
         if (answer.ok) {
           found.push({ path, value: answer.value });
           if (answer.zxid > this.zxid) this.zxid = answer.zxid;
         } else if (answer.error === "no-auth")
-          refuse("zookeeper-closed", `${this.chroot}${path} in ZooKeeper may be read by Kafka alone: ${USE_FILES}`);
+          refuse("zookeeper-closed", `${this.chroot}${path} in ZooKeeper is readable only by Kafka: ${USE_FILES}`);
         else if (answer.error !== "no-node")
           refuse(
             "zookeeper-unreachable",
-            `ZooKeeper answered ${answer.error} for ${this.chroot}${path}. Try again, or, also if it demands SASL, ${USE_FILES}`,
+            `ZooKeeper returned ${answer.error} for ${this.chroot}${path}. Try again. Alternatively, or if ZooKeeper requires SASL, ${USE_FILES}`,
           );
       }
     }

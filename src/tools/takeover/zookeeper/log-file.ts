@@ -50,11 +50,11 @@ export function* decodeLog(bytes: Uint8Array): Generator<Transaction> {
   const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const usedEnd = endOfNonZeros(file);
   if (usedEnd <= FILE_HEADER_BYTES) return;
-  if (file.readInt32BE(0) !== MAGIC) throw new JuteError("it is no transaction log");
+  if (file.readInt32BE(0) !== MAGIC) throw new JuteError("the file is not a transaction log");
   for (let at = FILE_HEADER_BYTES; at < usedEnd;) {
     const entry = entryAt(file, at);
     if (entry === null && !hasEntryAfter(file, at, usedEnd)) return;
-    if (entry?.isIntact !== true) throw new JuteError(`the entry at byte ${at} is damaged`);
+    if (entry?.isIntact !== true) throw new JuteError(`the entry at byte ${at} is corrupt`);
     yield readTransaction(new JuteReader(entry.body));
     at += ENTRY_HEADER_BYTES + entry.body.length + 1;
   }

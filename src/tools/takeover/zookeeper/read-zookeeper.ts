@@ -44,7 +44,10 @@ export async function readZooKeeper(world: World, source: ZooKeeperSource): Prom
     });
   }
   if (flag("zookeeper.ssl.client.enable") === "true")
-    refuse("zookeeper-closed", `Kafka reaches ZooKeeper by TLS, which the takeover does not: ${USE_FILES}`);
+    refuse(
+      "zookeeper-closed",
+      `Kafka connects to ZooKeeper over TLS, which the takeover does not support: ${USE_FILES}`,
+    );
   const sessionMs = Number(settings["zookeeper.session.timeout.ms"]) || KAFKA_SESSION_MS;
   const waitMs = source.waitsForSessions === false ? 0 : sessionMs + SESSION_SLACK_MS;
   const tree = await readLiveTree(world, { ...connect, wanted: WANTED, waitMs });

@@ -15,7 +15,7 @@ const FILE_NAME = /^(snapshot|log)\.([0-9a-f]{1,16})(\.gz|\.snappy)?$/;
 const PLACES: readonly string[] = ["", "/version-2", "/data/version-2", "/log/version-2", "/datalog/version-2"];
 const SNAPSHOT_MAX_BYTES = 2 ** 31 - 1;
 const COUNTER_BITS = 32n;
-const OTHER_WAY = "give the files of another server of the ensemble, or start ZooKeeper and leave out --zookeeper-data";
+const OTHER_WAY = "use the files of another server of the ensemble, or start ZooKeeper and omit --zookeeper-data";
 
 interface StoredFile {
   readonly path: string;
@@ -45,7 +45,7 @@ export async function readStoredTree(
         if (!follows(logged, zxid))
           refuse(
             "zookeeper-files",
-            `${path} goes on with transaction ${hex(logged)}, and the files before it end with ${hex(zxid)}: give both dataDir and dataLogDir of one server with --zookeeper-data. If these are all, ${OTHER_WAY}`,
+            `${path} continues with transaction ${hex(logged)}, but the preceding files end with ${hex(zxid)}: pass both dataDir and dataLogDir of one server to --zookeeper-data. If the server has no other files, ${OTHER_WAY}`,
           );
         for (const change of transaction.changes) replay.apply(change);
         zxid = logged;
@@ -61,7 +61,7 @@ export async function readStoredTree(
   if (logged < (snapshots.at(-1)?.zxid ?? 0n))
     refuse(
       "zookeeper-files",
-      `${folders.join(" and ")} ${folders.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: give its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If it has none, ${OTHER_WAY}`,
+      `${folders.join(" and ")} ${folders.length === 1 ? "lacks" : "lack"} ZooKeeper's newest transaction logs: specify its dataLogDir too, as in --zookeeper-data DATA_DIR,DATA_LOG_DIR. If the server has no dataLogDir, ${OTHER_WAY}`,
     );
   return { root: find(snapshot.root, chroot), zxid, isLive: false };
 }
@@ -81,7 +81,7 @@ async function listFiles(disk: Disk, folders: readonly string[]): Promise<Stored
     if (count === 0)
       refuse(
         "zookeeper-files",
-        `${folder} has no files of Apache ZooKeeper: give --zookeeper-data the folder that has version-2 in it. The files of kontiki zookeeper are not read: start that server, and leave out the option`,
+        `${folder} contains no Apache ZooKeeper files: set --zookeeper-data to the directory that contains version-2. The files of "kontiki zookeeper" are not supported: start that server, and omit the option`,
       );
   }
   return [...files.values()].sort((a, b) => Number(a.zxid - b.zxid));
@@ -109,7 +109,8 @@ function unpacked(path: string, bytes: Uint8Array): Uint8Array | null {
 
 async function read(disk: Disk, path: string): Promise<Uint8Array> {
   return (
-    (await disk.readFile(path)) ?? refuse("zookeeper-files", `${path} was removed meanwhile: stop ZooKeeper first`)
+    (await disk.readFile(path)) ??
+    refuse("zookeeper-files", `${path} was removed during the takeover: stop ZooKeeper first`)
   );
 }
 

@@ -183,7 +183,10 @@ class BucketStore implements Store {
       page = Object.fromEntries(Object.entries(next).map(([name, element]) => [name, textOf(list, element)]));
       const position = Object.values(page).join("");
       if (position === "" || seen.has(position))
-        throw new StoreError("failed", `cannot ${what}: ${this.client.origin} does not lead on to the next page`);
+        throw new StoreError(
+          "failed",
+          `cannot ${what}: ${this.client.origin} returned no valid continuation token for the next page`,
+        );
       seen.add(position);
     }
   }

@@ -67,7 +67,7 @@ export class S3Client {
     const most = error.retry === "no" ? 1 : error.retry === "yes" || this.#wasReached ? ATTEMPTS : ATTEMPTS_UNREACHED;
     if (failures >= most) {
       const mayBeTls = error.code === "ECONNRESET" && !this.#wasReached && this.#url.protocol === "http:";
-      const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if it uses TLS, write https://" : ""}`;
+      const tried = `${most > 1 ? ` (tried ${failures} times)` : ""}${mayBeTls ? "; if the server requires TLS, use https://" : ""}`;
       const code = REFUSALS.includes(error.status) ? "refused" : "failed";
       throw new StoreError(code, `cannot ${what}: ${error.message}${tried}`);
     }

@@ -43,14 +43,14 @@ export function credentialSource(
   const unsupported = UNSUPPORTED.find((name) => profile.values.has(name));
   if (unsupported !== undefined)
     throw new UsageError(
-      `${from} uses ${unsupported}, which is not supported: put its keys into variables with ${EXPORT}`,
+      `${from} uses ${unsupported}, which is not supported: export its credentials as environment variables with ${EXPORT}`,
     );
   const keys = keysIn(from, inProfile);
   if (keys !== null) return keys;
   throw new UsageError(
     isProfileGiven
       ? `${from} has no aws_access_key_id and aws_secret_access_key${profile.unread}`
-      : `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them into [${profile.name}] of ~/.aws/credentials; for the role of an instance or container run ${EXPORT}${profile.unread}`,
+      : `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add them to [${profile.name}] in ~/.aws/credentials; to use an instance or container role, run ${EXPORT}${profile.unread}`,
   );
 }
 
@@ -72,12 +72,12 @@ function webIdentityIn(from: string, lookup: Lookup, endpoint: () => URL | null)
   const [tokenFile, role, session] = ["web_identity_token_file", "role_arn", "role_session_name"].map(lookup);
   if (tokenFile === undefined) return null;
   if (role === undefined)
-    throw new UsageError(`${from}: a web identity token needs a role in AWS_ROLE_ARN or role_arn`);
+    throw new UsageError(`${from}: a web identity token requires a role in AWS_ROLE_ARN or role_arn`);
   const sts = endpoint();
   // AWS_ENDPOINT_URL is for all services, and is often set for S3 alone.
   if (sts === null || isAmazonS3(sts))
     throw new UsageError(
-      `${from}: missing AWS_ENDPOINT_URL_STS: the URL that exchanges the token for keys, which at Amazon is https://sts.REGION.amazonaws.com`,
+      `${from}: missing AWS_ENDPOINT_URL_STS: the URL of the service that exchanges the token for credentials, which on AWS is https://sts.REGION.amazonaws.com`,
     );
   return { kind: "web-identity", from: `role ${role}`, tokenFile, role, session: session ?? "kontiki-backup", sts };
 }

@@ -37,21 +37,21 @@ export async function* download(client: S3Client, key: string, name: string, ran
       const code = error instanceof S3Fault ? error.code : "";
       const isAbsent = code === "NoSuchKey" || code === "InvalidRange";
       if (isAbsent && etag !== null) throw new StoreError("failed", `cannot read ${name}: ${CHANGED}`);
-      if (code === "NoSuchKey") throw new StoreError("missing", `there is no ${name}`);
-      if (code === ARCHIVED) throw new StoreError("archived", `${name} is archived, and has to be retrieved first`);
+      if (code === "NoSuchKey") throw new StoreError("missing", `${name} does not exist`);
+      if (code === ARCHIVED) throw new StoreError("archived", `${name} is archived, and must be retrieved first`);
       if (code === "InvalidRange" || (etag !== null && position >= end)) return;
       await client.pauseOrGiveUp(`read ${name}`, error, failures);
     }
   }
 }
 
-const CHANGED = "it was replaced or removed meanwhile";
+const CHANGED = "the object was replaced or removed during the download";
 
 function checkResponse(origin: string, response: HttpResponse, position: number, etag: string | null): S3Fault | null {
   if (response.header("etag") === null) return notS3(origin, "no ETag");
   if (etag !== null && response.header("etag") !== etag) return new S3Fault("", "no", CHANGED);
   const start = response.status === 206 ? Number(/^bytes (\d+)-/.exec(response.header("content-range") ?? "")?.[1]) : 0;
-  return start === position || sizeOf(response) === 0 ? null : notS3(origin, "it ignores ranges");
+  return start === position || sizeOf(response) === 0 ? null : notS3(origin, "it ignores the Range header");
 }
 
 /** Of the whole object; Infinity if the server does not say. */

@@ -56,7 +56,7 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
   const final = (message: string) => new S3Fault(code, "no", message, status);
 
   const isFull = status === 507 || /StorageFull|QuotaExceeded/.test(code);
-  if (isFull) return final(`the store is full (${said}); remove old backups, or give it more room`);
+  if (isFull) return final(`the object store is full (${said}); remove old backups, or increase its capacity`);
   if (TRANSIENT.test(code) || status === 408 || status === 429 || (status >= 500 && status !== 501))
     return new S3Fault(code, "yes", said);
   if (code === "NoSuchBucket") return final(`${asked.origin} has no bucket ${asked.bucket}; create it first`);
@@ -68,7 +68,7 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
     const how = isSkewed
       ? `is ${durationText(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`
       : "differs from";
-    return final(`this machine's clock ${how} the server's, which refuses such requests; correct the clock`);
+    return final(`this machine's clock ${how} the server's clock, so the server rejects requests; correct the clock`);
   }
   const expected = /expecting ['"]([\w-]+)['"]/.exec(textOf(xml, "Message"))?.[1];
   const region = wordOf(expected ?? header("x-amz-bucket-region") ?? textOf(xml, "Region"));
@@ -78,38 +78,40 @@ export function responseFault({ status, xml, header }: ErrorResponse, asked: Ask
   }
   if (status >= 300 && status < 400)
     return final(`${asked.origin} redirects elsewhere (${said}); check --s3-endpoint and --s3-region`);
-  if (code === "InvalidAccessKeyId") return final(`${asked.origin} does not know the access key id of ${asked.from}`);
+  if (code === "InvalidAccessKeyId")
+    return final(`${asked.origin} does not recognise the access key id of ${asked.from}`);
   if (code === "SignatureDoesNotMatch")
     return final(
-      `the signature was refused; check the secret key of ${asked.from}, and that no proxy changes requests`,
+      `the request signature was rejected; check the secret key of ${asked.from}, and that no proxy modifies requests`,
     );
   if (/^(ExpiredToken|InvalidToken)/.test(code))
     return final(`the token of ${asked.from} has expired or is invalid (${said}); get a new one`);
   if (code === "AccessDenied")
-    return final(`access denied (${said}); ${asked.from} must be allowed ${asked.permission}`);
+    return final(`access denied (${said}); ${asked.from} must be granted ${asked.permission}`);
   return final(code === "" ? notS3(asked.origin, said).message : said);
 }
 
 const wordOf = (text: string): string => (/^[\w.-]{1,64}$/.test(text) ? text : "");
 
 export const notS3 = (origin: string, why: string): S3Fault =>
-  new S3Fault("", "no", `${origin} does not respond as S3 does (${why}); check the endpoint and its port`);
+  new S3Fault("", "no", `${origin} did not send a valid S3 response (${why}); check the endpoint and its port`);
 
 /** @param error of Node, from connecting, sending or receiving */
 export function transportFault(error: unknown, origin: string): S3Fault {
   const code = errorCode(error);
   const reason = errorMessage(error);
   const fault = (retry: S3Fault["retry"], text: string) => new S3Fault(code, retry, `${origin} ${text}`);
-  if (code === "ENOTFOUND") return fault("if-reached-before", "has no address; check the endpoint and --s3-addressing");
+  if (code === "ENOTFOUND")
+    return fault("if-reached-before", "cannot be resolved; check the endpoint and --s3-addressing");
   if (code === "ECONNREFUSED")
-    return fault("if-reached-before", "refuses connections; check the endpoint and its port");
+    return fault("if-reached-before", "refused the connection; check the endpoint and its port");
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID")
-    return fault("no", "has a certificate for other names; check the endpoint and --s3-addressing");
+    return fault("no", "has a certificate that does not match its host name; check the endpoint and --s3-addressing");
   if (/SELF_SIGNED|^UNABLE_TO_|CERT_UNTRUSTED|CERT_SIGNATURE/.test(code))
-    return fault("no", "has a certificate from an untrusted authority; name that authority with --s3-ca");
+    return fault("no", "has a certificate from an untrusted CA; specify the CA certificate with --s3-ca");
   if (code.startsWith("CERT_")) return fault("no", `has an invalid certificate: ${reason}`);
   if (/wrong.version.number|packet.length.too.long/i.test(code + reason))
-    return fault("no", "does not use TLS; write http:// if that is intended");
+    return fault("no", "does not use TLS; use http:// if that is intended");
   if (code.startsWith("HPE_"))
     return fault("if-reached-before", "does not respond with HTTP; check the endpoint and its port");
   return new S3Fault(

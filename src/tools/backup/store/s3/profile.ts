@@ -35,7 +35,7 @@ export function readProfile(environment: Environment, given: string | undefined)
   const unread = [config, credentials].map(({ wrong }) => (wrong === null ? "" : `; ${wrong}`)).join("");
   if (found.length === 0 && name !== "default")
     throw new UsageError(
-      `there is no [${name}] in ${credentials.path}, and no [profile ${name}] in ${config.path}${unread}`,
+      `AWS profile not found: no [${name}] in ${credentials.path}, and no [profile ${name}] in ${config.path}${unread}`,
     );
   const values = new Map(found.flatMap((section) => [...section]));
   for (const [key, value] of config.sections.get(`services ${values.get("services")}`) ?? []) values.set(key, value);

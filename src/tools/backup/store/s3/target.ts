@@ -36,7 +36,7 @@ export function targetOf(location: string, options: StoreOptions, environment: E
       : parseEndpoint("--s3-endpoint", options.s3Endpoint);
   if (endpoint === null)
     throw new UsageError(
-      `missing --s3-endpoint or AWS_ENDPOINT_URL_S3: the URL of the S3 server, which at Amazon is https://s3.${named ?? "REGION"}.amazonaws.com${profile.unread}`,
+      `missing --s3-endpoint or AWS_ENDPOINT_URL_S3: the URL of the S3 server, which on AWS is https://s3.${named ?? "REGION"}.amazonaws.com${profile.unread}`,
     );
   const isAmazon = AMAZON.test(endpoint.hostname);
   const ofHost = isAmazon ? AMAZON_REGION.exec(endpoint.hostname)?.[1] : undefined;
@@ -45,7 +45,9 @@ export function targetOf(location: string, options: StoreOptions, environment: E
   // A certificate for *.s3... does not cover a name with dots.
   const isVirtual = style === "virtual" || (style !== "path" && isAmazon && /^[a-z\d-]+$/.test(bucket));
   if (isVirtual && /^\[|^[\d.]+$/.test(endpoint.hostname))
-    throw new UsageError(`${endpoint.host} is an address, and cannot name a bucket: use --s3-addressing path`);
+    throw new UsageError(
+      `${endpoint.host} is an IP address, which does not support virtual-hosted addressing: use --s3-addressing path`,
+    );
   const base = endpoint.pathname.replace(/\/+$/, "");
   const url = isVirtual
     ? `${endpoint.protocol}//${bucket}.${endpoint.host}${base}`
@@ -69,7 +71,7 @@ export function authoritiesOf(options: StoreOptions, environment: Environment, p
   const source = options.s3Ca === undefined ? "AWS_CA_BUNDLE or ca_bundle" : "--s3-ca";
   const { text } = decodeText(readFileOf(source, homePath(path), FILE_MAX_BYTES));
   if (!text.includes("-----BEGIN CERTIFICATE-----"))
-    throw new UsageError(`${source}: ${path} has no certificate in PEM`);
+    throw new UsageError(`${source}: ${path} contains no PEM certificate`);
   return text;
 }
 
@@ -78,10 +80,13 @@ function parseLocation(location: string): Pick<Target, "bucket" | "prefix"> {
   const [bucket = "", ...path] = location.trim().slice("s3://".length).split("/");
   if (!/^[a-z\d][\w.-]{1,254}$/i.test(bucket))
     throw new UsageError(
-      "write s3://bucket or s3://bucket/prefix; the server belongs in --s3-endpoint, and keys in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+      "expected s3://bucket or s3://bucket/prefix; specify the server with --s3-endpoint, and credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
     );
   const names = path.filter((name) => name !== "");
-  if (!names.every(isKey)) throw new UsageError(`the prefix in bucket ${bucket} has ., .., \\ or a control character`);
+  if (!names.every(isKey))
+    throw new UsageError(
+      `the prefix in bucket ${bucket} must not contain a . or .. component, a backslash or a control character`,
+    );
   return { bucket, prefix: names.map((name) => `${name}/`).join("") };
 }
 
@@ -89,7 +94,9 @@ function parseEndpoint(source: string, given: string): URL {
   const text = given.includes("://") ? given.trim() : `https://${given.trim()}`;
   const url = URL.canParse(text) ? new URL(text) : null;
   if (text.includes("@"))
-    throw new UsageError(`${source}: keys belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in the URL`);
+    throw new UsageError(
+      `${source}: specify credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in the URL`,
+    );
   if (url === null || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "")
     throw new UsageError(`${source}: must be a URL such as https://s3.example.com or http://127.0.0.1:9000`);
   return url;

@@ -39,7 +39,7 @@ export class Upload {
         uploadId ??= await this.#create();
         await etags.at(-1);
         if (etags.length === PARTS_MAX)
-          throw new StoreError("too-large", `cannot ${this.what}: it has more than ${PARTS_MAX * partBytes} bytes`);
+          throw new StoreError("too-large", `cannot ${this.what}: the object exceeds ${PARTS_MAX * partBytes} bytes`);
         const etag = this.#put({ body, query: { uploadId, partNumber: String(etags.length + 1) } });
         etag.catch(() => undefined); // awaited once the next part is filled
         etags.push(etag);

@@ -50,7 +50,11 @@ export class WebIdentityKeys {
   #fault({ code, retry, message }: S3Fault): S3Fault {
     const { role, sts } = this.identity;
     const hint = OF_STS.test(code) ? "" : `; if ${sts.origin} is not the token service, set AWS_ENDPOINT_URL_STS`;
-    return new S3Fault("", MAY_PASS.test(code) ? "yes" : retry, `no keys for role ${role}: ${message}${hint}`);
+    return new S3Fault(
+      "",
+      MAY_PASS.test(code) ? "yes" : retry,
+      `cannot obtain credentials for role ${role}: ${message}${hint}`,
+    );
   }
 
   async #exchange(): Promise<Credentials> {
@@ -92,7 +96,7 @@ export class WebIdentityKeys {
       Date.parse(textOf(xml, "Expiration")),
     ];
     if ([accessKeyId, secretAccessKey, sessionToken].includes("") || Number.isNaN(expiration))
-      throw notS3(origin, "no keys for the web identity token");
+      throw notS3(origin, "no credentials for the web identity token");
     this.#renewAtMs = (wallMs + expiration) / 2;
     this.#last = { keys: { accessKeyId, secretAccessKey, sessionToken }, usableUntilMs: expiration - MARGIN_MS };
     return this.#last.keys;
