@@ -4,6 +4,7 @@ import { commaList } from "../../platform/format/lists.js";
 import { ACCEPTED, isLossName } from "../../tools/takeover/losses.js";
 import type { TakeoverOutcome } from "../../tools/takeover/take-over.js";
 import type { OnProgress } from "../../tools/takeover/types.js";
+import { WARNING } from "../../tools/takeover/warnings.js";
 
 export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   "taken-over": "taken over",
@@ -12,21 +13,7 @@ export const DID: Readonly<Record<TakeoverOutcome["did"], string>> = {
   nothing: "these log directories already belong to Kontiki",
 };
 
-const WARNINGS: readonly string[] = [
-  ACCEPTED,
-  "not carried over",
-  "stop ZooKeeper",
-  "offsets are missing",
-  "from a torn write",
-  "cannot tell whether",
-  "fewer replicas remain",
-  "lack a segment",
-  "before the disk is full",
-  "the leader epoch falls",
-  "the node will not start",
-  "too old for Kafka 4",
-  "to keep Kafka's behaviour",
-];
+const WARNINGS: readonly string[] = [ACCEPTED, ...Object.values(WARNING)];
 
 /** Whether a line of the report says that something is dropped or at risk. */
 export const isWarning = (line: string): boolean => WARNINGS.some((words) => line.includes(words));

@@ -1,4 +1,5 @@
 /** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
+import { LOGGED_IN } from "../../protocol/wire/phrases.js";
 import { observe } from "../apply/observe.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";
@@ -85,9 +86,9 @@ async function credentialsOf(client: KafkaClient): Promise<NonNullable<StoredClu
   const exported = await exportCredentials(client);
   if (exported === null) throw new Retriable("a broker has closed the connection");
   if (exported.error === "NONE") return exported.credentials;
-  if (exported.error === "CLUSTER_AUTHORIZATION_FAILED" && exported.message?.includes("logged in") === true)
+  if (exported.error === "CLUSTER_AUTHORIZATION_FAILED" && exported.message?.includes(LOGGED_IN) === true)
     throw new LoginNeeded(
-      `cannot read the users: ${exported.message}; log in with --command-config, at a listener with SASL or client certificates`,
+      `cannot read the users: ${exported.message}; authenticate with --command-config, on a listener with SASL or mTLS`,
     );
   throw errorOf("cannot read the users", exported, rightOn(client, "cluster", "alter", "describe-configs"));
 }

@@ -2,9 +2,7 @@
 import { refusalIn } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-
-/** The broker's message, which has no error code of its own. */
-const UNCREATABLE = /^The topic of committed offsets cannot be created: (.*)\.$/;
+import { OFFSETS_TOPIC_NOT_CREATED } from "../../protocol/wire/phrases.js";
 
 interface Advice {
   readonly warn: (text: string) => void;
@@ -19,7 +17,7 @@ export async function awaitCoordinator(
   { warn, wayOut }: Advice,
 ): Promise<string | null> {
   const textOf = (error: unknown) => {
-    const cause = UNCREATABLE.exec(refusalIn(error)?.detail ?? "")?.[1];
+    const cause = OFFSETS_TOPIC_NOT_CREATED.exec(refusalIn(error)?.detail ?? "")?.[1];
     return cause === undefined ? null : `no group coordinator is available: ${cause}; alternatively, ${wayOut}`;
   };
   let isSaid = false;

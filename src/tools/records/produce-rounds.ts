@@ -6,6 +6,7 @@ import type { ProducerId } from "../../client/admin/producers.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { faultText } from "../../client/cluster/fault-text.js";
 import { type Outcome, Producer, type Route } from "../../client/producer/producer.js";
+import { NO_SCHEMA_ID } from "../../protocol/wire/phrases.js";
 import type { Fields } from "./json-records.js";
 import { spansOf, type Tally } from "./produce-tally.js";
 import { Stopping } from "./read-ahead.js";
@@ -116,7 +117,7 @@ export class Rounds {
 
 /** The broker's reason is for any client, so it does not name this command's options. */
 export function withAdvice(reason: string): string {
-  const part = /\bthe (key|value) does not start with a schema id/.exec(reason)?.[1];
+  const part = new RegExp(`\\bthe (key|value) ${NO_SCHEMA_ID}`).exec(reason)?.[1];
   if (part === undefined) return reason;
   return `${reason}; use ${part === "key" ? "--key-schema" : "--schema"} to encode JSON input with the topic's schema`;
 }

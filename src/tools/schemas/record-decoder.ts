@@ -13,6 +13,7 @@ import type { Clock } from "../../platform/world/clock.js";
 import type { RecordHeader } from "../../protocol/records/record.js";
 import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/format.js";
 import { type Framed, readFramed, type RecordPart, type SchemaId } from "../../protocol/schemas/framing.js";
+import { SCHEMA_CONTEXT } from "../../protocol/wire/phrases.js";
 import { CodecCache, type Failure, type KnownSchema } from "./codec-cache.js";
 
 /** How long a failure is remembered. */
@@ -153,7 +154,7 @@ export class RecordDecoder {
     } catch (error) {
       if (!(error instanceof RegistryRefusal) || error.status >= 500) throw error;
       // The message may quote the subject, which may have any name.
-      if (/\bcontexts?\b/i.test(error.detail.replaceAll(subject ?? "", ""))) throw new SchemaError(error.detail);
+      if (SCHEMA_CONTEXT.test(error.detail.replaceAll(subject ?? "", ""))) throw new SchemaError(error.detail);
       if (subject === undefined || (error.status !== 404 && error.status !== 403)) throw error;
       // Some registries require the id to be under that subject, which it is not for a copied topic.
       return this.registry.schemaById(id);

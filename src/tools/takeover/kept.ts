@@ -16,6 +16,7 @@ import {
   type ScramMechanism,
 } from "../../protocol/security/scram.js";
 import type { Findings, Kept } from "./types.js";
+import { WARNING } from "./warnings.js";
 
 const SECRET_BYTES = 32;
 
@@ -38,7 +39,8 @@ export class KeptBuilder {
     const hasKeys = [storedKey, serverKey].every((key) => key.length === hashBytes(mechanism));
     if (user !== "" && hasKeys && salt.length > 0 && iterations > 0)
       this.#set("user", user, mechanism, credentialText(credential));
-    else this.#notes.push(`not carried over: the ${mechanism} password of user "${user}" (no valid credential)`);
+    else
+      this.#notes.push(`${WARNING.notCarriedOver}: the ${mechanism} password of user "${user}" (no valid credential)`);
   }
 
   /**
@@ -48,7 +50,7 @@ export class KeptBuilder {
   quota(entity: NamedEntity, key: string, value: number): void {
     const leaveOut = (why: string) => {
       const owner = entity.map(({ entityType, entityName }) => `${entityType} ${entityName ?? "<default>"}`);
-      this.#notes.push(`not carried over: the quota ${key}=${value} of ${owner.join(" and ")} (${why})`);
+      this.#notes.push(`${WARNING.notCarriedOver}: the quota ${key}=${value} of ${owner.join(" and ")} (${why})`);
     };
     const owner = readOwner(entity);
     if (!owner.ok) return leaveOut(owner.wrong);

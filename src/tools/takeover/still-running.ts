@@ -12,6 +12,7 @@ import { dialOnce } from "../../platform/world/dial-once.js";
 import type { Disk } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import type { Findings, Refusal, TakeoverSetup } from "./types.js";
+import { WARNING } from "./warnings.js";
 
 type Where = Pick<TakeoverSetup, "folders" | "metadata">;
 
@@ -53,7 +54,7 @@ export async function stillRunning(
 
   const unknown = leftLocks.find(({ isHeld }) => isHeld === null);
   if (unknown === undefined) return { refusals: [], notes: [] };
-  const note = `this system cannot tell whether a process holds the lock ${unknown.path}. ${name}'s listeners do not respond here and its files are not changing: make sure that ${name} is not running in another container`;
+  const note = `this system ${WARNING.cannotTellWhether} a process holds the lock ${unknown.path}. ${name}'s listeners do not respond here and its files are not changing: make sure that ${name} is not running in another container`;
   return { refusals: [], notes: [note] };
 }
 

@@ -8,12 +8,15 @@ import { sizeText } from "../../format/sizes.js";
 const CHUNK_BYTES = 64 * 1024;
 
 /** @returns the content, or what is wrong with the path */
-export function readInputFile(path: string, mostBytes = Infinity): Uint8Array | { readonly wrong: string } {
+export function readInputFile(
+  path: string,
+  mostBytes = Infinity,
+): Uint8Array | { readonly wrong: string; readonly isMissing?: true } {
   try {
     return mostBytes === Infinity ? readFileSync(path) : readUpTo(path, mostBytes);
   } catch (error) {
     const code = isError(error) && "code" in error ? error.code : null;
-    if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `there is no file ${path}` };
+    if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `there is no file ${path}`, isMissing: true };
     if (code === "EISDIR") return { wrong: `${path} is a directory, not a file` };
     if (code === "EACCES") return { wrong: `${path} is not readable for this user` };
     if (code === "ELOOP") return { wrong: `${path} is a link that leads in a circle` };

@@ -7,6 +7,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
 import { KeptBuilder } from "../kept.js";
 import type { Findings, KafkaCluster, KafkaPartition, KafkaTopic, Kept, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { type KraftPartition, type KraftState, type KraftTopic, TOPIC_RESOURCE } from "./kraft-state.js";
 import { damaged, USE_COPY } from "./unreadable.js";
 
@@ -44,7 +45,7 @@ export type Described = Omit<KafkaCluster, "origin" | "clusterId" | "rank" | "vo
 export function describeState(state: KraftState): Described {
   const level = state.features.get("metadata.version") ?? 0;
   const { kept, refusals, notes } = keptOf(state, level);
-  const tokens = `not carried over: ${counted(state.tokens.size, "delegation token")} (their clients require other credentials)`;
+  const tokens = `${WARNING.notCarriedOver}: ${counted(state.tokens.size, "delegation token")} (their clients require other credentials)`;
   return {
     version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
     brokers: [...state.brokers].sort(([a], [b]) => a - b).map(([id, rack]) => ({ id: nodeId(id), rack })),
@@ -111,14 +112,16 @@ function keptOf(state: KraftState, level: number): Findings & { readonly kept: r
   for (const { resourceType, resourceName, values } of state.configs.values()) {
     const type = CONFIG_TYPES.get(resourceType);
     if (type === undefined)
-      notes.push(`not carried over: the settings of "${resourceName}" (unknown resource type ${resourceType})`);
+      notes.push(
+        `${WARNING.notCarriedOver}: the settings of "${resourceName}" (unknown resource type ${resourceType})`,
+      );
     else if (type !== "topic" || topics.has(resourceName))
       for (const [key, value] of values) builder.setting(type, resourceName, key, value);
   }
   for (const credential of state.credentials.values()) {
     const mechanism = SCRAM_MECHANISMS[credential.mechanism - 1];
     if (mechanism !== undefined) builder.credential(credential.name, mechanism, credential);
-    else notes.push(`not carried over: a password of user "${credential.name}" (unknown mechanism)`);
+    else notes.push(`${WARNING.notCarriedOver}: a password of user "${credential.name}" (unknown mechanism)`);
   }
   for (const { entity, key, value } of state.quotas.values()) builder.quota(entity, key, value);
 

@@ -19,6 +19,7 @@ import { makeDirectoryDurably, unlinkDurably, writeFileAtomically } from "../../
 import type { Disk } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { FIRST_BROKER_EPOCH, TakeoverRefused, type OnProgress, type Refusal, type TakeoverPlan } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { buildLog, canLink, type Building, type PlannedLog } from "./build-log.js";
 import { fingerprintOf } from "./kafka-folder.js";
 import { readingOf } from "./read-batches.js";
@@ -145,9 +146,9 @@ function plannedLogs(
     }
   }
   const note = (keys: readonly string[], why: string) =>
-    keys.length === 0 ? [] : [`not carried over: ${someNames(keys)} in ${found.survey.path} (${why})`];
+    keys.length === 0 ? [] : [`${WARNING.notCarriedOver}: ${someNames(keys)} in ${found.survey.path} (${why})`];
   const holed = logs.filter(({ log, topic }) => log.hasGaps && !topic.isCompacted).map(({ log }) => keyOf(log));
-  const holes = `${someNames(holed)} in ${found.survey.path}: offsets are missing, as they were in Kafka, although the topic is not compacted now`;
+  const holes = `${someNames(holed)} in ${found.survey.path}: ${WARNING.offsetsMissing}, as they were in Kafka, although the topic is not compacted now`;
   return {
     logs,
     notes: [

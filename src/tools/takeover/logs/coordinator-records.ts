@@ -17,6 +17,7 @@ import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
 import type { Findings } from "../types.js";
+import { WARNING } from "../warnings.js";
 
 const SHARE_STATE_DECODERS = [decodeSnapshot, decodeUpdate] as const;
 /** The topics of a share group in Kafka 4.0, and of a streams group in 4.1: a copy of the metadata, which later releases dropped. */
@@ -73,7 +74,7 @@ export class CoordinatorRecords implements Replayer {
     const notes =
       needed.length < all.length
         ? [
-            "not carried over: topic metadata stored by preview versions of share groups and streams groups (the cluster metadata has the same information)",
+            `${WARNING.notCarriedOver}: topic metadata stored by preview versions of share groups and streams groups (the cluster metadata has the same information)`,
           ]
         : [];
     if (needed.length === 0) return { refusals: [], notes };

@@ -15,6 +15,7 @@ import type { AbortedTransaction } from "../../../broker/log/producers/transacti
 import { sizeText } from "../../../platform/format/sizes.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
 import type { Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { CoordinatorRecords } from "./coordinator-records.js";
 import { EpochRuns } from "./epoch-runs.js";
 import { IndexAudit } from "./index-audit.js";
@@ -135,7 +136,7 @@ export class LogWalk {
         const cut = later + (reason === "zeros" ? 0 : file.bytes - position);
         if (cut > 0)
           this.notes.push(
-            `${folder} is truncated to offset ${this.end}, as in Kafka's log recovery: ${sizeText(cut)} from a torn write to the end of the log are omitted`,
+            `${folder} is truncated to offset ${this.end}, as in Kafka's log recovery: ${sizeText(cut)} ${WARNING.fromTornWrite} to the end of the log are omitted`,
           );
       }
       return;

@@ -5,6 +5,7 @@ import { sizeText } from "../../../platform/format/sizes.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
 import { spaceOf, type Disk, type DiskSpace } from "../../../platform/world/disk.js";
 import type { Findings, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { FoundSegment } from "./log-walk.js";
 import { INDEX_INTERVAL_BYTES } from "./segment-indexes.js";
 import { sideBySide } from "./side-by-side.js";
@@ -129,7 +130,7 @@ export function checkSpace(into: string, needs: DiskNeeds, space: DiskSpace): Fi
   const writable = Math.max(0, freeBytes - needs.bytes - reserveBytesOf(totalBytes, DEFAULT_RESERVE));
   if (writable < needs.linkedBytes)
     notes.push(
-      `${into} has space for ${sizeText(writable)} of new records, and retention cannot free Kafka's ${sizeText(needs.linkedBytes)} until you run "kontiki takeover finish". Run that command before the disk is full, or writes will be rejected`,
+      `${into} has space for ${sizeText(writable)} of new records, and retention cannot free Kafka's ${sizeText(needs.linkedBytes)} until you run "kontiki takeover finish". Run that command ${WARNING.beforeDiskIsFull}, or writes will be rejected`,
     );
   return { refusals: [], notes };
 }

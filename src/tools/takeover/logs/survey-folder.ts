@@ -17,6 +17,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import { DiskFault, type DiskEntry } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { FolderSurvey, OnProgress, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { listFolder, listLog, readKafkaCheckpoints, readKafkaOwner } from "./kafka-folder.js";
 import type { SurveyOptions, Walking } from "./log-walk.js";
 import { readingOf } from "./read-batches.js";
@@ -86,7 +87,7 @@ export async function surveyFolder(
   const strays = names.filter((name) => name.endsWith("-stray"));
   const notes = [
     ...(strays.length > 0
-      ? [`not carried over: ${someNames(strays)} in ${path}, which the broker had marked as stray`]
+      ? [`${WARNING.notCarriedOver}: ${someNames(strays)} in ${path}, which the broker had marked as stray`]
       : []),
     ...logs.flatMap((log) => log.notes),
   ];

@@ -17,6 +17,7 @@ import { NO_UUID, uuid } from "../../../platform/base/ids.js";
 import type { DiskEntry } from "../../../platform/world/disk.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
 import type { Findings, LogSurvey, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
 import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
@@ -103,7 +104,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
   });
   const lowered = falls.map(
     (fall) =>
-      `${folder}: the leader epoch falls to ${fall.epoch} at offset ${fall.start}, as happens in a recreated topic. Earlier records keep their offsets and content, and are assigned that epoch`,
+      `${folder}: ${WARNING.epochFalls} to ${fall.epoch} at offset ${fall.start}, as happens in a recreated topic. Earlier records keep their offsets and content, and are assigned that epoch`,
   );
   const producerFiles = isVoid ? [] : [...walk.snapshots, ...producers.filesAt(end)];
   const epochs = walk.epochs.settle(kafkasEpochs, { start, end });

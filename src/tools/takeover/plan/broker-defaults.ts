@@ -8,6 +8,7 @@ import { UNDER_PRESSURE, UNDER_PRESSURE_DEFAULT } from "../../../controller/meta
 import { invalidReason } from "../../../controller/metadata/setting-value.js";
 import { listed } from "../../../platform/format/lists.js";
 import type { Origin } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { raisedToLeast } from "./dynamic-settings.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { Compared, Stored } from "./in-force.js";
@@ -74,7 +75,7 @@ export function keepUnderPressure(nodes: readonly Compared[], stored: Stored, fi
   if (isInFile) stored.set("broker", "", UNDER_PRESSURE, "keep");
   if (wasDeleting || isInFile)
     findings.note(
-      `not carried over: ${UNDER_PRESSURE}=delete (deleting segments frees no disk space until you run "kontiki takeover finish"; set it again after that)`,
+      `${WARNING.notCarriedOver}: ${UNDER_PRESSURE}=delete (deleting segments frees no disk space until you run "kontiki takeover finish"; set it again after that)`,
     );
 }
 

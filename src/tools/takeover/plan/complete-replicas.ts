@@ -5,6 +5,7 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import { lostRecords } from "../losses.js";
 import type { KafkaPartition, PlannedPartition } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { FoundLog } from "./found-logs.js";
 
@@ -56,7 +57,10 @@ export function completeReplicas(
     return { isr };
   }
   for (const log of incomplete)
-    findings.noteFor(place(log), (names) => `replicas that lack a segment are fetched again from the leader: ${names}`);
+    findings.noteFor(
+      place(log),
+      (names) => `replicas that ${WARNING.lackSegment} are fetched again from the leader: ${names}`,
+    );
   const planned = complete.filter((log) => leaders.includes(log));
   const first = planned.length > 0 ? planned : complete;
   return { isr: first.map(({ nodeId }) => nodeId), refetched: incomplete.map(({ nodeId }) => nodeId) };

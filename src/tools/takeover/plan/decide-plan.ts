@@ -8,6 +8,7 @@ import type { NodeId } from "../../../platform/base/ids.js";
 import { named } from "../../../platform/format/lists.js";
 import { decideLosses, lossName } from "../losses.js";
 import type { KafkaCluster, NodeSurvey, Refusal, TakeoverPlan, TakeoverReport } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { checkAttendance, checkNode } from "./check-nodes.js";
 import { FindingsBuilder } from "./findings.js";
 import { firstRetention } from "./first-retention.js";
@@ -93,7 +94,7 @@ function checkLeftBehind(cluster: KafkaCluster, without: readonly NodeId[], find
     findings.lose({ cause: "delegation-tokens", subject: "delegation-tokens", detail: counted(tokens, "token") });
   if (origin !== "kraft" && without.length > 0)
     findings.note(
-      `stop ZooKeeper as soon as the takeover is done: otherwise ${named("broker", without)} can restart the old cluster, and acknowledge records that the new cluster never receives`,
+      `${WARNING.stopZooKeeper} as soon as the takeover is done: otherwise ${named("broker", without)} can restart the old cluster, and acknowledge records that the new cluster never receives`,
     );
 }
 

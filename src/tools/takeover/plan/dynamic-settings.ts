@@ -11,6 +11,7 @@ import { counted } from "../../../platform/base/counted.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import { LEAST, settingsFor } from "../../copy/settings.js";
 import type { KafkaCluster, Kept, NodeSurvey, Values } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
 import { OF_LISTENERS, SECRET_LOGINS } from "./survey-settings.js";
 
@@ -59,7 +60,7 @@ export function checkedKept(
     for (const { key, of, why } of same.slice(0, 1)) {
       const owners =
         of === "broker" ? "the brokers" : counted(same.length, of === "client-metrics" ? "subscription" : of);
-      findings.note(`not carried over: ${key} of ${owners} (${why})`);
+      findings.note(`${WARNING.notCarriedOver}: ${key} of ${owners} (${why})`);
     }
   return kept;
 }

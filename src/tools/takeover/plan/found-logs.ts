@@ -3,6 +3,7 @@ import { groupBy } from "../../../platform/base/group-by.js";
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { lostRecords } from "../losses.js";
 import type { KafkaCluster, KafkaTopic, LogSurvey, NodeSurvey } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { FindingsBuilder } from "./findings.js";
 import { derivedTopicId } from "./topic-id.js";
 
@@ -111,7 +112,10 @@ function checkLeftovers(
     }
     findings.explained.push(loss);
     const what = isCurrent ? "that are no longer assigned to their broker" : "of topics that Kafka has deleted";
-    findings.noteFor(isCurrent ? placeOf(log) : log.topic, (names) => `not carried over: logs ${what}: ${names}`);
+    findings.noteFor(
+      isCurrent ? placeOf(log) : log.topic,
+      (names) => `${WARNING.notCarriedOver}: logs ${what}: ${names}`,
+    );
   }
 }
 

@@ -3,6 +3,7 @@ import { REPLICAS_MAX } from "../../../controller/metadata/partition-columns.js"
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
 import { named } from "../../../platform/format/lists.js";
 import type { PlannedPartition, PlannedTopic } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { type Cleanup, completeReplicas } from "./complete-replicas.js";
 import { type FindingsBuilder, RUN_KAFKA_AGAIN } from "./findings.js";
 import type { FoundTopic } from "./found-logs.js";
@@ -94,7 +95,7 @@ function noteRisks(
     findings.noteFor(
       name,
       (names) =>
-        `fewer replicas remain than min.insync.replicas, so no records are committed until the excluded broker is replaced: ${names}`,
+        `${WARNING.fewerReplicasRemain} than min.insync.replicas, so no records are committed until the excluded broker is replaced: ${names}`,
     );
   if (electsUnclean && isr.length < replicas.length)
     findings.noteFor(

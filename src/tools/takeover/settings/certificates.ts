@@ -5,6 +5,7 @@ import { testIdentity } from "../../../platform/host/tls/self-test.js";
 import type { ListenerTls } from "../../../protocol/security/listener-security.js";
 import { FindingsBuilder } from "../plan/findings.js";
 import type { Findings } from "../types.js";
+import { WARNING } from "../warnings.js";
 
 const EXPIRES_SOON_MS = 7 * 24 * 3_600_000;
 
@@ -64,7 +65,7 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
       findings.noteFor(
         name,
         (names) =>
-          `the key store of ${names} expires at ${new Date(untilMs).toISOString()}: renew it, or the node will not start after that`,
+          `the key store of ${names} expires at ${new Date(untilMs).toISOString()}: renew it, or ${WARNING.nodeWillNotStart} after that`,
       );
   }
   return findings.build();

@@ -2,6 +2,7 @@
 import type { ListenerConfig } from "../../../node/config.js";
 import { Settings } from "../../../node/settings.js";
 import type { Findings, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { Given } from "./places.js";
 
 /** Kafka's file is not validated: a chart's has placeholders for addresses and passwords. */
@@ -43,7 +44,7 @@ export function compareListeners(kafka: Given, listeners: readonly ListenerConfi
     const missing = users.filter((user) => sasl?.plainUsers?.has(user) !== true && sasl?.administrator?.name !== user);
     if (missing.length > 0)
       notes.push(
-        `not carried over: the PLAIN passwords of ${missing.join(", ")} on ${name}, which are in Kafka's settings. Run "kontiki users add" for each of these users that has no SCRAM credential`,
+        `${WARNING.notCarriedOver}: the PLAIN passwords of ${missing.join(", ")} on ${name}, which are in Kafka's settings. Run "kontiki users add" for each of these users that has no SCRAM credential`,
       );
   }
   return { refusals, notes };

@@ -7,6 +7,7 @@ import type { GivenSettings } from "../../../node/load-settings.js";
 import { FindingsBuilder } from "../plan/findings.js";
 import { READ_AT_START, STORABLE } from "../plan/survey-settings.js";
 import type { Findings, Origin } from "../types.js";
+import { WARNING } from "../warnings.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -45,7 +46,7 @@ export function checkImageVariables(
     const readsPlain = !isBitnami || (BITNAMI_ALIASES.test(suffix) && plain in variables);
     const [read, ignored] = readsPlain ? [plain, prefixed] : [prefixed, plain];
     if (!variables[ignored] || variables[ignored] === (variables[read] ?? setting?.default)) continue;
-    const message = `${ignored} sets ${name} in Kontiki, but ${reader} the variable: remove it to keep Kafka's behaviour, or set ${read} to the same value to apply it`;
+    const message = `${ignored} sets ${name} in Kontiki, but ${reader} the variable: remove it ${WARNING.toKeepBehaviour}, or set ${read} to the same value to apply it`;
     if (affectsDataOrAccess(name)) refuse(message);
     else findings.note(message);
   }

@@ -2,6 +2,7 @@
 import { hostText } from "../../../platform/world/address.js";
 import type { Overlay } from "../../../node/taken-over.js";
 import type { Findings, Origin } from "../types.js";
+import { WARNING } from "../warnings.js";
 import type { Given } from "./places.js";
 
 const DIFFERENCE = "log.message.timestamp.difference.max.ms";
@@ -24,7 +25,7 @@ export function withoutOldSettings(given: Given, origin: Origin): Findings & { r
   const notes: string[] = [];
   for (const name of given.keys()) {
     if (NEEDLESS.test(name) || MISSED.has(name)) overlay[name] = null;
-    if (MISSED.has(name)) notes.push(`not carried over: ${name} is no longer a setting; ${MISSED.get(name)}`);
+    if (MISSED.has(name)) notes.push(`${WARNING.notCarriedOver}: ${name} is no longer a setting; ${MISSED.get(name)}`);
   }
   const text = (name: string) => given.get(name)?.trim() || null;
   const difference = text(DIFFERENCE);

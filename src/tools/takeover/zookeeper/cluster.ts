@@ -3,6 +3,7 @@ import * as paths from "../../../controller/zookeeper/coordination/paths.js";
 import { counted } from "../../../platform/base/counted.js";
 import { nodeId } from "../../../platform/base/ids.js";
 import type { KafkaCluster, Origin, Refusal } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { JsonNode, unreadable } from "./json.js";
 import { ACL_TREES, CONFIG_FOLDERS, readKafkaKept } from "./kafka-kept.js";
 import { readFeatureLevel, readKontikiKept } from "./kontiki-kept.js";
@@ -74,7 +75,7 @@ export function clusterOf(tree: ZnodeTree, { origin, deletesTopics, where }: Exp
     notes: [
       ...asked.map((name) =>
         deletes
-          ? `not carried over: topic ${name} (marked for deletion)`
+          ? `${WARNING.notCarriedOver}: topic ${name} (marked for deletion)`
           : `topic ${name} is kept although it is marked for deletion: Kafka has delete.topic.enable=false`,
       ),
       ...notes,
@@ -131,9 +132,13 @@ function reassignment(root: Znode): Refusal[] {
 function leftBehind(root: Znode): string[] {
   const [tokens, groups] = [childrenOf(root, TOKENS).length, childrenOf(root, OLD_CONSUMERS).length];
   return [
-    ...(tokens > 0 ? [`not carried over: ${counted(tokens, "delegation token")} (their clients need a password)`] : []),
+    ...(tokens > 0
+      ? [`${WARNING.notCarriedOver}: ${counted(tokens, "delegation token")} (their clients need a password)`]
+      : []),
     ...(groups > 0
-      ? [`not carried over: ${counted(groups, "group")} in ${OLD_CONSUMERS} (offsets that clients keep in ZooKeeper)`]
+      ? [
+          `${WARNING.notCarriedOver}: ${counted(groups, "group")} in ${OLD_CONSUMERS} (offsets that clients keep in ZooKeeper)`,
+        ]
       : []),
   ];
 }

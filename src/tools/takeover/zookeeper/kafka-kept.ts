@@ -6,6 +6,7 @@ import { isScram, readCredential } from "../../../protocol/security/scram.js";
 import { KeptBuilder } from "../kept.js";
 import { SECRET_LOGINS } from "../plan/survey-settings.js";
 import type { Kept } from "../types.js";
+import { WARNING } from "../warnings.js";
 import { JsonNode, unreadable } from "./json.js";
 import { childrenOf, type Znode } from "./tree.js";
 
@@ -54,7 +55,7 @@ function readBrokers({ root, builder, notes }: Reading): void {
         builder.setting("broker", name === DEFAULT ? "" : name, key, value);
       else
         notes.push(
-          `not carried over: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: add it to the broker's configuration file)`,
+          `${WARNING.notCarriedOver}: ${key} of ${name === DEFAULT ? "all brokers" : `broker ${name}`} (encrypted in ZooKeeper: add it to the broker's configuration file)`,
         );
     }
   }
@@ -73,7 +74,7 @@ function readEntities(reading: Reading, folder: string, entityType: string, abov
       }
       const credential = readCredential(value);
       if (credential !== null && entityType === "user") builder.credential(entityName ?? "", key, credential);
-      else notes.push(`not carried over: ${key} in ${path} (no valid credential)`);
+      else notes.push(`${WARNING.notCarriedOver}: ${key} in ${path} (no valid credential)`);
     }
     if (entityType === "user") readEntities(reading, `${path}/clients`, "client-id", entity);
   }
@@ -108,7 +109,7 @@ function readAcls({ root, builder, notes }: Reading, pattern: Acl["pattern"]): v
       }
       if (node.children.size > 0)
         notes.push(
-          `not carried over: the ACLs below ${path} (at startup, Kafka does not load ACLs whose resource name contains a slash)`,
+          `${WARNING.notCarriedOver}: the ACLs below ${path} (at startup, Kafka does not load ACLs whose resource name contains a slash)`,
         );
     }
   }

@@ -48,7 +48,7 @@ function sharedFile(environment: Environment, name: string, usual: string) {
   const home = variable(environment, "HOME", "USERPROFILE");
   const path = named === undefined ? `${home ?? "~"}/.aws/${usual}` : homePath(named);
   const found = home === undefined && named === undefined ? new Uint8Array(0) : contentOf(path);
-  const wrong = "wrong" in found && !found.wrong.startsWith("there is no file") ? found.wrong : null;
+  const wrong = "wrong" in found && found.isMissing !== true ? found.wrong : null;
   if (wrong !== null && named !== undefined) throw new UsageError(`${name}: ${wrong}`);
   return { path, wrong, sections: parseIni("wrong" in found ? "" : decodeText(found).text) };
 }
