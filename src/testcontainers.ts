@@ -39,12 +39,16 @@ export class KontikiContainer extends GenericContainer {
    */
   constructor(image: string, options: KontikiContainerOptions = {}) {
     if (typeof image !== "string")
-      throw new TypeError('KontikiContainer: takes the name of an image first, as in ("kontiki", { nodes: 3 })');
+      throw new TypeError(
+        'KontikiContainer: the first argument must be an image name, as in ("kontiki", { nodes: 3 })',
+      );
     super(image);
     checkOptions(options);
     for (const name of NOT_HERE)
       if (name in options)
-        throw new TypeError(`KontikiContainer: there is no option ${name}: ports are mapped, and logs() has the log`);
+        throw new TypeError(
+          `KontikiContainer: unsupported option ${name}: ports are mapped automatically, and logs() returns the log`,
+        );
     this.#options = { ...options, nodes: options.nodes ?? 1 };
     this.withCommand(["dev", "--control", CONTROL_PORT, "--port", String(FIRST_PORT), "--host", "0.0.0.0", "--idle"])
       .withExposedPorts(...portsOf(options), ...(options.schemas === true ? [REGISTRY_PORT] : []))

@@ -71,28 +71,28 @@ const KNOWN =
 /** An error code does not say what to do. This is for a missing right that the error does not name. */
 function generalAdvice(error: Error): string {
   const isUnnamed = isDenied(error) && refusalIn(error)?.right === null;
-  return isUnnamed ? '; an administrator can allow it with "kontiki acls add"' : "";
+  return isUnnamed ? '; an administrator can grant the permission with "kontiki acls add"' : "";
 }
 
 /** All nodes of `npm start`, so that any of them may be down. */
 const LOCAL = "127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094";
 const CONTAINER_BROKER = containerBroker();
 export const bootstrapOption = () =>
-  new Option("--bootstrap-server, --bootstrap <host:port,...>", "Brokers to connect to first")
+  new Option("--bootstrap-server, --bootstrap <host:port,...>", "Brokers for the initial connection to the cluster")
     .env("KONTIKI_BOOTSTRAP")
-    .default(CONTAINER_BROKER ?? LOCAL, CONTAINER_BROKER ?? "ports 9092 to 9094 of this machine")
+    .default(CONTAINER_BROKER ?? LOCAL, CONTAINER_BROKER ?? "ports 9092 to 9094 on localhost")
     .argParser(parsed((text) => addresses(text) && text));
 
 const commandConfigOption = () =>
   new Option(
     "--command-config <file>",
-    "Login and TLS of this command: a client's file as Kafka's tools take it, or the settings of a node",
+    "Authentication and TLS settings: a Kafka client properties file, or a node's configuration file",
   ).env("KONTIKI_COMMAND_CONFIG");
 
 export const throttleOption = () =>
   new Option(
     "--throttle <size>",
-    "Bytes per second that each broker may move, such as 50MiB (default: no limit)",
+    "Limit on reassignment traffic per broker, in bytes per second, such as 50MiB (default: no limit)",
   ).argParser(parsed(byteCount));
 
 /** @param usual the default, as people write it */
@@ -100,7 +100,7 @@ export const timeOption = (flags: string, description: string, usual: string, re
   new Option(flags, description).argParser(parsed(read)).default(read(usual), usual);
 
 export const waitForNodesOption = () =>
-  timeOption("--wait <time>", "Longest time to wait for nodes that are starting, such as 90s or 5m", "5m");
+  timeOption("--wait <time>", "Maximum time to wait for nodes to start, such as 90s or 5m", "5m");
 
 type Action = Parameters<CommanderCommand["action"]>[0];
 
@@ -170,7 +170,7 @@ export class Command extends CommanderCommand {
     const group = this.parent instanceof Command && this.parent.args[0] !== this.name() ? this.parent : null;
     if (code === "commander.excessArguments" && group?.defaultSubcommand() === this) {
       const names = group.subcommands().map((one) => one.name());
-      return `error: unknown command '${word}': "${group.path()}" has ${names.join(", ")}`;
+      return `error: unknown command '${word}': the subcommands of "${group.path()}" are ${names.join(", ")}`;
     }
     const greedy = this.options.find(
       (one) =>
@@ -179,10 +179,10 @@ export class Command extends CommanderCommand {
         this.getOptionValue(one.attributeName()) !== true,
     );
     if (code === "commander.missingArgument" && greedy !== undefined)
-      return `${message}: ${greedy.long} has taken the word after it as its value; if that is the argument, put it first`;
+      return `${message}: the word after ${greedy.long} was parsed as the option's value; put the argument before the option`;
     if (code === "commander.excessArguments" || code === "commander.missingArgument") {
       const examples = this.#examples.slice(0, 2).map((line) => `\n  ${line}`);
-      return `${message.replace(/\.$/, "")}. "${this.path()} --help" has examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;
+      return `${message.replace(/\.$/, "")}. "${this.path()} --help" shows examples and options${examples.length > 0 ? ":" : ""}${examples.join("")}`;
     }
     const advice = code === "commander.unknownCommand" ? this.#onUnknown(word) : null;
     return advice === null ? message : `error: unknown command '${word}': ${advice}`;

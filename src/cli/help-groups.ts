@@ -8,7 +8,7 @@ const GROUPS: readonly (readonly [heading: string, commands: readonly string[]])
     "Topics and records:",
     ["topics", "produce", "consume", "schemas", "groups", "dead-letters", "transactions", "copy"],
   ],
-  ["A cluster as a file:", ["apply", "export"]],
+  ["Declarative configuration:", ["apply", "export"]],
   ["Backups:", ["backup", "restore"]],
   ["Health:", ["status", "top", "explain", "check", "trace", "bundle"]],
   ["Access:", ["users", "acls", "quotas"]],

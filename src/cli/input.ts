@@ -7,7 +7,7 @@ import { UsageError } from "../client/cluster/errors.js";
 export function openInput(): ReturnType<typeof standardInput> {
   const input = standardInput();
   if (input.kind === "folder")
-    throw new UsageError("the input is a folder: redirect a file or the output of a command");
+    throw new UsageError("the input is a directory: redirect a file or the output of a command");
   return input;
 }
 

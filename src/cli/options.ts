@@ -45,7 +45,7 @@ export function directoryId(text: string): string {
 
 /** Replaces escapes such as '\t', which a shell passes on as two characters. @throws UsageError */
 export function separator(text: string): string {
-  if (text === "") throw new UsageError("must not be empty; leave the option out to use no separator");
+  if (text === "") throw new UsageError("must not be empty; omit the option to use no separator");
   return text.replace(/\\(?:([tnr0])|x([0-9a-fA-F]{2}))/g, (_, sign: string | undefined, code: string | undefined) =>
     sign === undefined ? String.fromCharCode(parseInt(code ?? "", 16)) : (ESCAPES[sign] ?? ""),
   );
@@ -57,7 +57,7 @@ export const place = (text: string): StartAt => startAt(withDay(text, wallMs()))
 
 /** `PT1H30M`, as Java writes what we take as `-1h30m`. An `M` before the `T` is months, which Kafka refuses too. */
 export function javaDuration(text: string): StartAt {
-  if (/^P[^T]*M/i.test(text)) throw new UsageError("must not have months: write P180D, or PT6M for six minutes");
+  if (/^P[^T]*M/i.test(text)) throw new UsageError("must not contain months: use P180D, or PT6M for six minutes");
   return startAt(/^P/i.test(text) ? `-${text.replace(/[PT]/gi, "").toLowerCase()}` : text);
 }
 

@@ -90,7 +90,7 @@ export function makeProgram(): Command {
   const program = configureHelp(new Command("kontiki"))
     .description("Run and manage a Kafka-compatible distributed log.")
     .version(VERSION, "-V, --version", "Show the version")
-    .helpCommand("help [command]", "Show the help of a command")
+    .helpCommand("help [command]", "Show help for a command")
     .showSuggestionAfterError()
     .adviseOnUnknown((word) => (word === "console" ? WHERE_THE_CONSOLE_IS : commandInsteadOf(word)))
     .exitOverride(({ exitCode }) => exit(exitCode === 0 ? 0 : USAGE))

@@ -40,7 +40,7 @@ export type QuorumNeed =
 /** What a command that runs without a quorum leader warns about. */
 const WITHOUT = {
   read: "metadata may be out of date",
-  leaders: "a partition that loses its leader gets no new one until then",
+  leaders: "no partition leader can be elected until the quorum recovers",
 };
 
 /** A World for one command, which exits when its output is closed. */

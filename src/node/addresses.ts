@@ -18,7 +18,8 @@ const HOST = /^[0-9A-Za-z\-%._:]*$/;
 export function readListeners(texts: readonly string[], setting: string): readonly NamedAddress[] {
   const found = texts.map((text) => {
     const match = /^([A-Za-z0-9_.-]+):\/\/(.*)$/.exec(text);
-    if (match === null) throw new SettingsError(`${setting}: ${text} is not NAME://host:port${separatorIn(text)}`);
+    if (match === null)
+      throw new SettingsError(`${setting}: ${text} must have the form NAME://host:port${separatorIn(text)}`);
     return { name: (match[1] ?? "").toUpperCase(), ...readAddress(match[2] ?? "", setting, text) };
   });
   if (new Set(found.map((one) => one.name)).size !== found.length)
@@ -29,7 +30,7 @@ export function readListeners(texts: readonly string[], setting: string): readon
 /** @param whole  what the message shows. @throws SettingsError */
 export function readAddress(text: string, setting: string, whole = text): Address {
   const match = /^(.*):(-?\d+)$/.exec(text);
-  if (match === null) throw new SettingsError(`${setting}: ${whole} has no port: write host:port${separatorIn(whole)}`);
+  if (match === null) throw new SettingsError(`${setting}: ${whole} has no port: use host:port${separatorIn(whole)}`);
   const host = bare(match[1] ?? "");
   if (!HOST.test(host)) throw new SettingsError(`${setting}: ${host} is not a host name or address${reasonFor(host)}`);
   return { host, port: readPort(match[2] ?? "", setting) };
@@ -61,5 +62,5 @@ function reasonFor(host: string): string {
 }
 
 function separatorIn(text: string): string {
-  return /[;\s]/.test(text) ? ": separate several values by commas" : "";
+  return /[;\s]/.test(text) ? ": separate multiple values with commas" : "";
 }

@@ -85,7 +85,7 @@ const PORT_TRIES = 5;
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const count = options.nodes ?? 1;
   if (!Number.isSafeInteger(count) || count < 1)
-    throw new SettingsError(`nodes: ${String(count)} is not a number of nodes: use 1, 3 or 5`);
+    throw new SettingsError(`nodes: ${String(count)} is not a valid node count: use 1, 3 or 5`);
   if (typeof (options.schemas ?? false) !== "boolean") throw new SettingsError("schemas: must be true or false");
   const mayRetry = options.port === undefined && options.data === undefined;
   for (let tries = 1; ; tries++) {
@@ -152,7 +152,7 @@ async function startNodes(
   const before = coordinatorBelow(folder);
   if (before !== null && before !== coordination)
     throw new SettingsError(
-      `data: ${folder} belongs to a cluster that is coordinated by ${before}: set coordination: "${before}", or use another folder`,
+      `data: ${folder} belongs to a cluster that is coordinated by ${before}: set coordination: "${before}", or use another directory`,
     );
   const ports =
     options.port === undefined

@@ -63,7 +63,7 @@ export function resolveValues(
     const found = value.replace(REFERENCE, (whole, word: string, reference: string) => {
       secret.add(name);
       const provider = providers.get(word) ?? {
-        wrong: `${PROVIDERS} names no ${word}: add it there, and ${PROVIDERS}.${word}.class`,
+        wrong: `${PROVIDERS} does not list ${word}: add the provider, and set ${PROVIDERS}.${word}.class`,
       };
       const text = typeof provider === "function" ? provider(reference) : provider;
       if (typeof text === "string") return text;
@@ -91,7 +91,7 @@ function providerOf(setting: string, values: ReadonlyMap<string, string>, enviro
   }
   const limit = `${setting}.param.${known.limit}`;
   const unknown = [...values.keys()].find((name) => name.startsWith(`${setting}.param.`) && name !== limit);
-  if (unknown !== undefined) return { wrong: `${unknown}: no such parameter; there is ${limit}` };
+  if (unknown !== undefined) return { wrong: `${unknown}: no such parameter; only ${limit} is supported` };
   return known.make(values.get(limit)?.trim() ?? null, environment);
 }
 
@@ -114,9 +114,9 @@ function valueIn(text: string, key: string): string | Wrong {
 
 /** `PATH:FILE`, the content of a file, as in a mounted Secret. */
 function directoryProvider(limit: string | null): Provider | Wrong {
-  const missing = "the folder's path must be followed by a colon and the name of a file in it";
+  const missing = "the directory path must be followed by a colon and the name of a file in that directory";
   return pathProvider(limit, missing, (folder, file) => {
-    if (/[/\\]|^\.*$/.test(file)) return { wrong: "the file name must not contain a folder" };
+    if (/[/\\]|^\.*$/.test(file)) return { wrong: "the file name must not contain a directory" };
     const bytes = readInputFile(absolutePath(`${folder}/${file}`));
     return "wrong" in bytes ? bytes : withoutLineEnd(decodeText(bytes).text);
   });

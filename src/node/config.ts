@@ -91,7 +91,7 @@ export function nodeConfig(settings: Settings, machineName = "localhost"): NodeC
   const controllerNames = settings.list("controller.listener.names").map((name) => name.toUpperCase());
   if (controllerNames.length === 0)
     throw new SettingsError(
-      "controller.listener.names is required: the name of the controllers' listener, for instance CONTROLLER",
+      "controller.listener.names is required: the name of the controller listener, for example CONTROLLER",
     );
   const given = readAllListeners(settings, controllerNames);
   const listening = roles.broker ? readBrokerListeners(settings, given, controllerNames) : NO_LISTENERS;
@@ -100,7 +100,7 @@ export function nodeConfig(settings: Settings, machineName = "localhost"): NodeC
     : null;
   if (roles.controller && controllerListener === null)
     throw new SettingsError(
-      `listeners: add ${controllerNames[0] ?? "CONTROLLER"}://host:port, the controller role listens there`,
+      `listeners: add ${controllerNames[0] ?? "CONTROLLER"}://host:port, because the controller role requires a controller listener`,
     );
   const controllerName = controllerListener?.name ?? controllerNames[0] ?? "";
   const { voters, controllerAt } = readQuorum(settings, {
@@ -163,7 +163,7 @@ function readCommon(settings: Settings, machineName: string, { all }: Listeners)
 
 function identity(settings: Settings): NodeId {
   if (!settings.has("node.id") || settings.number("node.id") < 0)
-    throw new SettingsError("node.id is required: a number from 0 up, different for each node");
+    throw new SettingsError("node.id is required: a non-negative integer that is unique in the cluster");
   const [node, broker] = [settings.text("node.id"), settings.text("broker.id")];
   if (node !== broker) throw new SettingsError(`node.id and broker.id differ (${node} and ${broker}): keep node.id`);
   return nodeId(settings.number("node.id"));
@@ -182,7 +182,9 @@ function readAllListeners(settings: Settings, controllerNames: readonly string[]
     (one, i) => one.port !== 0 && all.findIndex((other) => other.port === one.port && other.host === one.host) < i,
   );
   if (twice !== undefined)
-    throw new SettingsError(`listeners: ${twice.name} has the same port as another listener: use a port for each`);
+    throw new SettingsError(
+      `listeners: ${twice.name} has the same port as another listener: use a different port for each listener`,
+    );
   const advertised = readListeners(settings.list("advertised.listeners"), "advertised.listeners");
   const protocols = listenerProtocols(
     settings,
@@ -203,7 +205,7 @@ function readBrokerListeners(
 ): Listening {
   const own = all.filter((one) => !controllerNames.includes(one.name));
   if (own.length === 0)
-    throw new SettingsError("listeners: a broker needs a listener for clients, for instance PLAINTEXT://:9092");
+    throw new SettingsError("listeners: a broker requires a client listener, for example PLAINTEXT://:9092");
   for (const one of advertised) {
     if (!all.some((listener) => listener.name === one.name))
       throw new SettingsError(`advertised.listeners: ${one.name} is not in listeners`);
@@ -211,9 +213,7 @@ function readBrokerListeners(
       throw new SettingsError(`advertised.listeners: clients cannot connect to ${one.host}: use a host name`);
   }
   if (settings.has("advertised.listeners") && !advertised.some((one) => !controllerNames.includes(one.name))) {
-    throw new SettingsError(
-      "advertised.listeners: a listener for clients is missing, for instance PLAINTEXT://host:9092",
-    );
+    throw new SettingsError("advertised.listeners: a client listener is required, for example PLAINTEXT://host:9092");
   }
   const nodesOnly = nodesOnlyListeners(settings, protocols);
   const listeners = own.map((one): ListenerConfig => {
@@ -257,17 +257,17 @@ function readDirectories(
 
 function checkApart(directories: readonly string[]): void {
   if (directories.length > DIRECTORIES_MAX)
-    throw new SettingsError(`log.dirs has ${directories.length} folders: a node takes ${DIRECTORIES_MAX} at most`);
+    throw new SettingsError(`log.dirs has ${directories.length} directories: the maximum is ${DIRECTORIES_MAX}`);
   for (const outer of directories) {
     const inner = directories.find((path) => path.startsWith(`${outer}/`) || path.startsWith(`${outer}\\`));
     if (inner !== undefined)
-      throw new SettingsError(`log.dirs: ${inner} is inside ${outer}: give each disk a folder beside the others`);
+      throw new SettingsError(`log.dirs: ${inner} is inside ${outer}: log directories must not be nested`);
   }
 }
 
 /** Refuses paths with typical mistakes of settings files. */
 function checkFolder(setting: string, path: string): void {
-  if (path === "") throw new SettingsError(`${setting} is required: the folder for this node's data`);
+  if (path === "") throw new SettingsError(`${setting} is required: the directory for this node's data`);
   if (/[\u0000-\u001f]/.test(path))
     throw new SettingsError(
       `${setting}: ${JSON.stringify(path)} contains a control character: in a settings file a backslash is written as \\\\`,

@@ -62,7 +62,7 @@ async function run(side: ThreadSide): Promise<void> {
   });
   if (config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
   const role = await startController(world, config);
-  wrongPort = new WrongPort(world.clock, world.logger, "the port of the controllers", () =>
+  wrongPort = new WrongPort(world.clock, world.logger, "the controller port", () =>
     whereClientsConnect(role.inspect().image, config),
   );
   hub.attach(side.rpcPort); // streams of the broker have been queued until here

@@ -26,9 +26,10 @@ export function withoutZooKeeper(given: Given): Misplaced | null {
   return { name: ZOOKEEPER, wrong: `${ZOOKEEPER}=${given.get(ZOOKEEPER)?.trim()}: ${IN_ITS_PLACE}` };
 }
 
-const IN_ITS_PLACE = `the nodes store the metadata themselves, without ZooKeeper. For the data of a Kafka that ran with these settings, or to join a cluster that was taken over from one, run "kontiki takeover" with them as they are. \
-For a new cluster replace it by process.roles=broker,controller and node.id=1, controller.listener.names=CONTROLLER, \
-add CONTROLLER://:9093 to listeners, and list all controllers: controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; or keep ZooKeeper with ${COORDINATION}=zookeeper`;
+const IN_ITS_PLACE =
+  `nodes store the metadata themselves, without ZooKeeper. To use the data of a Kafka broker that ran with these settings, or to join a cluster that was taken over from Kafka, run "kontiki takeover" with the settings unchanged. ` +
+  "For a new cluster, replace this setting with process.roles=broker,controller and node.id=1, controller.listener.names=CONTROLLER, " +
+  `add CONTROLLER://:9093 to listeners, and list all controllers: controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093; or keep ZooKeeper with ${COORDINATION}=zookeeper`;
 
 /** Refuses settings of a Raft quorum beside ZooKeeper. */
 export function quorumBesideZooKeeper(given: Given): Misplaced | null {
@@ -42,6 +43,6 @@ export function quorumBesideZooKeeper(given: Given): Misplaced | null {
   if (name === undefined) return null;
   return {
     name,
-    wrong: `${names.join(", ")}: remove ${names.length === 1 ? "it" : "them"}, because with ${COORDINATION}=zookeeper there is no quorum of controllers`,
+    wrong: `${names.join(", ")}: remove ${names.length === 1 ? "it" : "them"}, because ${COORDINATION}=zookeeper does not use a controller quorum`,
   };
 }

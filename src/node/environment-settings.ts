@@ -92,7 +92,7 @@ export function javaProperties(options: string): ReadonlyMap<string, string> {
 
 /** Options about security, and what to use instead. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
-  [/^javax\.net\.ssl\.keyStore/, "set the node's certificate by ssl.keystore.location"],
+  [/^javax\.net\.ssl\.keyStore/, "configure the node's certificate with ssl.keystore.location"],
   [/^javax\.net\.ssl\.trustStore/, "set ssl.truststore.location to that file"],
   [/^java\.security\.krb5\./, "Kerberos is not supported; use SCRAM-SHA-512"],
   [/^(jdk\.tls|https|java\.security\.properties)/, "set ssl.enabled.protocols or ssl.cipher.suites"],
@@ -103,6 +103,6 @@ const INSTEAD: readonly (readonly [RegExp, string])[] = [
 function javaWarnings(properties: ReadonlyMap<string, string>): readonly string[] {
   return [...properties.keys()].flatMap((name) => {
     const instead = INSTEAD.find(([names]) => names.test(name))?.[1];
-    return instead === undefined ? [] : [`KAFKA_OPTS: -D${name} has no effect here: ${instead}`];
+    return instead === undefined ? [] : [`KAFKA_OPTS: -D${name} has no effect in Kontiki: ${instead}`];
   });
 }

@@ -24,7 +24,7 @@ export function checkFolders(config: ProcessConfig): void {
   const quorum = look(`${metadataDirectory}/quorum`);
   if (config.coordinator === "zookeeper" && quorum.meta !== null)
     throw new LogDirectoryRefused(
-      `${dataDirectory} holds the metadata of a cluster that needs no ZooKeeper: start this node without kontiki.coordination=zookeeper, or give it an empty folder with log.dirs`,
+      `${dataDirectory} contains the metadata of a cluster that does not use ZooKeeper: start this node without kontiki.coordination=zookeeper, or set log.dirs to an empty directory`,
     );
   const lookAtFirst = config.dataDirectories.length > 1 ? lookIfReadable : look;
   const voter = {
@@ -101,7 +101,7 @@ const FILES_BESIDE_LOGS = 500;
 export function fewFiles(limit: number | null, logs: number): string | null {
   const needed = FILES_BESIDE_LOGS + logs;
   if (limit === null || limit >= needed) return null;
-  return `this process may have ${limit} files and connections open, and needs about ${needed} for ${logs} logs and their clients: ${MORE_FILES}`;
+  return `the open file limit of this process is ${limit}, but ${logs} logs and their client connections require about ${needed}: ${MORE_FILES}`;
 }
 
 export function countLogs({ dataDirectories }: BrokerConfig): number {

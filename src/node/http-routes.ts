@@ -72,7 +72,7 @@ export async function serveRoutes(
           : { missing: recoveryText(node.recovery?.() ?? null), inVain: false };
         if (missing === null) return text(200, "ready\n");
         return inVain
-          ? text(200, `ready for an update to go on, and not for clients: ${missing}\n`)
+          ? text(200, `ready for the rolling update to continue, but not for clients: ${missing}\n`)
           : text(503, `not ready: ${missing}\n`);
       },
       "/can-stop": async () => {
@@ -118,8 +118,8 @@ async function readinessOf({ broker, thread, catchingUp, shutdown }: NodeView): 
 
 export function recoveryText(recovery: Recovery | null): string {
   return recovery === null || recovery.found === 0 || recovery.open === recovery.found
-    ? "the node starts"
-    : `the node starts: ${recovery.open} of ${recovery.found} logs are open`;
+    ? "the node is starting"
+    : `the node is starting: ${recovery.open} of ${recovery.found} logs are open`;
 }
 
 /**

@@ -35,18 +35,18 @@ export function kafkaBeside(folders: readonly string[], volumes: Volumes): Kafka
   const found = kafkas.map((path) => volumes.look(path)).find(isKafkas);
   if (found === undefined) return null;
   const { nodeId, clusterId } = ownerOf(found);
-  const what = `${found.path} has the data of Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"})`;
+  const what = `${found.path} contains Apache Kafka data (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"})`;
   const hasOwn = folders
     .flatMap((folder) => [folder, `${folder}/quorum`])
     .some((path) => volumes.look(path).names.includes(META_PROPERTIES));
   if (hasOwn)
     return {
       isRefused: false,
-      message: `${what}, which this node does not use: see docs/start/takeover.md if it should. ${IGNORE_KAFKA}=true ends this warning`,
+      message: `${what}, which this node does not use: see docs/start/takeover.md to migrate the data. Set ${IGNORE_KAFKA}=true to suppress this warning`,
     };
   return {
     isRefused: true,
-    message: `${what}, and this node would start beside it in ${folders[0]}, without any of its topics. To go on with Kafka's records, take them over: with Helm by the value takeover.settings, in other containers by KONTIKI_TAKEOVER=true (docs/start/takeover.md). For an empty node, set ${IGNORE_KAFKA}=true. Nothing was written, so Kafka can start there as before`,
+    message: `${what}, but this node would start in ${folders[0]} without any of Kafka's topics. To keep Kafka's records, run a takeover: set the Helm value takeover.settings, or KONTIKI_TAKEOVER=true in other containers (docs/start/takeover.md). To start an empty node, set ${IGNORE_KAFKA}=true. Nothing was written, so Kafka can still start on this data`,
   };
 }
 

@@ -21,7 +21,7 @@ export function watchMemory(
       if (atMs - loggedMs < REJECTING_MS) return;
       loggedMs = atMs;
       const { isRejecting: _, ...facts } = describeShare(share, true);
-      logger.warn({ event: "memory-share-full", ...facts }, "out of memory budget: rejecting requests");
+      logger.warn({ event: "memory-share-full", ...facts }, "memory budget exhausted: rejecting requests");
     };
   }
   const refresh = () => {

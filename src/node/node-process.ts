@@ -95,7 +95,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     if (stopping) return uptimeMs() - askedMs < IMPATIENT_MS ? undefined : exit(1, log); // a second signal ends the process at once
     stopping = true;
     askedMs = uptimeMs();
-    lines.info({ event: "node-stopping", why }, running.started ? "stopping" : "stopping during start");
+    lines.info({ event: "node-stopping", why }, running.started ? "stopping" : "stopping during startup");
     deadline(waitMs + CLOSE_MAX_MS, () => fail("shutdown timed out", null));
     void (running.started ? close(running, waitMs) : abandonStart(running)).then(
       () => exit(0, log),
@@ -130,7 +130,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     const wrongPort = new WrongPort(
       { nowMs: uptimeMs },
       lines,
-      "the port for metrics and health, by plain HTTP",
+      "the plain HTTP port for metrics and health checks",
       clientsAt,
     );
     const meter = processMeter();
@@ -145,7 +145,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       running.registry = await serveNodeRegistry(registry, await named, () => running.broker?.services ?? null, lines);
     }
     const untrusted = new UntrustedNodes();
-    const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the port between nodes", clientsAt);
+    const nodePort = new WrongPort({ nowMs: uptimeMs }, lines, "the inter-node port", clientsAt);
     const hub = (running.hub =
       thread === null
         ? await startHub(config, named, untrusted.watching(config.nodeSecurity), (host, sent) =>
@@ -236,7 +236,7 @@ function warnOfOutdatedRuntime(lines: Logger): void {
   const version = runtimeVersion();
   const use = releaseToUse(version);
   if (use !== null)
-    lines.warn({ event: "runtime-outdated", version, use }, "this version of Node has known memory faults in HTTP/2");
+    lines.warn({ event: "runtime-outdated", version, use }, "this version of Node has known memory bugs in HTTP/2");
 }
 
 /** For a node without a controller thread, which would have the hub. gRPC is loaded only if it is used. */
@@ -274,7 +274,7 @@ async function close({ broker, thread, hub, http, web, registry, shutdown }: Run
 
 /** Stops during the start are handled like a crash, except that a controller may have to hand over leadership of the quorum. */
 async function abandonStart({ world, thread }: Running): Promise<void> {
-  world?.halt("stopped during start");
+  world?.halt("stopped during startup");
   const closed = thread?.ask("close").catch(() => undefined); // it may not respond yet
   await Promise.race([closed, new Promise<void>((resolve) => deadline(GIVE_UP_MAX_MS, resolve))]);
 }

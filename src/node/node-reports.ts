@@ -45,7 +45,7 @@ export function nodeReports({ world, coordination, thread, meter }: BrokerNode):
     own: () => own.run(),
     async ofController(id) {
       const address = coordination.quorum?.controllers().find((one) => one.id === id);
-      return address === undefined ? `no controller ${id} is known` : askController(world, address);
+      return address === undefined ? `unknown controller ${id}` : askController(world, address);
     },
   };
 }
@@ -70,8 +70,8 @@ function reportOf(metrics: readonly Metric[]): NodeReport {
 }
 
 async function askController(world: World, { host, port }: RpcAddress): Promise<NodeReport | string> {
-  let why = `it has not answered within ${CONTROLLER_MS / 1_000} s`;
-  const onEnd = (end: string) => (why = `it is down, or runs an older build (${end})`);
+  let why = `the controller did not respond within ${CONTROLLER_MS / 1_000} s`;
+  const onEnd = (end: string) => (why = `the controller is down, or runs an older build (${end})`);
   const request = { kind: "describe-metrics" };
   const sent = await callOnce<NodeReport & typeof request>(
     world,
@@ -81,7 +81,7 @@ async function askController(world: World, { host, port }: RpcAddress): Promise<
     CONTROLLER_MS,
     onEnd,
   );
-  return sent === null ? why : (checked(sent) ?? "its answer cannot be read");
+  return sent === null ? why : (checked(sent) ?? "the controller's response cannot be parsed");
 }
 
 /** Whatever another process has sent, the result can be encoded. */

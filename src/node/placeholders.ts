@@ -58,7 +58,7 @@ function read(word: string, setting: string, whole: string, environment: Environ
   const variable = VARIABLES[word];
   if (variable === undefined)
     throw new SettingsError(
-      `${setting}: ${whole} is unknown; there are ${["id", ...Object.keys(VARIABLES)].map((one) => `{${one}}`).join(", ")}`,
+      `${setting}: ${whole} is unknown; valid placeholders are ${["id", ...Object.keys(VARIABLES)].map((one) => `{${one}}`).join(", ")}`,
     );
   const value = environment[variable]?.trim();
   if (value === undefined || (value === "" && word !== "zone"))
@@ -67,7 +67,7 @@ function read(word: string, setting: string, whole: string, environment: Environ
   const ordinal = /-(\d+)$/.exec(value)?.[1];
   if (ordinal === undefined)
     throw new SettingsError(
-      `${setting}: ${whole} is replaced by the number at the end of ${variable}, but ${value} has none`,
+      `${setting}: ${whole} is replaced by the number at the end of ${variable}, but ${value} does not end in a number`,
     );
   return String(Number(ordinal));
 }

@@ -54,7 +54,7 @@ function unescape(text: string, place: string): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[^])/g, (_, code: string) => {
     if (code.length === 5) return String.fromCharCode(parseInt(code.slice(1), 16));
     if (code === "u")
-      throw new PropertiesError(`${place}: \\u needs four hexadecimal digits; a backslash is written \\\\`);
+      throw new PropertiesError(`${place}: \\u requires four hexadecimal digits; write a literal backslash as \\\\`);
     return { n: "\n", t: "\t", r: "\r", f: "\f" }[code] ?? code;
   });
 }

@@ -35,21 +35,25 @@ export function readQuorum(settings: Settings, self: Self): ExpectedQuorum {
 }
 
 function byNumber(settings: Settings, self: Self): ExpectedQuorum {
-  if (settings.has(VOTERS)) throw new SettingsError(`${VOTERS} and ${SIZE} exclude each other: remove one of them`);
+  if (settings.has(VOTERS)) throw new SettingsError(`${VOTERS} and ${SIZE} are mutually exclusive: remove one of them`);
   const pattern = settings.text(ADDRESS) ?? "";
   if (!settings.has(SIZE) || !pattern.includes("{id}"))
-    throw new SettingsError(`${SIZE} and ${ADDRESS} must be set together: a number of voters, and host-{id}:port`);
+    throw new SettingsError(
+      `${SIZE} and ${ADDRESS} must be set together: the number of voters, and an address pattern such as host-{id}:port`,
+    );
   const at = (id: NodeId): Address => readAddress(pattern.replaceAll("{id}", String(id)), ADDRESS);
   const voters = Array.from({ length: settings.number(SIZE) }, (_, i): Voter => ({ id: nodeId(i), ...at(nodeId(i)) }));
   if (!self.controller && voters.some((one) => one.id === self.id))
-    throw new SettingsError(`${SIZE}: node ${self.id} is one of the voters but process.roles has no controller`);
+    throw new SettingsError(
+      `${SIZE}: node ${self.id} is one of the voters but process.roles does not include controller`,
+    );
   return { voters, controllerAt: at };
 }
 
 function readVoters(settings: Settings, self: Self): readonly Voter[] {
   const voters = settings.list(VOTERS).map((text): Voter => {
     const match = /^(\d+)@(.+)$/.exec(text);
-    if (match === null) throw new SettingsError(`${VOTERS}: ${text} is not id@host:port`);
+    if (match === null) throw new SettingsError(`${VOTERS}: ${text} must have the form id@host:port`);
     return { id: nodeId(Number(match[1])), ...readAddress(match[2] ?? "", VOTERS, text) };
   });
   if (voters.length === 0) return [aloneByBootstrap(settings, self)];
@@ -59,7 +63,7 @@ function readVoters(settings: Settings, self: Self): readonly Voter[] {
   if (self.controller && !isVoter)
     throw new SettingsError(`${VOTERS}: add node ${self.id} as id@host:port, because it has the controller role`);
   if (!self.controller && isVoter)
-    throw new SettingsError(`${VOTERS}: node ${self.id} is in the list but process.roles has no controller`);
+    throw new SettingsError(`${VOTERS}: node ${self.id} is in the list but process.roles does not include controller`);
   return voters;
 }
 
@@ -79,6 +83,6 @@ function aloneByBootstrap(settings: Settings, self: Self): Voter {
   if (servers.length === 1 && isSelf) return { id: self.id, ...server };
   const example = servers.map((server, i) => `${i + 1}@${addressText(server)}`).join(",");
   throw new SettingsError(
-    `${setting} has no node ids: replace it by ${VOTERS}=${example} with the node.id of each controller`,
+    `${setting} has no node ids: replace it with ${VOTERS}=${example}, using the node.id of each controller`,
   );
 }

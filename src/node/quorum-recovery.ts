@@ -29,13 +29,13 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
   const place = placeOf(where);
   if (!(await world.disk.exists(place.quorum)))
     throw new IdentityError(
-      `${place.quorum} does not exist: use the folder of log.dirs or metadata.log.dir of the node`,
+      `${place.quorum} does not exist: specify the directory in the node's log.dirs or metadata.log.dir`,
     );
   // A running node locks the first of them; older builds lock only the others.
   for (const folder of new Set([place.quorum, ...place.folders])) {
     if (!(await world.disk.exists(folder)) || (await world.disk.lock(`${folder}/.lock`)) !== null) continue;
     throw new IdentityError(
-      `a node is running on ${folder}: nothing was changed. If a majority of the voters is lost for good, stop it first; otherwise start the other voters instead`,
+      `a node is running on ${folder}: nothing was changed. If a majority of the voters is permanently lost, stop this node first; otherwise start the other voters instead`,
     );
   }
   const survivor = await readSurvivor(world, place.quorum);
@@ -43,7 +43,9 @@ export async function openQuorumData(world: World, where: Where): Promise<Quorum
     throw new IdentityError(`${place.quorum} has no quorum data: run this on the disk of a controller`);
   const at = place.at ?? addressIn(survivor);
   if (at === null)
-    throw new IdentityError("the address of this controller is not on the disk: pass the node's settings by --config");
+    throw new IdentityError(
+      "the address of this controller is not stored on disk: pass the node's configuration file with --config",
+    );
   return { survivor, goOnAlone: () => becomeOnlyVoter(world, survivor, at, place.segmentBytes) };
 }
 
@@ -57,7 +59,7 @@ interface Place {
 
 function placeOf({ config, data }: Where): Place {
   if ((config === null) === (data === null))
-    throw new SettingsError("use either --config, the node's settings, or --data, its folder");
+    throw new SettingsError("use either --config (the node's configuration file) or --data (its data directory)");
   if (data !== null) {
     const given = absolutePath(data);
     const folder = findTakenOver([given])?.folders[0]?.into ?? given;

@@ -86,24 +86,24 @@ async function checkListener(
 /** What is wrong, and how to fix it. */
 export function whatIsWrong(found: Exclude<ProbeResult, { kind: "expected-broker" }>, at: Advertised): string {
   const setting = `advertised.listeners=${at.name}://...`;
-  const elsewhere = `"kontiki check --bootstrap ${addressText(at)}", run where clients are, checks whether they can connect`;
+  const elsewhere = `run "kontiki check --bootstrap ${addressText(at)}" on a client machine to verify that clients can connect`;
   switch (found.kind) {
     case "other-node":
-      return `${found.id === null ? "another node" : `node ${found.id}`} answers there: use a different address for each node, with {id} in ${setting}`;
+      return `${found.id === null ? "another node" : `node ${found.id}`} responds at this address: use a different address for each node, with {id} in ${setting}`;
     case "other-cluster":
-      return `a node of another cluster answers there (${found.clusterId}): the two clusters share a name or a port; change ${setting} of one of them`;
+      return `a node of another cluster responds at this address (${found.clusterId}): the two clusters share a host name or a port; change ${setting} in one of them`;
     case "controller":
-      return `a controller answers there, which does not serve clients: correct the port in ${setting}`;
+      return `a controller responds at this address, and controllers do not serve clients: correct the port in ${setting}`;
     case "not-a-broker":
-      return `something accepts connections there, but does not respond like a broker: another program, a port that expects TLS, or a load balancer without backends; correct ${setting}, or the load balancer`;
+      return `this address accepts connections but does not respond like a broker: it may be another program, a port that expects TLS, or a load balancer without backends; correct ${setting}, or the load balancer`;
     case "wrong-certificate-name":
-      return `the certificate there is not valid for ${at.host}, so clients refuse it: add the name to its subjectAltName, or correct ${setting}`;
+      return `the server certificate is not valid for ${at.host}, so clients reject it: add the name to its subjectAltName, or correct ${setting}`;
     case "unreachable":
       if (found.code === "unresolved")
-        return `the name does not resolve here: correct it in ${setting}, or add it to DNS; if only clients can resolve it, ${elsewhere}`;
+        return `the host name does not resolve on this node: correct it in ${setting}, or add it to DNS; if only clients can resolve it, ${elsewhere}`;
       if (isLoopback(at.host))
-        return `${REASON[found.code] ?? "it cannot be reached"}: nothing on this machine listens there; correct the port in ${setting}`;
-      return `${REASON[found.code] ?? "it cannot be reached"}. Behind some routers and load balancers a machine cannot reach its own external address (hairpin NAT), which is harmless: ${elsewhere}. If they cannot, correct ${setting}, or the port forwarding to this node`;
+        return `${REASON[found.code] ?? "the address is unreachable"}: no process on this machine listens at this address; correct the port in ${setting}`;
+      return `${REASON[found.code] ?? "the address is unreachable"}. Behind some routers and load balancers a machine cannot reach its own external address (hairpin NAT), which is harmless: ${elsewhere}. If clients cannot connect, correct ${setting}, or the port forwarding to this node`;
   }
 }
 

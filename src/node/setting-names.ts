@@ -66,7 +66,7 @@ export function ofListener(
   const listener = listeners
     .filter((one) => rest.startsWith(`${one}.`))
     .reduce((longest, one) => (one.length > longest.length ? one : longest), "");
-  if (listener === "") return { wrong: `unknown listener; listeners has ${listeners.join(", ")}` };
+  if (listener === "") return { wrong: `unknown listener; the configured listeners are ${listeners.join(", ")}` };
   const own = rest.slice(listener.length + 1);
   const ofMechanism = MECHANISM.exec(own)?.[2];
   const setting = ofMechanism ?? own;

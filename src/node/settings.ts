@@ -102,7 +102,8 @@ const SETTING_BY_NAME: ReadonlyMap<string, BrokerSetting> = new Map(
   BROKER_SETTINGS.map((setting) => [setting.name, setting]),
 );
 
-const NOT_BUILT = "not supported yet, and ignoring it would make the node less secure. Remove it to run without";
+const NOT_BUILT =
+  "not supported yet, and ignoring it would make the node less secure. Remove the setting to run without this protection";
 /** Not a name of Kafka's, so its meaning is unknown. */
 const UNKNOWN_GUARD = "unknown setting, and ignoring it might make the node less secure. Correct or remove it";
 
@@ -122,7 +123,7 @@ export function readSettings(
   const at = (name: string) => (places.has(name) ? ` (${places.get(name)})` : "");
   const warningCodes = new Map<string, WarningCode>();
   const ignore = (name: string) => {
-    const warning = `${name}: has no meaning here, ignored${at(name)}`;
+    const warning = `${name}: has no effect in Kontiki, ignored${at(name)}`;
     warnings.push(warning);
     warningCodes.set(warning, "no-effect");
   };

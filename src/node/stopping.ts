@@ -138,12 +138,12 @@ export async function mayStopText(
   shutdown: NodeShutdown | null,
 ): Promise<{ readonly may: boolean; readonly text: string }> {
   if (shutdown === null) return { may: true, text: "the node has not started yet" };
-  if ((await shutdown.standing()).phase !== "stays") return { may: true, text: "it is stopping" };
+  if ((await shutdown.standing()).phase !== "stays") return { may: true, text: "the node is stopping" };
   const verdict = await shutdown.mayStop(MAY_STOP_MS);
   if (verdict === null)
     return { may: true, text: "the active controller is an older build, which allows every node to stop" };
   const costs = verdict.costs.map((one) => `\nbut ${one}`).join("");
   return verdict.may
-    ? { may: true, text: `it can stop${costs}` }
+    ? { may: true, text: `the node can stop${costs}` }
     : { may: false, text: [...verdict.waits, ...verdict.harms].join("\n") };
 }

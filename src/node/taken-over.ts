@@ -67,7 +67,8 @@ export function parseTakenOver(text: string, path: string): TakenOver {
   if (Number(record?.version) > 1) throw wrong("was written by a later version of Kontiki: use that version");
   const isWhole =
     STATES.some((state) => state === record?.state) && Array.isArray(record?.folders) && record.overlay != null;
-  if (!isWhole) throw wrong("is damaged: put it back from a backup, or from another folder of this node");
+  if (!isWhole)
+    throw wrong("is corrupt: restore the file from a backup, or copy it from another log directory of this node");
   return record as TakenOver;
 }
 
@@ -182,19 +183,19 @@ export function applyOverlay(values: Values, overlay: Overlay): void {
 
 /** Why the node must not start on these folders, and what to do; null if it may. */
 export function takeoverProblem({ state, folders }: TakenOver): string | null {
-  const place = folders[0]?.from ?? "this node's folder";
+  const place = folders[0]?.from ?? "this node's log directory";
   if (state === "begun" || state === "built")
-    return `the takeover of ${place} is not complete: run "kontiki takeover" again on every node, or give the folders back with "kontiki takeover undo"`;
+    return `the takeover of ${place} is not complete: run "kontiki takeover" again on every node, or roll back to Kafka with "kontiki takeover undo"`;
   if (state === "undoing")
-    return `${place} was being given back to Kafka, and that is not complete: run "kontiki takeover undo" again`;
+    return `the rollback of ${place} to Kafka is not complete: run "kontiki takeover undo" again`;
   if (state !== "done") return null;
   for (const folder of folders) {
     const { from } = folder;
     if (readIfPossible(`${from}/${META_PROPERTIES}`) === null) continue; // its disk has failed, or is not mounted
     if (hasKafkaRun(folder, readIfPossible(`${from}/${HIGH_WATERMARKS}`)))
-      return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Go on with Kafka's records by "kontiki takeover undo", or with this node's by "kontiki takeover finish": either deletes the others`;
+      return `Kafka has run on ${from} since the takeover, and may have records that this node lacks. Run "kontiki takeover undo" to keep Kafka's records and delete this node's, or "kontiki takeover finish" to keep this node's records and delete Kafka's`;
     if (listFolder(ourFolderIn(from)) === null)
-      return `${ourFolderIn(from)} is gone, which kept Kafka from starting there: put that folder back, or end the takeover with "kontiki takeover undo"`;
+      return `${ourFolderIn(from)} is missing, so nothing prevents Kafka from starting on this data: restore that directory, or roll back with "kontiki takeover undo"`;
   }
   return null;
 }

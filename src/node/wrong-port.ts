@@ -11,7 +11,7 @@ import type { Logger } from "../platform/world/logger.js";
 import type { BrokerConfig } from "./config.js";
 
 const CAME: { readonly [spoken in ClientProtocol]: string } = {
-  kafka: "a request of a Kafka client",
+  kafka: "a Kafka client request",
   tls: "a TLS handshake",
   http: "an HTTP request",
   "http-connect": "an HTTP CONNECT",
@@ -43,7 +43,7 @@ export class WrongPort {
   }
 }
 
-export const NO_BROKER = "clients connect to a listener of a broker";
+export const NO_BROKER = "clients must connect to a broker listener";
 
 /** The listeners for clients: of this node's broker, or else of another one. */
 export function whereClientsConnect(
@@ -56,5 +56,5 @@ export function whereClientsConnect(
   const named = (outer.length === 0 ? listeners : outer).slice(0, NAMED_MAX);
   return named.length === 0
     ? NO_BROKER
-    : `clients connect to ${named.map((one) => `${one.name}://${addressText(one)}`).join(" or ")}`;
+    : `clients must connect to ${named.map((one) => `${one.name}://${addressText(one)}`).join(" or ")}`;
 }

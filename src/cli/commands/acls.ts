@@ -20,10 +20,10 @@ export function aclsCommands(program: Command): void {
   const acls = program
     .command("acls")
     .summary("List, add and delete ACLs")
-    .description("List, add and delete ACLs: who may do what with topics, groups and the cluster");
+    .description("List, add and delete ACLs, which control access to topics, groups and the cluster");
 
-  withRule(acls.command("list", { isDefault: true }).description("List ACLs; with options, only those that match"))
-    .option("--principal <user>", "ACLs for this user, whether they allow or deny; repeatable", repeatable)
+  withRule(acls.command("list", { isDefault: true }).description("List ACLs, optionally filtered by the options"))
+    .option("--principal <user>", "Match this user's allow and deny ACLs; repeatable", repeatable)
     .examples("kontiki acls list --topic orders", "kontiki acls list --principal alice")
     .preparedOnCluster("read", (words: RuleWords) => {
       const filters = filtersOf(words, "match");
@@ -42,13 +42,13 @@ export function aclsCommands(program: Command): void {
     });
 
   withRule(acls.command("delete").description("Delete the ACLs that match all options"))
-    .option("--principal <user>", "ACLs for this user, whether they allow or deny; repeatable", repeatable)
-    .option("--yes", "Do not ask before several ACLs are deleted")
+    .option("--principal <user>", "Match this user's allow and deny ACLs; repeatable", repeatable)
+    .option("--yes", "Delete multiple ACLs without confirmation")
     .examples("kontiki acls delete --allow alice --operation read --topic orders")
     .preparedOnCluster("write", (words: RuleWords & { yes?: boolean }) => {
       const filters = filtersOf(words, "literal");
       if (filters.every((one) => one.type === null && one.principal === null && one.host === null))
-        throw new UsageError("missing the ACLs to delete: --principal USER or --topic NAME, for instance");
+        throw new UsageError("specify the ACLs to delete, for example with --principal USER or --topic NAME");
       return async (client) =>
         (await import("../../tools/access/acls.js")).deleteAcls(client, filters, confirmation(words.yes));
     });
@@ -66,13 +66,13 @@ function withRule(command: Command): Command {
         ...parsed(operations)(text),
       ]),
     )
-    .option("--topic <name>", "On this topic, '*' for all topics; repeatable", repeatable)
-    .option("--group <name>", "On this consumer group; repeatable", repeatable)
-    .option("--transactional-id <id>", "On this transactional id; repeatable", repeatable)
-    .option("--cluster", "On the cluster itself")
-    .option("--prefixed", "Names are prefixes: the ACL covers all names that begin with them")
-    .option("--host <address>", "Only from this address; repeatable", repeatable)
-    .option("--producer", "All that a producer needs for the topic, and for its transactional id")
-    .option("--consumer", "All that a consumer needs for the topic and its group")
+    .option("--topic <name>", "Topic that the ACL applies to, '*' for all topics; repeatable", repeatable)
+    .option("--group <name>", "Consumer group that the ACL applies to; repeatable", repeatable)
+    .option("--transactional-id <id>", "Transactional id that the ACL applies to; repeatable", repeatable)
+    .option("--cluster", "The ACL applies to the cluster resource")
+    .option("--prefixed", "Treat resource names as prefixes")
+    .option("--host <address>", "Client address that the ACL applies to; repeatable", repeatable)
+    .option("--producer", "All permissions that a producer requires on the topic and its transactional id")
+    .option("--consumer", "All permissions that a consumer requires on the topic and its group")
     .json();
 }

@@ -9,38 +9,39 @@ import { note } from "../output/note.js";
 export function applyCommands(program: Command): void {
   const apply = program
     .command("apply")
-    .summary("Make a cluster match a file")
+    .summary("Apply a declarative configuration to a cluster")
     .description(
-      "Create and change the topics, groups, users, ACLs, quotas, schemas and settings that YAML or JSON files describe, also as Strimzi's KafkaTopic and KafkaUser. What they do not name is left alone. All changes are checked before the first is made.",
+      "Create and update the topics, groups, users, ACLs, quotas, schemas and settings declared in YAML or JSON files. Strimzi KafkaTopic and KafkaUser resources are also accepted. Resources that the files do not declare are left unchanged. All changes are validated before any is applied.",
     )
-    .requiredOption("-f, --file <path...>", "Files, or folders of them; - is standard input")
-    .option("-R, --recursive", "Also read the folders inside a folder")
-    .option("--dry-run", "Show the changes, and make none")
-    .option("--check", "As --dry-run, with exit code 1 if anything differs")
-    .option("--delete-topics", "Delete topics that the file does not name, except those that begin with _; asks first")
-    .option("--reset-settings", "Remove the settings that the files leave out, of the topics and groups that they name")
+    .requiredOption("-f, --file <path...>", "Files or directories to apply; - is standard input")
+    .option("-R, --recursive", "Read directories recursively")
+    .option("--dry-run", "Show the changes without applying them")
+    .option("--check", "Like --dry-run, but exit with 1 if the cluster differs from the files")
+    .option("--delete-topics", "After confirmation, delete undeclared topics, except topics whose names begin with _")
+    .option("--reset-settings", "Remove undeclared settings from the declared topics and groups")
     .option("--yes", "Do not ask for confirmation")
-    .option("--delete-records", "Allow a retention or a cleanup policy that deletes records at once")
-    .option("--delete-schemas", "Allow a setting by which retention can delete the schemas in the topic _schemas")
-    .option("--set-passwords", "Set all passwords, without comparing them")
+    .option("--delete-records", "Allow a retention or cleanup policy change that immediately deletes records")
+    .option("--delete-schemas", "Allow a setting that lets retention delete schemas from the _schemas topic")
+    .option("--set-passwords", "Set all passwords without comparing them with the stored credentials")
     .addOption(throttleOption())
-    .option("--no-wait", "Do not wait until new replicas are copied")
-    .option("--brokers <count>", "First wait until so many brokers are up", count)
-    .addOption(timeOption("--timeout <time>", "Longest time to wait for --brokers", "5m"))
+    .option("--no-wait", "Do not wait for new replicas to catch up")
+    .option("--brokers <count>", "Wait until this many brokers are up before applying", count)
+    .addOption(timeOption("--timeout <time>", "Maximum time to wait for --brokers", "5m"))
     .option(
       "--preflight",
-      "As --dry-run, before an upgrade to --brokers brokers; if the cluster does not answer, only the file is checked",
+      "Dry run before an upgrade, assuming the broker count in --brokers; if the cluster is unreachable, only validate the file",
     )
     .examples("kontiki apply -f cluster.yaml --dry-run", "kontiki apply -f cluster.yaml", "kontiki apply -f teams/");
   registryOptions(apply)
     .clusterOptions()
     .action(async (given: ApplyGiven) => {
-      if (given.preflight === true && given.brokers === undefined) throw new UsageError("--preflight needs --brokers");
+      if (given.preflight === true && given.brokers === undefined)
+        throw new UsageError("--preflight requires --brokers");
       await (await import("../runs/apply.js")).runApply(given);
     });
 
-  storedUsersOptions(registryOptions(program.command("export")), "Print the users with the hashes of their passwords")
-    .summary("Print the file that describes a cluster")
+  storedUsersOptions(registryOptions(program.command("export")), "Include the users' password hashes")
+    .summary("Export a cluster's configuration as a file")
     .description(
       "Print the topics, groups, users, ACLs, quotas, schemas and settings of a cluster, as a file for kontiki apply.",
     )

@@ -13,7 +13,7 @@ type Given<Name extends keyof typeof Run> = Omit<Parameters<(typeof Run)[Name]>[
   readonly topic?: readonly string[];
 };
 
-const PLACE = "A folder, or s3://bucket/prefix";
+const PLACE = "Backup location: a directory or s3://bucket/prefix";
 
 /** May be repeated, or a list with commas. */
 export const partsOf = (parts: readonly Part[]) =>
@@ -25,21 +25,21 @@ export const partsOf = (parts: readonly Part[]) =>
 /** Null: all. An empty name, as from a variable that is not set, must not mean that. */
 export function topicsOf({ topic }: { readonly topic?: readonly string[] }): readonly string[] | null {
   const names = topic?.flatMap(commaList) ?? null;
-  if (names?.length === 0) throw new UsageError("--topic is empty; leave it out for all topics");
+  if (names?.length === 0) throw new UsageError("--topic is empty; omit the option to select all topics");
   const pattern = names?.find((name) => /[^\w.-]/.test(name));
   if (pattern !== undefined)
-    throw new UsageError(`--topic ${pattern}: must be a name; only "kontiki copy" takes patterns`);
+    throw new UsageError(`--topic ${pattern}: must be a name; only "kontiki copy" accepts patterns`);
   return names;
 }
 
-export const fromStore = (command: Command) => command.requiredOption("--from <folder>", `${PLACE}, with backups`);
+export const fromStore = (command: Command) => command.requiredOption("--from <dir>", PLACE);
 
 const keepOptions = (command: Command) =>
   command
-    .option("--keep <count>", "Remove all backups but so many of the newest", count)
+    .option("--keep <count>", "Keep this many of the newest backups, and remove the rest", count)
     .option(
       "--keep-within <time>",
-      "Remove backups older than this, such as 30d; with --keep, either keeps one",
+      "Remove backups older than this, such as 30d; with --keep, a backup is kept if either option keeps it",
       parsed(longDuration),
     );
 
@@ -48,34 +48,41 @@ export function backupCommands(program: Command): void {
     .command("backup")
     .summary("Back up a running cluster; list, verify and prune backups")
     .description(
-      `Back up a running cluster to a folder or to S3. "kontiki backup --to …" is short for "kontiki backup create --to …".`,
+      `Back up a running cluster to a directory or to S3. "kontiki backup --to …" is short for "kontiki backup create --to …".`,
     );
 
   const create = backup
     .command("create", { isDefault: true })
-    .summary("Make a backup, which sends only what is new")
+    .summary("Create an incremental backup")
     .description(
-      "Back up topics with their settings, the offsets of groups, users, ACLs, quotas and settings, as they are at one point in time. Records that are stored already are not read again.",
+      "Create a point-in-time backup of topics and their settings, group offsets, users, ACLs, quotas and cluster settings. Records that are already backed up are not read again.",
     )
-    .requiredOption("--to <folder>", PLACE)
-    .option("--topic <name>", "Only this topic and its groups; may be repeated, or a list with commas", repeatable)
-    .option("--without <parts>", "Leave out groups, users, acls, quotas or settings", partsOf(PARTS.slice(1)))
+    .requiredOption("--to <dir>", PLACE)
+    .option("--topic <name>", "Back up only this topic and its groups; repeatable or comma-separated", repeatable)
+    .option("--without <parts>", "Exclude groups, users, acls, quotas or settings", partsOf(PARTS.slice(1)))
     .addOption(
-      new Option("--if-allowed <parts>", "Leave out these parts, and say so, if the cluster refuses to give them")
+      new Option(
+        "--if-allowed <parts>",
+        "Skip these parts of the backup, with a notice, if the cluster denies access to them",
+      )
         .env("KONTIKI_IF_ALLOWED")
         .argParser(partsOf(PARTS.slice(1))),
     )
     .addOption(
       new Option(
         "--allow-other-clusters [true|false]",
-        "Accept a place with backups of other clusters, as after a restore; they stay as they are",
+        "Allow a location that holds backups of other clusters, for example after a restore; those backups are not modified",
       )
         .env("KONTIKI_ALLOW_OTHER_CLUSTERS")
         .argParser(parsed((text) => oneOf("true", "false")(text) === "true")),
     )
-    .option("--full", "Read and send everything again")
+    .option("--full", "Create a full backup instead of an incremental backup")
     .option("--verify", "Read the backup back, and verify its checksums")
-    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount));
+    .option(
+      "--throttle <size>",
+      "Rate limit in bytes per second, such as 50MiB (default: no limit)",
+      parsed(byteCount),
+    );
   addStoreOptions(keepOptions(create))
     .examples(
       "kontiki backup --to /backups/kontiki",
@@ -86,16 +93,18 @@ export function backupCommands(program: Command): void {
       (await implementation()).runBackup({ ...given, topics: topicsOf(given) }),
     );
 
-  addStoreOptions(fromStore(backup.command("list").description("List the backups, the oldest first")))
+  addStoreOptions(fromStore(backup.command("list").description("List backups, oldest first")))
     .examples("kontiki backup list --from /backups/kontiki")
     .json()
     .action(async (given: Given<"runList">) => (await implementation()).runList(given));
 
   const verify = fromStore(backup.command("verify"))
     .summary("Read a backup, and verify all its checksums")
-    .description("Read all that a restore would, and verify the checksum of every file and batch. It needs no cluster.")
+    .description(
+      "Read all the data that a restore would read, and verify the checksum of every file and batch. No running cluster is required.",
+    )
     .option("--backup <id>", "The backup to verify (default: the newest of each cluster)")
-    .addOption(new Option("--all", "Verify all backups; a file that they share is read once").conflicts("backup"));
+    .addOption(new Option("--all", "Verify all backups; shared files are read only once").conflicts("backup"));
   addStoreOptions(verify)
     .examples("kontiki backup verify --from /backups/kontiki")
     .json()
@@ -104,7 +113,7 @@ export function backupCommands(program: Command): void {
   const prune = fromStore(backup.command("prune"))
     .summary("Remove old backups")
     .description(
-      "Remove old backups, and the files that no other needs. Clusters are counted apart, and the newest backup of each stays.",
+      "Remove old backups and the files that no remaining backup references. The limits apply to each cluster separately, and the newest backup of each cluster is always kept.",
     );
   keepOptions(prune)
     .addOption(
@@ -113,8 +122,11 @@ export function backupCommands(program: Command): void {
         "keepWithin",
       ]),
     )
-    .option("--yes", "With --remove-cluster: do not ask, and accept the cluster with the newest records")
-    .option("--dry-run", "Only say what would be removed");
+    .option(
+      "--yes",
+      "With --remove-cluster: skip confirmation, even if that cluster's backups contain the newest records",
+    )
+    .option("--dry-run", "Only show what would be removed");
   addStoreOptions(prune)
     .examples("kontiki backup prune --from /backups/kontiki --keep 7 --keep-within 30d")
     .json()

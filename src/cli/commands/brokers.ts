@@ -14,7 +14,9 @@ import { type CautionGiven, settings } from "./topics.js";
 
 const brokerId = parsed((text) => {
   if (/^\d{1,9}$/.test(text.trim())) return Number(text);
-  throw new UsageError('must be the id of a broker; --name TEXT finds settings, and "brokers alter" changes them');
+  throw new UsageError(
+    'must be a broker id; use --name TEXT to search for settings, or "brokers alter" to change them',
+  );
 });
 
 export function brokersCommands(program: Command): void {
@@ -28,13 +30,13 @@ export function brokersCommands(program: Command): void {
 
   brokers
     .command("config")
-    .summary("Show the settings of brokers, and where each comes from")
+    .summary("Show broker settings and their sources")
     .description(
-      "Show the settings of brokers that do not have their default: the value, where it comes from, and whether a change needs a restart. Secrets are hidden.",
+      "Show each non-default broker setting with its value, its source, and whether changing it requires a restart. Secrets are hidden.",
     )
-    .argument("[broker]", "Id of the broker (default: all)", brokerId)
-    .option("--all", "Include settings that have their default")
-    .option("--name <text>", "Only settings with this in their name, also those that have their default")
+    .argument("[broker]", "Broker id (default: all)", brokerId)
+    .option("--all", "Include settings with default values")
+    .option("--name <text>", "Show only settings whose name contains this text, including settings with default values")
     .examples("kontiki brokers config", "kontiki brokers config 2 --all", "kontiki brokers config --name retention")
     .onCluster("read", async (client, broker: number | undefined, given: { all?: boolean; name?: string }) => {
       const { showBrokerSettings } = await import("../../tools/cluster/broker-config.js");
@@ -43,15 +45,19 @@ export function brokersCommands(program: Command): void {
 
   brokers
     .command("alter")
-    .summary("Change settings of brokers while they run")
+    .summary("Change dynamic broker settings")
     .description(
-      "Change settings of all brokers, or of one, while they run. The cluster stores them, and they override the nodes' files.",
+      "Change the settings of one broker or all brokers without a restart. Dynamic settings are stored in the cluster metadata and override the nodes' configuration files.",
     )
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
-    .option("--broker <id>", "Only for this broker, where it overrides the value of all (default: all)", numberFromZero)
-    .option("--dry-run", "Show the changes and the records that they delete, and change nothing")
-    .option("--yes", "Do not ask before a retention or a cleanup policy deletes records")
+    .option(
+      "--broker <id>",
+      "Change only this broker, overriding the cluster-wide value (default: all)",
+      numberFromZero,
+    )
+    .option("--dry-run", "Only show the changes and the records that they would delete")
+    .option("--yes", "Skip confirmation when a retention or cleanup policy change deletes records")
     .examples(
       "kontiki brokers alter --config kontiki.retention.under.pressure=keep",
       "kontiki brokers alter --config log.retention.ms=3d --dry-run",
@@ -68,11 +74,11 @@ export function brokersCommands(program: Command): void {
     .command("drain")
     .summary("Move all replicas off brokers")
     .description(
-      "Move all replicas off brokers, while clients write and read them, and place no new ones there. Run the command again to continue one that was interrupted.",
+      "Move all replicas off the given brokers, and stop assigning new replicas to them. Clients can keep producing and consuming. Run the command again to resume an interrupted drain.",
     )
-    .argument("<brokers>", "Ids of the brokers, such as 3 or 3-5", parsed(nodeIds))
+    .argument("<brokers>", "Broker ids, such as 3 or 3-5", parsed(nodeIds))
     .addOption(throttleOption())
-    .option("--cancel", "Cancel the moves that are in progress, and place new replicas on the brokers again")
+    .option("--cancel", "Cancel ongoing reassignments, and allow new replicas on the brokers again")
     .option("--no-wait", "Do not wait until the brokers are empty")
     .overrides("--cancel", "--throttle", "--no-wait")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
@@ -85,10 +91,10 @@ export function brokersCommands(program: Command): void {
     .command("balance")
     .summary("Spread replicas evenly over all brokers")
     .description(
-      'Spread replicas evenly over all brokers, for instance after adding some. Racks come first: replicas that share a rack move to other racks, and no move makes the spread over racks worse. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
+      'Spread replicas evenly over all brokers, for example after adding brokers. Rack awareness takes priority: replicas of a partition that share a rack move to other racks, and no move reduces rack diversity. Only as many replicas move as necessary. To balance leadership, use "kontiki brokers elect-leaders".',
     )
     .addOption(throttleOption())
-    .option("--dry-run", "Show what would move, and move nothing")
+    .option("--dry-run", "Only show which replicas would move")
     .overrides("--dry-run", "--throttle")
     .examples("kontiki brokers balance --dry-run", "kontiki brokers balance --throttle 50MiB")
     .clusterOptions()
@@ -106,7 +112,7 @@ export function brokersCommands(program: Command): void {
       "Run a preferred leader election: each partition's first replica becomes its leader, if it is in sync. No data is copied.\n\nThe exit code is 0 once the metadata shows every partition with its preferred leader, and 1 otherwise.",
     )
     .option("--topic <topic>", "Only this topic; repeatable (default: all)", repeatable)
-    .option("--dry-run", "Show which leaders would change, and change nothing")
+    .option("--dry-run", "Only show which leaders would change")
     .examples("kontiki brokers elect-leaders", "kontiki brokers elect-leaders --topic orders --dry-run")
     .clusterOptions()
     .action((options: ClusterOptions & ElectOptions) =>
@@ -117,11 +123,11 @@ export function brokersCommands(program: Command): void {
 
   brokers
     .command("unregister")
-    .summary("Remove a broker that is gone for good")
+    .summary("Unregister a permanently removed broker")
     .description(
-      "Remove a broker that is gone for good from the cluster's metadata, and show which topics still have replicas on it.",
+      "Delete a permanently removed broker from the cluster metadata, and show which topics still have replicas on it.",
     )
-    .argument("<broker>", "Id of the broker", numberFromZero)
+    .argument("<broker>", "Broker id", numberFromZero)
     .examples("kontiki brokers unregister 3")
     .onCluster("write", async (client, broker: number) =>
       (await import("../../tools/cluster/brokers.js")).unregisterBroker(client, broker),

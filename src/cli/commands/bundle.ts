@@ -8,14 +8,17 @@ export function bundleCommand(program: Command): void {
     .command("bundle")
     .summary("Write a support bundle, without secrets, to one file")
     .description(
-      `Write what somebody needs to help with this cluster to one text file: status, explanations, versions, quorum, disks, topics, groups, events, settings and the metrics of every node.
-
-It has names and addresses, but no records, passwords, keys or tokens. Nothing is sent anywhere. Where a node or a right is missing, the bundle says so and has the rest.`,
+      "Collect diagnostics for this cluster in one text file: status, explanations, versions, quorum, disks, topics, groups, events, settings and the metrics of every node.\n\nThe bundle contains names and addresses, but no records, passwords, keys or tokens. Nothing is uploaded. If a node is unreachable or a permission is missing, the bundle notes the gap and includes everything else.",
     )
-    .option("-o, --out <file>", "Where to write it; - prints it (default: kontiki-bundle-TIME.txt)")
+    .option("-o, --out <file>", "Output file; - is standard output (default: kontiki-bundle-TIME.txt)")
     .option("--force", "Replace the file if it exists")
-    .option("--limit <count>", "Topics, groups and unhealthy partitions to list", integerBetween(1, 10_000), 200)
-    .addOption(timeOption("--timeout <time>", "Longest wait for nodes that do not answer", "20s", positiveDuration))
+    .option(
+      "--limit <count>",
+      "Maximum number of topics, groups and unhealthy partitions to list",
+      integerBetween(1, 10_000),
+      200,
+    )
+    .addOption(timeOption("--timeout <time>", "Maximum time to wait for unresponsive nodes", "20s", positiveDuration))
     .option("--json", "Write the bundle as JSON, and print the result as JSON")
     .examples(
       "kontiki bundle",

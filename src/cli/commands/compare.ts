@@ -7,36 +7,45 @@ import { UsageError } from "../../client/cluster/errors.js";
 export function compareCommand(program: Command): void {
   program
     .command("compare")
-    .summary("Measure Raft against ZooKeeper")
+    .summary("Benchmark Raft against ZooKeeper")
     .description(
-      "Run the same brokers under our Raft quorum and under ZooKeeper, in turn, and show how long failovers and changes take and what each costs. Without options it takes about five minutes, and needs no Java: ZooKeeper's design then runs on a server of ours.",
+      "Run the same brokers alternately with a Raft quorum and with ZooKeeper, and compare failover time, metadata change latency and resource use. The default run takes about five minutes and does not require Java, because it uses Kontiki's own ZooKeeper-compatible server.",
     )
-    .option("--zookeeper <which>", "Apache ZooKeeper too: auto starts the one that is installed; or none", "none")
-    .option("--full", "Take all sizes, up to 50,000 partitions, and look for causes: two hours or more")
+    .option("--zookeeper <which>", "auto also benchmarks the installed Apache ZooKeeper; none skips it", "none")
+    .option(
+      "--full",
+      "Measure all cluster sizes, up to 50,000 partitions, and analyze the causes of differences; takes two hours or more",
+    )
     .option(
       "--rounds <count>",
-      "How often to measure: a number, or a range such as 5-12 to stop once the medians are steady (default: 2, with --full 5-12)",
+      "Number of measurement rounds, or a range such as 5-12 to stop once the medians are stable (default: 2, with --full 5-12)",
     )
     .addOption(
-      new Option("--profile <name>", "equal: one lease of 2 s for all; shipped: each with the timeouts of its defaults")
+      new Option(
+        "--profile <name>",
+        "equal: every configuration uses a 2 s lease; shipped: each uses its default timeouts",
+      )
         .choices(["equal", "shipped"])
         .default("equal"),
     )
     .option(
       "--arms <names>",
-      "What to compare: raft, zookeeper-design, zookeeper, and for faults raft-separate, with controllers apart from the brokers; one named twice shows the noise",
+      "Configurations to compare: raft, zookeeper-design, zookeeper, and with --faults raft-separate (dedicated controllers); list a configuration twice to measure noise",
       list,
     )
-    .option("--metrics <names>", "Only what these need, such as controller-failover,memory", list)
+    .option("--metrics <names>", "Run only the benchmarks for these metrics, such as controller-failover,memory", list)
     .option(
       "--faults <names>",
-      "Only these faults, in every round, such as controller-frozen,controller-machine-cut; or all",
+      "Measure only these faults in every round, such as controller-frozen,controller-machine-cut; or all",
       list,
     )
-    .option("--kills <count>", "Only controller failovers with 100 partitions: so many new clusters in every round")
-    .option("--report <file>", "Write a page for a browser")
-    .option("--out <file>", "Write the results, for --replay")
-    .option("--replay <file>", "Measure nothing, and show these results")
+    .option(
+      "--kills <count>",
+      "Measure only controller failover with 100 partitions, on this many new clusters per round",
+    )
+    .option("--report <file>", "Write an HTML report")
+    .option("--out <file>", "Save the results to a file for --replay")
+    .option("--replay <file>", "Show saved results instead of measuring")
     .json()
     .examples(
       "kontiki compare",

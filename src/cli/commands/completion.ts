@@ -4,11 +4,8 @@ import { type Command, parsed } from "../command-line.js";
 import type { Shell } from "../completion/shells.js";
 import { oneOf } from "../../tools/common/input-values.js";
 
-const WHAT = `Print a script with which a shell completes commands, options and their values. The script asks this program at each Tab, so it stays right after an upgrade.
-
-Names of topics and groups come from the cluster, if it answers within a second: that of --bootstrap-server and --command-config earlier in the line, or of the environment.
-
-Put the example for your shell into ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish.`;
+const WHAT =
+  "Print a shell completion script for commands, options and their values. The script calls kontiki on every Tab, so it stays current after an upgrade.\n\nTopic and group names are fetched from the cluster if it responds within a second. The connection uses --bootstrap-server and --command-config from earlier in the command line, or from the environment.\n\nAdd the example for your shell to ~/.bashrc, ~/.zshrc or ~/.config/fish/config.fish.";
 
 export function completionCommands(program: Command): void {
   const shell = parsed(oneOf<Shell>("bash", "zsh", "fish"));
@@ -27,7 +24,7 @@ export function completionCommands(program: Command): void {
   program
     .command("__complete", { hidden: true })
     .argument("<shell>", "", shell)
-    .argument("<line>", "Up to the cursor")
+    .argument("<line>", "The command line up to the cursor")
     .argument("[replaced]", "The end of the line that bash replaces", "")
     .action(async (name: Shell, line: string, replaced: string) =>
       (await import("../completion/complete.js")).complete(program, { shell: name, line, replaced }),

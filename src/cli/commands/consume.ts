@@ -17,7 +17,8 @@ function from(given: string): From {
   const text = given.trim();
   if (!/^-\d+$/.test(text)) return place(text === "end" ? "latest" : text.replace(/^s@/, "@"));
   const fromEnd = -Number(text);
-  if (fromEnd > LAST_MOST) throw new UsageError(`counts back at most ${LAST_MOST} records; name an offset or a time`);
+  if (fromEnd > LAST_MOST)
+    throw new UsageError(`can start at most ${LAST_MOST} records before the end; specify an offset or a time`);
   return fromEnd === 0 ? "latest" : { fromEnd };
 }
 
@@ -32,12 +33,12 @@ function until(text: string): Given["until"] {
 /** @throws UsageError */
 function partitions(text: string): readonly number[] {
   const numbers = /\d\s*[,-]/.test(text) ? numberRanges(text) : [wholeNumber(text, [0, INT32_MOST])];
-  if (numbers === null) throw new UsageError("must be numbers of partitions, such as 0 or 0,3-5");
+  if (numbers === null) throw new UsageError("must be partition numbers, such as 0 or 0,3-5");
   return numbers;
 }
 
 function groupName(text: string): string {
-  if (text === "") throw new UsageError("must not be empty; leave the option out to read without a group");
+  if (text === "") throw new UsageError("must not be empty; omit the option to read without a group");
   return text;
 }
 
@@ -46,7 +47,7 @@ export function consumeCommand(program: Command): void {
     .command("consume <topics...>")
     .summary("Print the records of topics")
     .description(
-      "Print the records of topics, one per line, and then new ones as they arrive. Ctrl-C stops it. What names a schema of the registry is printed as JSON. On a terminal, control characters are shown as escapes.",
+      "Print the records of topics, one per line, and keep printing new records until Ctrl-C. Keys and values that carry a schema registry id are decoded to JSON. On a terminal, control characters are escaped.",
     )
     .option(
       "--offset, --from <where>",
@@ -55,14 +56,14 @@ export function consumeCommand(program: Command): void {
       "beginning",
     )
     .addOption(
-      new Option("--last <count>", "Start with the newest records of each topic, whichever partitions they are in")
+      new Option("--last <count>", "Start with this many of the newest records of each topic, across all partitions")
         .argParser(integerBetween(1, LAST_MOST))
         .conflicts(["from", "fromBeginning"]),
     )
     .addOption(
       new Option(
         "--group <name>",
-        "Read as a member of this consumer group: continue at its offsets, and commit what is printed. --from applies where it has none",
+        "Join this consumer group, resume from its committed offsets, and commit the printed records. --from applies to partitions without a committed offset",
       )
         .argParser(parsed(groupName))
         .conflicts(["partition", "last"]),
@@ -70,47 +71,47 @@ export function consumeCommand(program: Command): void {
     .addOption(
       new Option(
         "--until <where>",
-        "Stop in each partition before this offset, or before the first record from this time on. It implies --no-follow",
+        "Stop each partition before this offset, or before the first record at or after this time; implies --no-follow",
       )
         .argParser(parsed(until))
         .conflicts("last"),
     )
     .option("--partition <numbers>", "Read only these partitions, such as 0,3-5", parsed(partitions))
     .addOption(
-      new Option("--key <text>", "Print only records with this key; for a key with a schema, its JSON").conflicts(
+      new Option("--key <text>", "Print only records with this key; specify a schema-encoded key as JSON").conflicts(
         "group",
       ),
     )
-    .option("--skip-missing", "With --no-follow or --until: continue where records are deleted before they are read")
+    .option("--skip-missing", "With --no-follow or --until: continue even if records are deleted before they are read")
     .option("--max-messages, --max <count>", "Stop after this many records", integerBetween(1, Number.MAX_SAFE_INTEGER))
     .option("--no-follow", "Stop at the current end of the topic")
     .option(
       "--isolation-level <level>",
-      "read_committed leaves out records of aborted transactions, and of open ones",
+      "read_committed excludes records of aborted and open transactions",
       parsed(oneOf("read_uncommitted", "read_committed")),
       "read_uncommitted",
     )
     .option(
       "-K, --key-separator <text>",
-      "Print keys too, with this text after them, '\\t' for a tab",
+      "Print each key before its value, followed by this separator ('\\t' for a tab)",
       parsed(separator),
     )
-    .option("--null-marker <text>", "Print this text for a key or a value that is null")
+    .option("--null-marker <text>", "Text to print for a null key or value")
     .addOption(
-      new Option("-f, --format <text>", `Print each record as this text, which needs its own \\n: ${TOKENS}`)
+      new Option("-f, --format <text>", `Format string for each record; add \\n for a newline: ${TOKENS}`)
         .argParser(parsed(lineFormat))
         .conflicts(["json", "keySeparator"]),
     )
     .addOption(
       new Option(
         "--raw",
-        "Print bytes as they are, also on a terminal. Without --format or --json, a pipe or a file gets the values alone, without line ends",
+        "Print raw bytes, even on a terminal. Without --format or --json, redirected output contains only the values, without newlines",
       ).conflicts(["keySeparator", "nullMarker"]),
     )
     .addOption(
       new Option(
         "--json",
-        "Print records as JSON, with topic, partition, offset, timestamp, key, value and headers; those with a schema also with schemas and decoded",
+        'Print records as JSON, with topic, partition, offset, timestamp, key, value and headers; schema-encoded records also have the fields "schemas" and "decoded"',
       ).conflicts("nullMarker"),
     )
     .option(
@@ -118,8 +119,10 @@ export function consumeCommand(program: Command): void {
       "counted or skipped: how the Protobuf producer treated map entries in the index of a nested message",
       parsed(oneOf("counted", "skipped")),
     )
-    .option("--no-decode", "Do not read records through their schemas")
-    .addOption(new Option("--from-beginning", "As kafka-console-consumer.sh has it").conflicts("from").hideHelp())
+    .option("--no-decode", "Do not decode records with the schema registry")
+    .addOption(
+      new Option("--from-beginning", "For compatibility with kafka-console-consumer.sh").conflicts("from").hideHelp(),
+    )
     .overrides("--json", "--key-separator") // JSON has the key in a field of its own
     .examples(
       "kontiki consume orders --from -1h --no-follow",
@@ -134,7 +137,7 @@ export function consumeCommand(program: Command): void {
     .action(
       async (names: readonly string[], options: Given & { readonly isolationLevel: string }, command: Command) => {
         const topics = names.flatMap((name) => commaList(name));
-        if (topics.length === 0) throw new UsageError("the name of the topic is empty");
+        if (topics.length === 0) throw new UsageError("the topic name is empty");
         const committed = options.isolationLevel === "read_committed";
         const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
         const isLevelNamed = command.getOptionValueSource("isolationLevel") === "cli";

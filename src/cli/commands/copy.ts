@@ -29,42 +29,52 @@ export function copyCommand(program: Command): void {
     .command("copy")
     .summary("Copy topics from another cluster, with their offsets")
     .description(
-      "Copy topics from Apache Kafka or Kontiki into this cluster, with the same offsets, keys, headers and times, and then the offsets of their groups. The source is only read. Run it again to continue.",
+      "Copy topics from Apache Kafka or Kontiki into this cluster, preserving offsets, keys, headers and timestamps, and then copy their consumer group offsets. The source cluster is never modified. Run the command again to resume.",
     )
     .requiredOption(
       "--from <host:port,...>",
-      "Brokers of the source",
+      "Bootstrap brokers of the source cluster",
       parsed((text) => addresses(text) && text),
     )
-    .option("--from-config <file>", "Login and TLS for the source, as --command-config has them for the target")
+    .option(
+      "--from-config <file>",
+      "Authentication and TLS settings for the source cluster, in the format of --command-config",
+    )
     .option(
       "--topic <name>",
-      "A topic to copy, or a regular expression such as 'orders.*'; may be repeated, or a list with commas",
+      "A topic to copy, or a regular expression such as 'orders.*'; repeatable or comma-separated",
       repeatable,
     )
-    .addOption(new Option("--all-topics", "Copy all topics but the internal ones").conflicts("topic"))
+    .addOption(new Option("--all-topics", "Copy all non-internal topics").conflicts("topic"))
     .option(
       "--exclude <topic>",
-      "Leave out this topic, or those that match; may be repeated, or a list with commas",
+      "Exclude topics by name or regular expression; repeatable or comma-separated",
       repeatable,
     )
-    .option("--group <name>", "Copy only this group's offsets; may be repeated (default: all groups)", repeatable)
-    .addOption(new Option("--no-groups", "Copy no offsets of groups").conflicts("group"))
-    .option("--replicas <count>", "Replicas of the topics that are created (default: as in the source)", replicaCount)
-    .option("--follow", "Go on with new records, partitions and matching topics until Ctrl-C")
+    .option("--group <name>", "Copy only this group's offsets; repeatable (default: all groups)", repeatable)
+    .addOption(new Option("--no-groups", "Do not copy group offsets").conflicts("group"))
+    .option("--replicas <count>", "Replication factor of created topics (default: same as the source)", replicaCount)
+    .option("--follow", "Keep copying new records, partitions and matching topics until Ctrl-C")
     .option("--final", "Exit with 1 unless the target has all records, and no transaction or group is active")
-    .option("--skip-missing", "Go on where records were deleted before they were copied")
+    .option("--skip-missing", "Continue even if source records were deleted before they were copied")
     .option(
       "--accept-unserved-schemas",
-      "Copy _schemas even if it has contexts, encryption or settings that the registry lacks",
+      "Copy _schemas even if it uses contexts, encryption or settings that Kontiki's registry does not support",
     )
-    .option("--rewind", "With --group: set its offsets back where they are further in the target")
+    .option("--rewind", "With --group: rewind the group's offsets in the target if they are ahead of the source")
     .addOption(
-      new Option("--dry-run", "Only check the topics, and that the target has room").conflicts(["follow", "final"]),
+      new Option("--dry-run", "Only validate the topics and check that the target has enough disk space").conflicts([
+        "follow",
+        "final",
+      ]),
     )
-    .option("--no-size-check", "Begin although the source's logs are larger than the target's room")
-    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount));
-  storedUsersOptions(command, "Also add the SCRAM users with their passwords")
+    .option("--no-size-check", "Start even if the source's logs exceed the target's free disk space")
+    .option(
+      "--throttle <size>",
+      "Rate limit in bytes per second, such as 50MiB (default: no limit)",
+      parsed(byteCount),
+    );
+  storedUsersOptions(command, "Also copy SCRAM users and their credentials")
     .examples(
       "kontiki copy --from old:9092 --topic orders",
       "kontiki copy --from old:9092 --topic 'shop.*' --exclude '.*-test'",
@@ -80,7 +90,7 @@ export function copyCommand(program: Command): void {
       const needsTopics = [given.follow, given.final, given.group, given.exclude].some((value) => value !== undefined);
       if (named.length === 0 && given.allTopics !== true && (given.usersFrom === undefined || needsTopics))
         throw new UsageError("missing --topic or --all-topics");
-      if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind needs --group");
+      if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind requires --group");
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
       const from = {

@@ -16,21 +16,21 @@ interface RedriveGiven {
 }
 
 const count = integerBetween(1, Number.MAX_SAFE_INTEGER);
-const FROM = "The topic of dead letters (default: the group's errors.deadletterqueue.topic.name)";
+const FROM = "Dead-letter topic (default: the group's errors.deadletterqueue.topic.name)";
 
 export function deadLettersCommands(program: Command): void {
   const letters = program
     .command("dead-letters")
-    .summary("List and put back what a share group has given up on")
-    .description("List the records that a share group has rejected or failed on too often, and put them back");
+    .summary("List and redrive a share group's dead letters")
+    .description("List and redrive the records that a share group rejected or that reached the delivery limit");
 
   const list = letters
     .command("list <group>")
-    .description("List the dead letters of a share group that are not put back yet, oldest first")
-    .option("--all", "Also those that were put back")
-    .option("--max <count>", "Show at most this many", count, 100)
+    .description("List a share group's dead letters that have not been redriven, oldest first")
+    .option("--all", "Include dead letters that were already redriven")
+    .option("--max <count>", "Maximum number of dead letters to show", count, 100)
     .option("--from <topic>", FROM)
-    .option("--no-decode", "Do not read records through their schemas")
+    .option("--no-decode", "Do not decode records with the schema registry")
     .examples("kontiki dead-letters list mailers", "kontiki dead-letters list mailers --all --json");
   registryOptions(list).onCluster(
     "read",
@@ -45,19 +45,22 @@ export function deadLettersCommands(program: Command): void {
 
   letters
     .command("redrive <group>")
-    .summary("Put the records of dead letters back")
+    .summary("Republish dead letters to their source topics")
     .description(
-      "Append the records of a share group's dead letters to their partitions again, so that the group gets them once more. Other groups that read these topics get them too; it asks first if there are any. After an interruption, run it again: it continues where it has stopped.",
+      "Append a share group's dead-lettered records to their source partitions, so that they are delivered to the group again. If other groups consume these topics, they also receive the records, and the command asks for confirmation. Run the command again to resume after an interruption.",
     )
-    .option("--to <topic>", "Append them to this topic instead, one that only this group reads")
+    .option(
+      "--to <topic>",
+      "Append the records to this topic instead, such as a retry topic that only this group consumes",
+    )
     .option("--max <count>", "Stop after this many records", count)
     .option("--from <topic>", FROM)
     .option(
       "--topic <name>",
-      "Trust only letters of this source topic, and pass over the others for good; repeatable (default: the group's topics)",
+      "Redrive only dead letters from this source topic, and permanently skip the others; repeatable (default: the group's topics)",
       repeatable,
     )
-    .option("--dry-run", "Show what would be put back, and change nothing")
+    .option("--dry-run", "Only show which records would be redriven")
     .option("--yes", "Do not ask for confirmation")
     .examples("kontiki dead-letters redrive mailers --dry-run", "kontiki dead-letters redrive mailers --to mails-retry")
     .onCluster(
@@ -72,9 +75,9 @@ export function deadLettersCommands(program: Command): void {
 
   letters
     .command("dismiss <group>")
-    .summary("Accept that a share group has given up on records")
+    .summary("Clear a share group's count of discarded records")
     .description(
-      "Stop counting the records that a share group has given up on so far, with or without dead letters, so that it is healthy again. Its members may go on. Nothing is deleted: letters can still be listed and put back.",
+      "Clear the count of records that a share group has discarded or dead-lettered, so that the group is reported as healthy again. Its consumers can keep running. Nothing is deleted: dead letters can still be listed and redriven.",
     )
     .examples("kontiki dead-letters dismiss mailers")
     .onCluster("leaders", async (client, group: string) =>

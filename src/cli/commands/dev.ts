@@ -12,67 +12,73 @@ export function devCommand(program: Command): void {
   const dev = program.command("dev");
   const advice = () => {
     const intended = intendedCommand(dev.options, dev.args, environment());
-    return intended === null ? "" : `npm passes on only the options after "--": ${intended}\n`;
+    return intended === null ? "" : `npm forwards only the options after "--": ${intended}\n`;
   };
   dev
     .configureOutput({ outputError: (text, write) => write(text + advice()) })
     .summary("Run a local cluster for development")
     .description(
-      'Run a cluster on this machine, for development and tests. Ctrl-C stops it. A node that is killed or crashes starts again after a while, or at once with "kontiki revive".\n\nWith --control it is a test cluster: all nodes run in this process and keep their data in memory, and tests steer its faults and its clock over HTTP. The exit code is 1 if a fault never struck.',
+      'Run a cluster on this machine for development and tests, until Ctrl-C. A node that is killed or crashes restarts after a delay, or immediately with "kontiki revive".\n\nWith --control, run a test cluster: all nodes run in this process and keep their data in memory, and tests inject faults and control the clock over HTTP. The exit code is 1 if an injected fault never triggered.',
     )
     .option("--nodes <count>", "Number of nodes: 1, 3 or 5; with --control from 1 to 9", count, 3)
     .option(
       "--port <number>",
-      "Client port of the first node; the others use the next ports, and coordination the same ones 1000 higher; with --control, 0 picks free ports",
+      "Client port of the first node; other nodes use consecutive ports, and coordination ports are 1000 higher; with --control, 0 picks free ports",
       integerBetween(0, 65_535),
       9092,
     )
     .option(
       "-f, --file <path>",
-      "Create the topics, quotas and settings of this file or folder, as kontiki apply does; repeatable",
+      "Create the topics, quotas and settings declared in this file or directory, as kontiki apply does; repeatable",
       repeatable,
     )
-    .option("--data <folder>", "Data directory", "./data")
-    .option("--ephemeral", "Use a temporary data directory, and delete it at the end")
+    .option("--data <dir>", "Data directory", "./data")
+    .option("--ephemeral", "Use a temporary data directory, and delete it on exit")
     .addOption(
       new Option(
         "--restart-after <time>",
-        "Time until a killed node starts again, or never; it doubles with each restart that fails, and three are tried",
+        "Delay before a killed node restarts, or never; the delay doubles after each failed restart, for up to three attempts",
       )
         .argParser(offering(["never"], parsed(restartDelay)))
         .default(20_000, "20s"),
     )
     .option(
       "--coordination <kind>",
-      "raft: the nodes coordinate themselves; zookeeper: a ZooKeeper server does it",
+      "Where metadata is stored: raft (a quorum of the nodes) or zookeeper (a ZooKeeper server)",
       parsed(oneOf("raft", "zookeeper")),
       "raft",
     )
-    .option("--zookeeper <host:port>", "Use this ZooKeeper instead of starting one; host:port/path keeps to that path")
+    .option(
+      "--zookeeper <host:port>",
+      "Use this ZooKeeper server instead of starting one; host:port/path sets a chroot",
+    )
     .option(
       "--console <port>",
-      "Port of the console, on loopback; if it is in use, a free one is taken (default: 9089)",
+      "Loopback port of the web console; falls back to a free port if in use (default: 9089)",
       integerBetween(0, 65_535),
     )
-    .option("--no-console", "Serve no console")
+    .option("--no-console", "Disable the web console")
     .option(
       "--schemas <port>",
-      "Port of the schema registry, on loopback; if it is in use, a free one is taken (default: 8081)",
+      "Loopback port of the schema registry; falls back to a free port if in use (default: 8081)",
       integerBetween(0, 65_535),
     )
-    .option("--no-schemas", "Serve no schema registry")
+    .option("--no-schemas", "Disable the schema registry")
     .option(
       "--control <port>",
-      "Run a test cluster in memory, and serve its control API on this port of loopback; 0 picks a free one",
+      "Run an in-memory test cluster, and serve its control API on this loopback port; 0 picks a free port",
       integerBetween(0, 65_535),
     )
     .option(
       "--clock <kind>",
-      "With --control: real, or manual, which stands still between calls of /advance (default: real)",
+      "With --control: real, or manual for a clock that advances only on POST /advance (default: real)",
       parsed(oneOf("real", "manual")),
     )
-    .option("--host <address>", "With --control: where the brokers listen, 0.0.0.0 in a container (default: 127.0.0.1)")
-    .option("--idle", "With --control: start no cluster before POST /start")
+    .option(
+      "--host <address>",
+      "With --control: bind address of the brokers; use 0.0.0.0 in a container (default: 127.0.0.1)",
+    )
+    .option("--idle", "With --control: do not start a cluster until POST /start")
     .overrides("--control", "--restart-after")
     .examples(
       "kontiki dev",
@@ -88,7 +94,7 @@ export function devCommand(program: Command): void {
         return (await import("../dev/controlled.js")).runControlled(options, { hasData });
       }
       for (const name of ["clock", "host", "idle"])
-        if (name in options) throw new UsageError(`--${name}: only a test cluster has it: add --control PORT`);
+        if (name in options) throw new UsageError(`--${name}: applies only to a test cluster: add --control PORT`);
       await (await import("../dev/dev.js")).runDev(options);
     });
 }

@@ -4,23 +4,23 @@ import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
 
 export function disksCommands(program: Command): void {
-  const disks = program.command("disks").description("List the brokers' disks, and replace a failed one");
+  const disks = program.command("disks").description("List broker disks, and replace a failed disk");
 
   disks
     .command("list", { isDefault: true })
     .summary("List the disks of all brokers")
-    .description("List the folders in log.dirs of all brokers, with their state, replicas and free room.")
+    .description("List the log directories of all brokers, with their state, replicas and free disk space.")
     .examples("kontiki disks list")
     .onCluster("read", async (client) => (await import("../../tools/disks/list.js")).listDisks(client, note));
 
   disks
     .command("replace")
-    .summary("Fill an empty disk in place of a failed one")
+    .summary("Rebuild a failed disk's replicas on a new disk")
     .description(
-      "Have a running broker use the empty disk that is mounted in place of a failed one, and fetch its replicas again from the other brokers.",
+      "Bring an empty replacement disk online on a running broker, and replicate the failed disk's partitions from the other brokers. Mount the new disk at the failed disk's path first.",
     )
-    .argument("<broker>", "Id of the broker", numberFromZero)
-    .argument("<folder>", "Folder of the disk, as in the broker's log.dirs")
+    .argument("<broker>", "Broker id", numberFromZero)
+    .argument("<dir>", "Log directory on the disk, as listed in the broker's log.dirs")
     .option("--no-wait", "Do not wait until the replicas are in sync")
     .examples("kontiki disks replace 2 /mnt/disk-b")
     .onCluster("write", async (client, broker: number, folder: string, { wait }: { wait: boolean }) => {

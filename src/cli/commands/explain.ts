@@ -8,23 +8,25 @@ import { INT32_MOST } from "../../tools/common/input-values.js";
 import type { TopicPartition } from "../../client/cluster/topic-partition.js";
 
 const EXIT_CODES =
-  "The exit code is 0 if it is healthy, 2 if it is not, and 1 if it does not exist, no broker answers or the command line is wrong.";
+  "The exit code is 0 if the partition or group is healthy, 2 if it is unhealthy, and 1 if it does not exist, no broker responds or the command line is invalid.";
 
 export function explainCommands(program: Command): void {
   const explain = program
     .command("explain")
     .checksHealth()
-    .adviseOnUnknown(() => 'type "kontiki explain group GROUP" or "kontiki explain partition TOPIC NUMBER"')
-    .summary("Say why a partition is unhealthy, or a group lags")
+    .adviseOnUnknown(() => 'use "kontiki explain group GROUP" or "kontiki explain partition TOPIC NUMBER"')
+    .summary("Diagnose an unhealthy partition or a lagging group")
     .description(
-      "Say why a partition is unhealthy or a group lags: the cause, the evidence, what to do, and what has happened",
+      "Diagnose an unhealthy partition or a lagging group: show the cause, the evidence, the recommended action and recent events",
     );
 
   explain
     .command("partition <topic> [partition]")
     .checksHealth()
-    .summary("Say what is wrong with a partition")
-    .description(`Say why a partition has no leader, lacks replicas, refuses writes or stops readers.\n\n${EXIT_CODES}`)
+    .summary("Diagnose an unhealthy partition")
+    .description(
+      `Explain why a partition has no leader, is under-replicated, rejects writes or blocks consumers.\n\n${EXIT_CODES}`,
+    )
     .examples("kontiki explain partition orders 3", "kontiki explain partition orders-3 --json")
     .preparedOnCluster("nothing", (topic: string, index: string | undefined, { bootstrap }: ClusterOptions) => {
       const subject = { kind: "partition", ...partitionIn(topic, index) } as const;
@@ -34,8 +36,8 @@ export function explainCommands(program: Command): void {
   explain
     .command("group <group>")
     .checksHealth()
-    .summary("Say why a group lags")
-    .description(`Say why a consumer, share or streams group lags or rebalances.\n\n${EXIT_CODES}`)
+    .summary("Diagnose consumer lag")
+    .description(`Explain why a consumer, share or streams group is lagging or rebalancing.\n\n${EXIT_CODES}`)
     .examples("kontiki explain group billing")
     .onCluster("nothing", (client, group: string, { bootstrap }: ClusterOptions) =>
       explained(client, { kind: "group", group }, bootstrap),
@@ -56,6 +58,6 @@ export function partitionIn(first: string, second: string | undefined): TopicPar
   if (topic !== undefined && /^\d+$/.test(index) && Number(index) <= INT32_MOST)
     return { topic, partition: Number(index) };
   throw new UsageError(
-    `${[first, second].join(" ").trim()}: name a topic and the number of a partition, such as "orders 3"; "kontiki status --all" lists those that are not healthy`,
+    `${[first, second].join(" ").trim()}: specify a topic and a partition number, such as "orders 3"; "kontiki status --all" lists the unhealthy partitions`,
   );
 }

@@ -16,16 +16,16 @@ interface Given {
 export function giveUpCommand(topics: Command): void {
   topics
     .command("give-up <partitions...>")
-    .summary("Give up lost records, so that a partition works again")
+    .summary("Accept data loss to bring a partition back online")
     .description(
-      "Give up the records of a partition whose last copy is lost or damaged for good, so that it works again. Shows what is lost, and asks.",
+      "Bring a partition back online by discarding records whose last replica is permanently lost or corrupt. The command shows which records are lost and asks for confirmation.",
     )
     .option(
       "--first-offset <offset>",
-      "Offset of the first new record (default: far above all known ones)",
+      "Offset of the first new record (default: far above all known offsets)",
       integerBetween(0, Number.MAX_SAFE_INTEGER),
     )
-    .option("--dry-run", "Only show what is lost")
+    .option("--dry-run", "Only show which records are lost")
     .option("--yes", "Do not ask for confirmation")
     .examples("kontiki topics give-up orders:3 --dry-run", "kontiki topics give-up orders:3,5-7 prices:0")
     .preparedOnCluster("write", (named: readonly string[], { firstOffset, dryRun, yes }: Given) => {
@@ -44,6 +44,6 @@ function partitionsIn(text: string): readonly TopicPartition[] {
   const [, topic, ranges = ""] = /^([^:]+):(.+)$/.exec(text) ?? [];
   const partitions = numberRanges(ranges);
   if (topic === undefined || partitions === null)
-    throw new UsageError(`${text}: name a topic and its partitions, such as orders:3 or orders:0,2-5`);
+    throw new UsageError(`${text}: specify a topic and its partitions, such as orders:3 or orders:0,2-5`);
   return partitions.map((partition) => ({ topic, partition }));
 }

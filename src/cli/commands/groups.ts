@@ -51,7 +51,7 @@ export function groupsCommands(program: Command): void {
     .command("describe <group>")
     .summary("Show committed offsets, lag and members of a group")
     .description(
-      "Show committed offsets, lag and members of a group. For a share group also the records that are held: by whom, for how long, and how often they have failed.",
+      "Show committed offsets, lag and members of a group. For a share group, also show the acquired records: which member holds them, for how long, and how many deliveries have failed.",
     )
     .option("--members", "List all members and their assignments instead of the partitions")
     .examples("kontiki groups describe billing", "kontiki groups describe billing --members")
@@ -62,7 +62,9 @@ export function groupsCommands(program: Command): void {
   groups
     .command("alter <group>")
     .summary("Change the settings of a group")
-    .description("Change the settings of a group, which need not exist yet, and show those that it has.")
+    .description(
+      "Change the settings of a group, and show the resulting settings. The group does not have to exist yet.",
+    )
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
     .examples("kontiki groups alter mailers --config share.auto.offset.reset=earliest")
@@ -74,24 +76,34 @@ export function groupsCommands(program: Command): void {
     .command("reset <group>")
     .summary("Change the committed offsets of a group")
     .description(
-      "Change the committed offsets of a group, or the start offsets of a share group: to an offset, to a time, or back to where they were before. The group must have no members. All changes are shown before one is made.",
+      "Reset the committed offsets of a group, or the start offsets of a share group, to an offset or a time, or undo an earlier reset. The group must have no members. All changes are shown before any is applied.",
     )
     .option(
       "--to <where>",
       "earliest, latest, an offset, or a time such as -1h, 14:05 or 2026-12-31T23:59:59Z",
       offering(["earliest", "latest"], parsed(place)),
     )
-    .option("--shift-by <count>", "Forward by this many records, or back, as in -100", parsed(shift))
-    .option("--from-file <file>", "To the offsets in the output of a reset or dry run, or in an export of Kafka's tool")
-    .option("--undo <file>", "Back to the offsets before the reset whose output is in this file")
+    .option(
+      "--shift-by <count>",
+      "Shift offsets by this many records; a negative number such as -100 rewinds",
+      parsed(shift),
+    )
+    .option(
+      "--from-file <file>",
+      "Reset to the offsets in this file: the output of a reset or dry run, or an export from kafka-consumer-groups.sh",
+    )
+    .option("--undo <file>", "Undo the reset whose output is saved in this file")
     .addOption(
-      new Option("--topic <name[:partitions]>", "Only this topic, or orders:0,2-5 of it; repeatable (default: all)")
+      new Option(
+        "--topic <name[:partitions]>",
+        "Reset only this topic, or partitions such as orders:0,2-5; repeatable (default: all)",
+      )
         .argParser(repeated(parsed(topicChoice)))
         .conflicts(["fromFile", "undo"]),
     )
-    .option("--share", "Where the group does not exist, create it as a share group")
-    .option("--dry-run", "Show what would change, and change nothing")
-    .addOption(new Option("--execute, --yes", "Do not ask before the change").conflicts("dryRun"))
+    .option("--share", "If the group does not exist, create it as a share group")
+    .option("--dry-run", "Show the changes without applying them")
+    .addOption(new Option("--execute, --yes", "Do not ask for confirmation").conflicts("dryRun"))
     .examples(
       "kontiki groups reset billing --to earliest --dry-run",
       "kontiki groups reset billing --to -2h --topic orders --yes > reset.txt",
@@ -115,16 +127,16 @@ export function groupsCommands(program: Command): void {
 
   groups
     .command("delete <groups...>")
-    .summary("Delete groups, or their offsets of a topic")
+    .summary("Delete groups, or their offsets for a topic")
     .description(
-      "Delete groups, with all offsets that they have committed. They must have no members. With --topic, delete only the offsets of one group in a topic that none of its members is subscribed to.",
+      "Delete groups and all their committed offsets. The groups must have no members. With --topic, delete only one group's offsets for that topic; no member of the group may be subscribed to the topic.",
     )
     .option(
       "--topic <name[:partitions]>",
-      "Only the offsets of this topic, or orders:0,2-5 of it; repeatable",
+      "Delete only the offsets for this topic, or for partitions such as orders:0,2-5; repeatable",
       repeated(parsed(topicChoice)),
     )
-    .option("--dry-run", "Show what would be deleted, and delete nothing")
+    .option("--dry-run", "Only show what would be deleted")
     .examples(
       "kontiki groups delete billing-test billing-old --dry-run",
       "kontiki groups delete billing --topic refunds",
@@ -133,7 +145,7 @@ export function groupsCommands(program: Command): void {
       const { topic: topics, dryRun = false } = given;
       const [group = ""] = names;
       if (topics !== undefined && names.length > 1)
-        throw new UsageError("--topic needs exactly one group; repeat --topic for several topics");
+        throw new UsageError("--topic requires exactly one group; repeat --topic for several topics");
       return async (client) =>
         topics === undefined
           ? (await import("../../tools/groups/delete.js")).deleteGroups(client, names, { dryRun })
@@ -164,7 +176,7 @@ function goalOf(group: string, options: ResetGiven): import("../../tools/groups/
   const [to] = places;
   const others = [shiftBy, fromFile, undo].filter((one) => one !== undefined);
   if (places.length + others.length !== 1)
-    throw new UsageError("missing the new offsets: give one of --to, --shift-by, --from-file and --undo");
+    throw new UsageError("missing the new offsets: specify one of --to, --shift-by, --from-file and --undo");
   if (to !== undefined) return { to };
   if (shiftBy !== undefined) return { shift: shiftBy };
   const [option, file, side] =

@@ -10,17 +10,20 @@ interface Given {
 }
 
 export function labCommands(program: Command): void {
-  const lab = program.command("lab").description("Watch designs at work, and measure them");
+  const lab = program.command("lab").description("Run experiments that compare designs");
   lab
     .command("old-consumer")
-    .summary("Compare Kafka's first consumer with a group coordinator")
+    .summary("Compare ZooKeeper-based and coordinator-based rebalancing")
     .description(
-      "Balance a group as Kafka's first consumer did, where each member took its partitions through ZooKeeper, and again with the group coordinator. Members start one after the other; then one more joins, one leaves, one is killed, and the others commit. Servers are started in this process, on free ports, and leave nothing behind.",
+      "Rebalance a consumer group twice: with Kafka's original protocol, in which each member claims partitions through ZooKeeper, and with the group coordinator. The members start sequentially; then one member joins, one leaves, one is killed, and the rest commit offsets. The servers run in this process on free ports, and their data is removed afterwards.",
     )
-    .option("--members <count>", "Members that start", integerBetween(2, 200), 8)
-    .option("--partitions <count>", "Partitions that they share; more than members", integerBetween(4, 2_000), 32)
-    .addOption(timeOption("--session <duration>", "How long the servers wait for a silent member", "6s"))
-    .option("--zookeeper <host:port>", "Use this ZooKeeper, 3.6 or later; what is written there is removed at the end")
+    .option("--members <count>", "Initial number of group members", integerBetween(2, 200), 8)
+    .option("--partitions <count>", "Number of partitions; must exceed --members", integerBetween(4, 2_000), 32)
+    .addOption(timeOption("--session <duration>", "Session timeout of the group members", "6s"))
+    .option(
+      "--zookeeper <host:port>",
+      "Use this ZooKeeper server (3.6 or later); the experiment's znodes are removed afterwards",
+    )
     .json()
     .examples("kontiki lab old-consumer", "kontiki lab old-consumer --members 20 --partitions 100")
     .action(async (given: Given) => {

@@ -10,7 +10,7 @@ export function nodeCommand(program: Command): void {
     .command("node")
     .summary("Run one node of a cluster")
     .description(
-      "Run one node of a cluster.\n\nSettings have the names that Apache Kafka gives them. Environment variables override the files: KAFKA_NODE_ID sets node.id.",
+      "Run one node of a cluster.\n\nSettings have the same names as in Apache Kafka. Environment variables override the configuration files: for example, KAFKA_NODE_ID sets node.id.",
     )
     .option("--config <file>", "File with name=value lines; repeatable, later files override earlier ones", repeatable)
     .examples("kontiki node --config server.properties")

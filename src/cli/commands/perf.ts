@@ -24,43 +24,47 @@ export function perfCommand(program: Command): void {
     .command("perf")
     .summary("Measure throughput and latency of any Kafka cluster")
     .description(
-      `Measure a cluster from this machine, Kontiki or any other Kafka, on a temporary topic that is removed afterwards, also after Ctrl-C.
+      `Benchmark Kontiki or any Kafka cluster from this machine. The tests use a temporary topic that is deleted afterwards, even after Ctrl-C.
 
-  produce     how fast records are written, and how soon acknowledged
-  consume     how fast they are read
-  end-to-end  how soon a consumer has a record, at a fixed rate
+  produce     write throughput and acknowledgement latency
+  consume     read throughput
+  end-to-end  producer-to-consumer latency at a fixed rate
 
-At a fixed rate, latency counts from when a record was due, so that a pause of the cluster shows in full. The load is real: it slows other clients.`,
+At a fixed rate, latency is measured from each record's scheduled send time, so that cluster stalls are counted in full. The benchmark generates real load, which slows other clients.`,
     )
     .argument("[tests...]", "Tests to run (default: all three)", offering(TESTS, repeated(parsed(testName))))
-    .addOption(sizeOption("--size <size>", "Of a record, such as 100 or 10KiB", "1KiB"))
+    .addOption(sizeOption("--size <size>", "Record size, such as 100 or 10KiB", "1KiB"))
     .option(
       "--rate <rate>",
-      "Records a second, such as 20k, or bytes, such as 50MiB (default: produce at full speed, end-to-end at 1000)",
+      "Records per second, such as 20k, or bytes per second, such as 50MiB (default: unlimited for produce, 1000 for end-to-end)",
       parsed(rate),
     )
-    .option("--duration <time>", "Of each test (default: 10s)", parsed(positiveDuration))
-    .option("--records <count>", "Of each test, such as 500k, instead of a duration", parsed(recordCount))
-    .addOption(timeOption("--warm-up <time>", "Before each test, and not counted", "1s"))
+    .option("--duration <time>", "Duration of each test (default: 10s)", parsed(positiveDuration))
+    .option("--records <count>", "Number of records per test, such as 500k, instead of a duration", parsed(recordCount))
+    .addOption(timeOption("--warm-up <time>", "Warm-up time before each test, excluded from the results", "1s"))
     .option(
       "--max-bytes <size>",
-      "Most to write to a replica (default: a tenth of the free disk space; at most 1GiB without --rate, --duration and --records)",
+      "Maximum bytes to write per replica (default: a tenth of the free disk space; at most 1GiB without --rate, --duration and --records)",
       parsed(byteCount),
     )
     .addOption(new Option("--acks <acks>", "all, 1 or 0").argParser(parsed(acks)).default("all", "all"))
-    .addOption(sizeOption("--batch-size <size>", "Largest batch, before compression", "256KiB"))
+    .addOption(sizeOption("--batch-size <size>", "Maximum batch size before compression", "256KiB"))
     .addOption(
       new Option("--compression <codec>", "none, gzip, snappy, lz4 or zstd")
         .argParser(parsed(oneOf("none", "gzip", "snappy", "lz4", "zstd")))
         .default("none", "none"),
     )
-    .option("--connections <count>", "To each broker", integerBetween(1, 256), 1)
-    .option("--in-flight <count>", "Produce requests on each connection", integerBetween(1, 100), 5)
-    .option("--partitions <count>", "Of the temporary topic (default: 2 for each broker, at most 24)", count)
-    .option("--replicas <count>", "Of the temporary topic (default: 3, or one on each broker)", replicaCount)
+    .option("--connections <count>", "Connections per broker", integerBetween(1, 256), 1)
+    .option("--in-flight <count>", "In-flight produce requests per connection", integerBetween(1, 100), 5)
+    .option("--partitions <count>", "Partitions of the temporary topic (default: 2 per broker, at most 24)", count)
+    .option(
+      "--replicas <count>",
+      "Replication factor of the temporary topic (default: 3, or the broker count if lower)",
+      replicaCount,
+    )
     .option("--config <name=value>", "Setting of the temporary topic; repeatable", settings)
-    .option("--topic <name>", "A topic to consume from, or a name for the temporary one")
-    .option("--write-to-existing", "Write test records to --topic though it exists; they stay there")
+    .option("--topic <name>", "A topic to consume from, or a name for the temporary topic")
+    .option("--write-to-existing", "Write to --topic even if it already exists; the test records are not deleted")
     .option("--keep", "Do not remove the temporary topic")
     .examples(
       "kontiki perf",

@@ -16,13 +16,16 @@ export function produceCommand(program: Command): void {
     .option("--create", "Create the topic, with the cluster's defaults, if it does not exist")
     .option(
       "-K, --key-separator <text>",
-      "Text between key and value, '\\t' for a tab; a line without it has no key",
+      "Separator between key and value, '\\t' for a tab; a line without the separator has no key",
       parsed(separator),
     )
-    .option("--require-key", "Stop at a line without the key separator")
+    .option("--require-key", "Fail on a line without the key separator")
     .addOption(new Option("-k, --key <text>", "Key of every record").conflicts("keySeparator"))
-    .option("-Z, --null-values", "An empty value is null, which deletes its key from a compacted topic")
-    .option("--null-marker <text>", "A key or a value that is this text is null")
+    .option(
+      "-Z, --null-values",
+      "Send empty values as null (tombstones), which delete their keys from a compacted topic",
+    )
+    .option("--null-marker <text>", "Send a key or value that equals this text as null")
     .addOption(
       new Option("--file <path>", "Send the whole file as one record, unchanged; - is standard input; repeatable")
         .argParser(repeatable)
@@ -30,32 +33,32 @@ export function produceCommand(program: Command): void {
     )
     .option(
       "--input-format <format>",
-      'lines (default), or json: records as "kontiki consume --json" or "kcat -J" write them, also indented or in an array',
+      'lines (default), or json: the output of "kontiki consume --json" or "kcat -J", optionally indented or in an array',
       parsed(oneOf("lines", "json")),
     )
     .option(
       "--uncommitted <action>",
-      "skip or write saved records of aborted and pending transactions (default: stop)",
+      "How to handle exported records of aborted and open transactions: skip or write (default: stop)",
       parsed(oneOf("skip", "write")),
     )
-    .option("--only-topic <name>", "Load only the records that were saved from this topic")
+    .option("--only-topic <name>", "Load only the records that were exported from this topic")
     .addOption(
-      new Option("--merge-topics", "Accept records that were saved from several topics").conflicts("onlyTopic"),
+      new Option("--merge-topics", "Accept records that were exported from multiple topics").conflicts("onlyTopic"),
     )
-    .option("--keep-bytes", 'Do not compare keys and values with the schema registry, or with their "decoded" form')
+    .option("--keep-bytes", 'Do not validate keys and values against the schema registry or the "decoded" field')
     .option(
       "-H, --header <name=value>",
-      "Header of every record; a name alone has the value null; repeatable",
+      "Header to add to every record; a name without = has a null value; repeatable",
       repeated(parsed(header)),
     )
     .option(
       "-p, --partition <number>",
-      "Partition of every record; auto: by the key, whatever a line of JSON says; keep: as saved, even if that splits keys",
+      "Partition for every record; auto: partition by key, ignoring the JSON input's partition; keep: use the input's partition, even if a key then spans partitions",
       parsed(partition),
     )
     .option(
       "--timestamp <time>",
-      "Timestamp of every record: 2026-12-22T10:00Z, -2h, milliseconds since 1970, or now; keep: as saved, even if retention deletes the record",
+      "Timestamp for every record: 2026-12-22T10:00Z, -2h, milliseconds since 1970, or now; keep: use the input's timestamp, even if retention then deletes the record",
       parsed((text) => ["now", "keep"].find((word) => word === text.trim().toLowerCase()) ?? moment(text)),
     )
     .option(
@@ -65,19 +68,19 @@ export function produceCommand(program: Command): void {
     )
     .option(
       "--schema [subject]",
-      "Values are JSON, and are written by the latest schema of this subject, or by that of SUBJECT:VERSION (default: TOPIC-value)",
+      "Encode JSON values with the latest schema of this subject, or with SUBJECT:VERSION (default: TOPIC-value)",
       parsed(subjectAndVersion),
     )
-    .option("--key-schema [subject]", "The same for keys (default: TOPIC-key)", parsed(subjectAndVersion))
-    .option("--message <name>", "Protobuf message of the values (default: the first)")
-    .option("--key-message <name>", "The same for keys")
+    .option("--key-schema [subject]", "Like --schema, for keys (default: TOPIC-key)", parsed(subjectAndVersion))
+    .option("--message <name>", "Protobuf message type of the values (default: the first in the schema)")
+    .option("--key-message <name>", "Protobuf message type of the keys")
     .option(
       "--raw-values",
-      "Take values of logical and well-known types as their underlying type, as in Avro's JSON encoding",
+      "Parse values of logical and well-known types as their underlying type, as in Avro's JSON encoding",
     )
-    .option("--skip-rule <name>", "Write without executing this rule of the schema; repeatable", repeatable)
-    .option("--allow-incomplete", 'Encode "decoded" even if it lacks data of the saved record')
-    .option("--delete-schemas", "For the topic _schemas: accept that records can replace or delete schemas")
+    .option("--skip-rule <name>", "Write without executing this schema rule; repeatable", repeatable)
+    .option("--allow-incomplete", 'Encode the "decoded" field even if it omits data from the exported record')
+    .option("--delete-schemas", "Allow writes to the _schemas topic, which can replace or delete schemas")
     .examples(
       "kontiki produce orders < orders.txt",
       "echo hello | kontiki produce greetings --create",
@@ -92,21 +95,23 @@ export function produceCommand(program: Command): void {
     const isJson = words.inputFormat === "json";
     const keeps = words.partition === "keep" || words.timestamp === "keep";
     if (!isJson && (keeps || (words.uncommitted ?? words.onlyTopic ?? words.mergeTopics) !== undefined))
-      throw new UsageError("--uncommitted, --only-topic, --merge-topics and the value keep need --input-format json");
+      throw new UsageError(
+        "--uncommitted, --only-topic, --merge-topics and the value keep require --input-format json",
+      );
     if (words.requireKey === true && words.keySeparator === undefined)
-      throw new UsageError("--require-key needs --key-separator");
+      throw new UsageError("--require-key requires --key-separator");
     if (
       (words.rawValues ?? words.skipRule ?? words.allowIncomplete) !== undefined &&
       (words.schema ?? words.keySchema) === undefined
     )
-      throw new UsageError("--raw-values, --skip-rule and --allow-incomplete need --schema or --key-schema");
+      throw new UsageError("--raw-values, --skip-rule and --allow-incomplete require --schema or --key-schema");
     // Without this the lines would be stored as text, which no consumer with that registry expects.
     if (
       !isJson &&
       command.getOptionValueSource("registry") === "cli" &&
       (words.schema ?? words.keySchema) === undefined
     )
-      throw new UsageError("--registry needs --schema or --key-schema");
+      throw new UsageError("--registry requires --schema or --key-schema");
     return async (client) => (await import("../runs/produce.js")).produceFromInput(client, topic, words);
   });
 }

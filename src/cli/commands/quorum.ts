@@ -2,14 +2,14 @@
 import { type Command, repeatable } from "../command-line.js";
 
 const WHEN = `
-This is the last resort, for when most voters have lost their disks for good.
-"kontiki voters" shows which voters are missing. If one of them can be started
-again, start it instead.
+Use this command only as a last resort, when a majority of the voters have
+permanently lost their disks. "kontiki voters" shows which voters are missing.
+If a missing voter can be restarted, restart it instead.
 
-Run this command on the disk of a remaining voter, with its node stopped. If
-several voters remain, compare their disks with --dry-run, and use the one with
-the newest log. The command shows what may be lost, and asks before it changes
-anything.`;
+Stop a surviving voter, and run this command on its disk. If several voters
+survive, compare their disks with --dry-run, and use the voter with the newest
+log. The command shows what may be lost, and asks for confirmation before it
+changes anything.`;
 
 interface Given {
   readonly config?: readonly string[];
@@ -24,15 +24,15 @@ export function quorumCommands(program: Command): void {
     .command("quorum")
     .summary("Recover a metadata quorum that lost its majority")
     .description(
-      'Recover a metadata quorum that has lost most of its voters for good. For everything else see "kontiki voters".',
+      'Recover a metadata quorum that has permanently lost a majority of its voters. For other quorum operations, see "kontiki voters".',
     );
   quorum
     .command("recover")
-    .summary("Continue with a single remaining voter")
-    .description("Continue with a single remaining voter, from the metadata on its disk.")
-    .option("--config <file>", "Settings of the stopped node, as for kontiki node; repeatable", repeatable)
-    .option("--data <folder>", "The log.dirs of the stopped node, instead of --config")
-    .option("--dry-run", "Show what the disk holds, and change nothing")
+    .summary("Rebuild the quorum from one surviving voter")
+    .description("Rebuild the quorum with a single surviving voter, using the metadata on that voter's disk.")
+    .option("--config <file>", "Configuration file of the stopped node, as for kontiki node; repeatable", repeatable)
+    .option("--data <dir>", "The log.dirs of the stopped node, instead of --config")
+    .option("--dry-run", "Only show the quorum state stored on the disk")
     .option("--yes", "Do not ask for confirmation")
     .json()
     .addHelpText("after", WHEN)

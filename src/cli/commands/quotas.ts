@@ -17,7 +17,7 @@ export function quotasCommands(program: Command): void {
   const quotas = program
     .command("quotas")
     .summary("List, set and delete quotas")
-    .description("List, set and delete quotas: how much users, client ids and addresses may use of each broker");
+    .description("List, set and delete per-broker quotas for users, client ids and IP addresses");
 
   quotas
     .command("list", { isDefault: true })
@@ -25,14 +25,22 @@ export function quotasCommands(program: Command): void {
     .examples("kontiki quotas list")
     .onCluster("read", async (client) => (await import("../../tools/access/quotas.js")).listQuotas(client));
 
-  forWhom(quotas.command("set").description("Set quotas; none removes one, and the others stay as they are"))
+  forWhom(
+    quotas
+      .command("set")
+      .description('Set quotas; the value "none" removes a quota, and unspecified quotas are unchanged'),
+  )
     .option(
       "--produce <size>",
       "Bytes per second that may be written to a broker, such as 10MiB",
       parsed(QUOTAS.producer_byte_rate.read),
     )
     .option("--fetch <size>", "Bytes per second that may be read from a broker", parsed(QUOTAS.consumer_byte_rate.read))
-    .option("--request-time <percent>", "Share of a broker's time, in percent", parsed(QUOTAS.request_percentage.read))
+    .option(
+      "--request-time <percent>",
+      "Percentage of a broker's time that requests may use",
+      parsed(QUOTAS.request_percentage.read),
+    )
     .option(
       "--changes <rate>",
       "Partitions per second that may be created or deleted",
@@ -66,12 +74,12 @@ export function quotasCommands(program: Command): void {
 
 function forWhom(command: Command): Command {
   return command
-    .option("--user <name>", "For this user")
-    .addOption(new Option("--user-defaults", "For each user without a quota of its own").conflicts("user"))
-    .option("--client-id <id>", "For this client id; with a user: of that user")
-    .addOption(new Option("--client-defaults", "For each client id without a quota of its own").conflicts("clientId"))
-    .option("--ip <address>", "For this address")
-    .addOption(new Option("--ip-defaults", "For each address without a quota of its own").conflicts("ip"))
+    .option("--user <name>", "User that the quota applies to")
+    .addOption(new Option("--user-defaults", "Default quota for all users").conflicts("user"))
+    .option("--client-id <id>", "Client id that the quota applies to; can be combined with a user")
+    .addOption(new Option("--client-defaults", "Default quota for all client ids").conflicts("clientId"))
+    .option("--ip <address>", "IP address that the quota applies to")
+    .addOption(new Option("--ip-defaults", "Default quota for all IP addresses").conflicts("ip"))
     .json();
 }
 
@@ -83,7 +91,7 @@ function entityOf(options: Given): QuotaEntity {
     ip: options.ipDefaults ? null : options.ip,
   });
   if (Object.keys(entity).length === 0)
-    throw new UsageError("missing --user, --client-id or --ip, or one of their defaults");
+    throw new UsageError("missing --user, --client-id or --ip, or a default such as --user-defaults");
   return entity;
 }
 

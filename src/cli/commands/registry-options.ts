@@ -9,8 +9,8 @@ export interface RegistryOptions {
 /** The URL has no parser, whose errors would quote it with its password. */
 export function registryOptions(command: Command): Command {
   const about =
-    "Schema registry to use (default: the cluster's). Its login is in the URL, in KONTIKI_REGISTRY_LOGIN as USER:PASSWORD, or in KONTIKI_REGISTRY_TOKEN";
+    "Schema registry URL (default: the cluster's registry). Put credentials in the URL, in KONTIKI_REGISTRY_LOGIN as USER:PASSWORD, or in KONTIKI_REGISTRY_TOKEN";
   return command
     .addOption(new Option("--registry <url>", about).env("KONTIKI_REGISTRY"))
-    .option("--registry-ca <file>", "Certificates in PEM that are trusted for --registry");
+    .option("--registry-ca <file>", "PEM file with CA certificates to trust for --registry");
 }

@@ -12,38 +12,47 @@ type Given = Omit<Parameters<typeof runRestore>[0], "topics"> & { readonly topic
 
 export function restoreCommand(program: Command): void {
   const restore = fromStore(program.command("restore"))
-    .summary("Restore a backup, with the same offsets")
+    .summary("Restore a backup, preserving offsets")
     .description(
-      "Restore topics with the same offsets, and the offsets of their groups. An empty cluster also gets users, ACLs, quotas and settings. Run it again to continue, also with a newer backup: it reads only what is new.",
+      "Restore topics with their original offsets, and their consumer group offsets. If the cluster is empty, users, ACLs, quotas and settings are also restored. Run the command again to resume, or to restore a newer backup incrementally.",
     )
     .option("--backup <id>", "The backup to use (default: the newest with these topics, or the first after --until)")
-    .option("--cluster <id>", "Choose only among the backups of this cluster, where there are those of several")
-    .option("--topic <name>", "Only this topic; may be repeated, or a list with commas", repeatable)
-    .option("--as <name>", "Restore the one topic under this name, without its groups")
+    .option("--cluster <id>", "Use only this cluster's backups, if the location holds backups of several clusters")
+    .option("--topic <name>", "Restore only this topic; repeatable or comma-separated", repeatable)
+    .option("--as <name>", "Restore a single topic under this name, without its group offsets")
     .option(
       "--until <time>",
-      "The state at that time: 2026-12-22T10:00 (this machine's zone), 2026-12-22T09:00Z, -2h",
+      "Restore to this point in time: 2026-12-22T10:00 (local time), 2026-12-22T09:00Z, -2h",
       parsed(moment),
     )
     .option(
       "--with <parts>",
-      "Also groups, users, acls, quotas or settings, where they would be left out",
+      "Restore groups, users, acls, quotas or settings even if they would be skipped by default",
       partsOf(PARTS.slice(1)),
     )
-    .option("--without <parts>", "Leave out topics, groups, users, acls, quotas or settings", partsOf(PARTS))
+    .option("--without <parts>", "Exclude topics, groups, users, acls, quotas or settings", partsOf(PARTS))
     .option(
       "--standby",
-      "For a cluster that only follows the backups: stop before open transactions, and delete the records, users and ACLs that the source has deleted",
+      "Update a cold standby cluster: stop before open transactions, and delete the records, users and ACLs that were deleted in the source",
     )
-    .option("--replace", "Delete topics of the same name that have other records; asks first on a terminal")
-    .option("--delete-schemas", "Allow --replace to delete schemas in the topic _schemas that the backup may not have")
-    .option("--accept-schema-conflicts", "Restore records even if their schema ids mean other schemas in this cluster")
-    .option("--yes", "Do not ask before --replace deletes")
-    .option("--replicas <count>", "Replicas of the topics that are created (default: as in the backup)", replicaCount)
-    .option("--same-retention", "Do not raise a retention that would delete restored records")
-    .option("--no-size-check", "Begin although the backup seems larger than the free disk space")
-    .option("--throttle <size>", "Bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
-    .option("--dry-run", "Only check, and say what would be read, restored and deleted");
+    .option(
+      "--replace",
+      "Delete existing topics whose records differ from the backup; asks for confirmation on a terminal",
+    )
+    .option(
+      "--delete-schemas",
+      "Allow --replace to delete schemas from the _schemas topic that the backup may not contain",
+    )
+    .option(
+      "--accept-schema-conflicts",
+      "Restore records even if their schema ids refer to different schemas in this cluster",
+    )
+    .option("--yes", "Do not ask for confirmation before --replace deletes topics")
+    .option("--replicas <count>", "Replication factor of created topics (default: same as the backup)", replicaCount)
+    .option("--same-retention", "Do not increase retention, even if it would delete restored records")
+    .option("--no-size-check", "Start even if the backup appears to exceed the free disk space")
+    .option("--throttle <size>", "Rate limit in bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
+    .option("--dry-run", "Only validate, and show what would be read, restored and deleted");
   addStoreOptions(restore)
     .examples(
       "kontiki restore --from /backups/kontiki",
@@ -53,13 +62,13 @@ export function restoreCommand(program: Command): void {
     .clusterOptions()
     .action(async (given: Given) => {
       const topics = topicsOf(given);
-      if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as needs exactly one --topic");
+      if (given.as !== undefined && topics?.length !== 1) throw new UsageError("--as requires exactly one --topic");
       if (given.standby === true && given.until !== undefined)
-        throw new UsageError("--standby and --until do not go together: choose an earlier backup with --backup");
+        throw new UsageError("--standby and --until cannot be combined: choose an earlier backup with --backup");
       if (given.deleteSchemas === true && given.replace !== true)
-        throw new UsageError("--delete-schemas needs --replace");
+        throw new UsageError("--delete-schemas requires --replace");
       const both = given.with?.find((part) => given.without?.includes(part));
-      if (both !== undefined) throw new UsageError(`--with and --without both name ${both}`);
+      if (both !== undefined) throw new UsageError(`--with and --without both list ${both}`);
       await (await import("../runs/restore.js")).runRestore({ ...given, topics });
     });
 }

@@ -6,11 +6,11 @@ import { nodeIds } from "../../tools/common/input-values.js";
 export function reviveCommand(program: Command): void {
   program
     .command("revive")
-    .summary("Bring back killed or paused nodes of a local cluster")
+    .summary("Restart or resume nodes of a local cluster")
     .description(
-      'Have "kontiki dev" on this machine resume the nodes that are paused, start those that are down, with their data, and wait up to a minute until they are ready.\n\nThe exit code is 1 if one of them is not.',
+      'Resume the paused nodes of a local "kontiki dev" cluster, restart its stopped nodes with their data, and wait up to a minute until they are ready.\n\nThe exit code is 1 if a node does not become ready.',
     )
-    .argument("[nodes]", "Ids of the nodes, such as 2 or 2,3 (default: all that are down)", parsed(nodeIds))
+    .argument("[nodes]", "Node ids, such as 2 or 2,3 (default: all nodes that are down)", parsed(nodeIds))
     .addOption(bootstrapOption())
     .json()
     .examples("kontiki revive", "kontiki revive 2 --bootstrap localhost:19092")

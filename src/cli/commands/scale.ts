@@ -25,22 +25,22 @@ interface Given extends ClusterOptions {
 export function scaleCommand(program: Command): void {
   program
     .command("scale")
-    .summary("Prepare or finish a change of size or version")
+    .summary("Prepare or finish scaling or an upgrade")
     .description(
-      "Prepare (--before) or finish (--after) a change of the cluster's size or version, so that clients do not notice it. The Helm chart runs this command from its hooks.",
+      "Prepare (--before) or finish (--after) scaling or upgrading the cluster without disrupting clients. The Helm chart runs this command from its hooks.",
     )
     .option(
       "--before",
       "Check that the cluster tolerates the change, then drain brokers and remove voters that are not listed",
     )
     .option("--after", "Wait for the listed nodes, then add voters and unregister brokers that are not listed")
-    .requiredOption("--voters <ids>", "Nodes that vote after the change, such as 0-2", parsed(nodeIds))
+    .requiredOption("--voters <ids>", "Quorum voters after the change, such as 0-2", parsed(nodeIds))
     .requiredOption("--brokers <ids>", "Brokers that remain after the change, such as 0-2,100-105", parsed(nodeIds))
     .addOption(throttleOption())
     .addOption(waitForNodesOption())
     .option(
       "--settings <text>",
-      "With --before: settings that the nodes will start with; the change is refused if they could not; repeatable",
+      "With --before: the nodes' new configuration; the change is rejected if the configuration is invalid; repeatable",
       repeatable,
     )
     // The chart sets these in the environment, which an image of an older build ignores.
@@ -51,30 +51,34 @@ export function scaleCommand(program: Command): void {
       ).env("KONTIKI_REVISION"),
     )
     .addOption(
-      new Option("--current-revision <name>", "With --before: revision of the pods now").env(
+      new Option("--current-revision <name>", "With --before: current revision of the pods").env(
         "KONTIKI_CURRENT_REVISION",
       ),
     )
     .addOption(
       new Option(
         "--voters-at <address>",
-        "With --before: health address of voter {id}, such as kontiki-{id}:8080. If most voters are down, the change may continue and bring them back",
+        "With --before: health check address of voter {id}, such as kontiki-{id}:8080. If a majority of the voters is down, the change is allowed so that it can restore them",
       ).env("KONTIKI_VOTERS_AT"),
     )
     .addOption(
       new Option(
         "--folders <lists>",
-        "With --before: log.dirs of brokers after the change, such as 0-2=/a,/b;100-102=/a. The change is refused if another folder has the only replica of a partition",
+        "With --before: log.dirs of brokers after the change, such as 0-2=/a,/b;100-102=/a. The change is rejected if an unlisted directory holds the only replica of a partition",
       )
         .env("KONTIKI_FOLDERS")
         .argParser(parsed(wantedFolders)),
     )
-    .option("--force", "With --before: continue even if the cluster is not healthy, or partitions would begin empty")
+    .option(
+      "--force",
+      "With --before: continue even if the cluster is unhealthy, or partitions would lose all their records",
+    )
     .overrides("--after", "--force", "--revision", "--current-revision", "--voters-at", "--folders")
     .examples("kontiki scale --before --voters 0-2 --brokers 0-3", "kontiki scale --after --voters 0-2 --brokers 0-3")
     .clusterOptions()
     .action(async (given: Given) => {
-      if ((given.before === true) === (given.after === true)) throw new UsageError("give either --before or --after");
+      if ((given.before === true) === (given.after === true))
+        throw new UsageError("specify either --before or --after");
       if (given.settings !== undefined) {
         const { checkSettings } = await import("../../node/load-settings.js");
         for (const text of given.settings) checkSettings(text);
@@ -106,7 +110,7 @@ export function wantedFolders(text: string): WantedFolders {
     text.split(";").flatMap((list) => {
       const [, ids, folders] = /^([^=]+)=([^,]+(?:,[^,]+)*)$/.exec(list) ?? [];
       if (ids === undefined || folders === undefined)
-        throw new UsageError("must be brokers with their folders, such as 0-2=/a,/b;100-102=/a");
+        throw new UsageError("must be broker ids with their log directories, such as 0-2=/a,/b;100-102=/a");
       return nodeIds(ids).map((id) => [id, folders.split(",")] as const);
     }),
   );

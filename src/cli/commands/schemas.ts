@@ -13,7 +13,7 @@ export function schemasCommands(program: Command): void {
     .command("schemas")
     .summary("List, show, add, check and delete schemas")
     .description(
-      "List, show, add, check and delete the schemas of a registry. The subject of a topic's values is TOPIC-value, and that of its keys TOPIC-key.",
+      "List, show, add, check and delete schemas in a schema registry. A topic's values use the subject TOPIC-value, and its keys use TOPIC-key.",
     );
   const subcommand = (command: Command) => registryOptions(command).clusterOptions();
 
@@ -23,20 +23,20 @@ export function schemasCommands(program: Command): void {
     .action(async (given: Given) => (await runs()).runList(given));
 
   subcommand(
-    schemas.command("show").option("--id <number>", "The schema with this id, in place of a subject", numberFromZero),
+    schemas.command("show").option("--id <number>", "Select the schema by id instead of by subject", numberFromZero),
   )
-    .argument("[subject]", "Such as orders-value")
-    .argument("[version]", "A number (default: the latest)", (text) => (text === "latest" ? text : count(text)))
-    .description("Print a schema, as a file has it")
+    .argument("[subject]", "Subject name, such as orders-value")
+    .argument("[version]", "Version number (default: the latest)", (text) => (text === "latest" ? text : count(text)))
+    .description("Print a schema's definition")
     .examples("kontiki schemas show orders-value", "kontiki schemas show orders-value 2", "kontiki schemas show --id 7")
     .action(async (subject: string | undefined, version: number | "latest" | undefined, given: ShowGiven) =>
       (await runs()).runShow(subject, version ?? "latest", given),
     );
 
-  subcommand(withFile(schemas.command("add <subject> <file>"), "First set the subject's level"))
+  subcommand(withFile(schemas.command("add <subject> <file>"), "Set the subject's compatibility level first"))
     .summary("Add a schema to a subject")
     .description(
-      "Add the schema in a file to a subject, unless it has it already; - is standard input. Files that it imports are added too, each as a subject of its own.",
+      "Register the schema in a file under a subject, unless it is already registered; - is standard input. Each imported file is registered under its own subject.",
     )
     .examples(
       "kontiki schemas add orders-value order.avsc",
@@ -45,25 +45,27 @@ export function schemasCommands(program: Command): void {
     )
     .action(async (subject: string, file: string, given: FileGiven) => (await runs()).runAdd(subject, file, given));
 
-  subcommand(withFile(schemas.command("check <subject> <file>"), "Check by this level in place of the subject's"))
-    .summary("Check whether a subject would take a schema")
+  subcommand(
+    withFile(schemas.command("check <subject> <file>"), "Override the subject's compatibility level for this check"),
+  )
+    .summary("Check a schema's compatibility with a subject")
     .description(
-      "Check whether a subject would take the schema in a file, and change nothing. If not, it names what breaks, and the exit code is 1.",
+      "Check whether the schema in a file is compatible with a subject, without registering it. If the schema is incompatible, the command lists the breaking changes and exits with 1.",
     )
     .examples("kontiki schemas check orders-value order.avsc")
     .action(async (subject: string, file: string, given: FileGiven) => (await runs()).runCheck(subject, file, given));
 
   const deletion = schemas
     .command("delete")
-    .argument("<subject>", "Such as orders-value")
-    .argument("[version]", "A number (default: all versions)", count)
-    .option("--permanent", "Delete for good: records that use these schemas cannot be read any more")
-    .option("--dry-run", "Show what would be deleted, and delete nothing")
+    .argument("<subject>", "Subject name, such as orders-value")
+    .argument("[version]", "Version number (default: all versions)", count)
+    .option("--permanent", "Delete permanently: records that use these schemas can no longer be decoded")
+    .option("--dry-run", "Only show what would be deleted")
     .option("--yes", "Do not ask for confirmation");
   subcommand(deletion)
     .summary("Delete a subject, or one version")
     .description(
-      "Delete a subject, or one of its versions. Records that use them can still be read. It asks first; without a terminal it needs --yes.",
+      "Soft-delete a subject or one of its versions. Records that use the deleted schemas can still be decoded. The command asks for confirmation, and requires --yes without a terminal.",
     )
     .examples("kontiki schemas delete orders-value --dry-run", "kontiki schemas delete orders-value 3")
     .action(async (subject: string, version: number | undefined, given: DeleteGiven) =>
@@ -75,12 +77,12 @@ function withFile(command: Command, aboutLevel: string): Command {
   return command
     .option(
       "--type <type>",
-      "avro, protobuf or json (default: by the extension .avsc, .proto or .json)",
+      "avro, protobuf or json (default: inferred from the extension .avsc, .proto or .json)",
       parsed(oneOf("avro", "protobuf", "json")),
     )
     .option(
       "--reference <name=subject>",
-      "Take this import from a subject and not from a file; SUBJECT:2 names a version; repeatable",
+      "Resolve this import from a subject instead of a file; SUBJECT:2 selects a version; repeatable",
       repeated(parsed(schemaReference)),
     )
     .option(

@@ -9,9 +9,9 @@ export function statusCommand(program: Command): void {
     .checksHealth()
     .summary("Show the health of the cluster")
     .description(
-      "Show brokers, the metadata quorum, and partitions that are not healthy.\n\nThe exit code is 0 if everything is healthy, 2 if something is not, and 1 if no broker answers or the command line is wrong.",
+      "Show brokers, the metadata quorum, and unhealthy partitions.\n\nThe exit code is 0 if the cluster is healthy, 2 if it is not, and 1 if no broker responds or the command line is invalid.",
     )
-    .option("--all", "List each unhealthy partition, not only the reasons")
+    .option("--all", "List each unhealthy partition instead of a summary by cause")
     .examples("kontiki status", "kontiki status --bootstrap kafka-1:9092 --all --json")
     .onCluster("nothing", async (client, { all = false, bootstrap }: ClusterOptions & { all?: boolean }) => {
       const revive = await (await import("../../tools/common/revive.js")).reviveAdvice(bootstrap);

@@ -8,20 +8,20 @@ export function stopCommand(program: Command): void {
     .command("stop")
     .summary("Stop a node on this machine safely")
     .description(
-      "Stop a node on this machine as soon as the other nodes can do without it. The command reaches the node at its kontiki.http.listener.\n\nThe exit code is 3 if the node had to stop before that was safe.",
+      "Shut down a node on this machine as soon as the cluster can tolerate its absence. The command connects to the node's kontiki.http.listener.\n\nThe exit code is 3 if the node had to stop before it was safe to do so.",
     )
-    .option("--config <file>", "Settings that the node was started with; repeatable", repeatable)
+    .option("--config <file>", "Configuration file that the node was started with; repeatable", repeatable)
     .option(
       "--at <host:port>",
       "The node's kontiki.http.listener, instead of --config",
       parsed((text) => addresses(text)[0]),
     )
     .addOption(
-      timeOption("--wait <time>", "Longest time to wait until stopping is safe; then the node stops anyway", "90s"),
+      timeOption("--wait <time>", "Maximum time to wait until stopping is safe; then the node stops anyway", "90s"),
     )
     .option(
       "--prepare",
-      "Prepare the stop, but leave it to a signal to end the process, as Kubernetes does after a preStop hook",
+      "Prepare for shutdown, but keep the process running until it receives a signal; for a Kubernetes preStop hook",
     )
     .overrides("--at", "--config")
     .examples("kontiki stop --config server.properties", "kontiki stop --at localhost:8080 --wait 5m")

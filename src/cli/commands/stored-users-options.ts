@@ -14,10 +14,10 @@ export function storedUsersOptions(command: Command, what: string): Command {
   return command
     .option(
       "--users-from <metadata>",
-      `${what}, from Kafka's metadata: the folder that has __cluster_metadata-0, or ZooKeeper's host:port/chroot`,
+      `${what}, read from Kafka's metadata: the directory that contains __cluster_metadata-0, or ZooKeeper's host:port/chroot`,
     )
     .option(
-      "--zookeeper-data <folder,...>",
+      "--zookeeper-data <dir,...>",
       "With --users-from: read ZooKeeper's dataDir and dataLogDir instead of a running server",
       commaList,
     );
@@ -26,14 +26,16 @@ export function storedUsersOptions(command: Command, what: string): Command {
 /** @returns null without --users-from. @throws UserError */
 export async function storedUsersOf({ usersFrom, zookeeperData }: StoredUsersOptions): Promise<StoredUsers | null> {
   if (usersFrom === undefined && zookeeperData !== undefined)
-    throw new UsageError("--zookeeper-data needs --users-from");
+    throw new UsageError("--zookeeper-data requires --users-from");
   if (usersFrom === undefined) return null;
   const { inWorld } = await import("../run-command.js");
   const { readStoredUsers } = await import("../../tools/takeover/stored-users.js");
   const { TakeoverRefused } = await import("../../tools/takeover/types.js");
   return inWorld((world) => readStoredUsers(world, { usersFrom, zookeeperData })).catch((error: unknown) => {
     throw error instanceof TakeoverRefused
-      ? new UserError(`cannot read the users: ${error.message}\n  without --users-from the command does all the rest`)
+      ? new UserError(
+          `cannot read the users: ${error.message}\n  omit --users-from to run the rest of the command without them`,
+        )
       : error;
   });
 }

@@ -5,31 +5,42 @@ import { type Command, parsed, repeatable } from "../command-line.js";
 import type { FolderOptions, TakeoverFlags } from "../takeover/flags.js";
 
 const HOW = `
-Stop Kafka on every node, and leave ZooKeeper running if it has one. Then run
-the takeover on every node at the same time, with the settings and variables
-that Kafka had there. Kafka's files are not changed. After an interruption the
-same command continues.`;
+Stop Kafka on every node. If Kafka uses ZooKeeper, leave ZooKeeper running.
+Then run the takeover on all nodes at the same time, each with that node's
+Kafka configuration and environment variables. Kafka's files are not modified.
+Rerun to resume an interrupted takeover.`;
 
-const ACCEPT_LOSS = "Accept the losses that an error has named, such as retention:orders; repeatable";
+const ACCEPT_LOSS = "Accept a data loss that a previous error reported, such as retention:orders; repeatable";
 
 const withConfig = (command: Command) =>
-  command.option("--config <file>", "Kafka's settings on this node, as for kontiki node; repeatable", repeatable);
+  command.option(
+    "--config <file>",
+    "Kafka's configuration file on this node, as for kontiki node; repeatable",
+    repeatable,
+  );
 
 export function takeoverCommands(program: Command): void {
   const takeover = program
     .command("takeover")
-    .summary("Start on the disks of a stopped Apache Kafka")
-    .description("Take over the folders of a stopped Apache Kafka, with its records, groups, users and ACLs.")
-    .addHelpText("after", `${HOW} "kontiki takeover run --help" lists the options.`);
+    .summary("Migrate a stopped Apache Kafka cluster in place")
+    .description(
+      "Take over the log directories of a stopped Apache Kafka cluster, with its records, groups, users and ACLs.",
+    )
+    .addHelpText("after", `${HOW}\n"kontiki takeover run --help" lists the options.`);
   withConfig(takeover.command("run", { isDefault: true }))
-    .summary("Take over this node's folders")
-    .description("Take over this node's folders, so that kontiki node starts on them with the same settings.")
-    .option("--dry-run", "Report what this node has and what is refused, and change nothing")
-    .option("--voters <id@host:port,...>", "From ZooKeeper, with several brokers: those that become controllers too")
-    .option("--without <ids>", "Nodes that are dead, and are not waited for", parsed(nodeIds))
+    .summary("Take over this node's log directories")
+    .description(
+      "Take over this node's log directories, so that kontiki node can start on them with Kafka's configuration.",
+    )
+    .option("--dry-run", "Only report this node's data and any problems that would block the takeover")
+    .option(
+      "--voters <id@host:port,...>",
+      "For a multi-broker cluster on ZooKeeper: the brokers that also become controllers",
+    )
+    .option("--without <ids>", "Dead nodes that the takeover should not wait for", parsed(nodeIds))
     .option("--accept-loss <kind:topic,...>", ACCEPT_LOSS, repeatable)
     .option(
-      "--zookeeper-data <folder,...>",
+      "--zookeeper-data <dir,...>",
       "Read ZooKeeper's dataDir and dataLogDir instead of a running server",
       commaList,
     )
@@ -42,14 +53,14 @@ export function takeoverCommands(program: Command): void {
     )
     .action(async (given: TakeoverFlags) => (await import("../takeover/run.js")).runTakeover(given));
   withConfig(takeover.command("undo"))
-    .summary("Give the folders back to Kafka")
+    .summary("Roll back to Kafka")
     .description(
-      "Give this node's folders back to Kafka, with all nodes stopped. What was written since the takeover is lost: the command shows it, and asks. Run it on every node.",
+      "Roll this node's log directories back to Kafka. Stop all nodes first, and run the command on every node. Data written since the takeover is lost: the command shows the loss and asks for confirmation.",
     )
     .option("--dry-run", "Only show what would be lost")
     .option(
       "--accept-loss <name>",
-      "With invalid settings, unverified:cluster confirms that all nodes are stopped",
+      "If the configuration is invalid, pass unverified:cluster to confirm that all nodes are stopped",
       repeatable,
     )
     .option("--yes", "Do not ask for confirmation")
@@ -57,9 +68,9 @@ export function takeoverCommands(program: Command): void {
     .examples("kontiki takeover undo --config server.properties")
     .action(async (given: FolderOptions) => (await import("../takeover/ending.js")).runEnding("undo", given));
   withConfig(takeover.command("finish"))
-    .summary("Remove Kafka's files, and with them the way back")
+    .summary("Remove Kafka's files, making rollback impossible")
     .description(
-      "Remove Kafka's files from this node's log directories, even while the node runs. It first verifies that no record is lost with them. Until then, retention and compaction free no disk space that Kafka's records take. Run it on every node.",
+      "Remove Kafka's files from this node's log directories; the node can keep running. The command first verifies that removing the files loses no records. Until the files are removed, retention and compaction cannot free the disk space used by Kafka's records. Run the command on every node.",
     )
     .option("--dry-run", "Only show what would be removed")
     .option("--accept-loss <kind:topic,...>", ACCEPT_LOSS, repeatable)

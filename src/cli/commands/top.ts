@@ -13,14 +13,14 @@ export function topCommand(program: Command): void {
     .command("top")
     .summary("Watch the cluster, its topics and its groups")
     .description(
-      "Show health, traffic and lag, live. The keys are listed in the last line; ? explains all of them, q quits.\n\nWithout a terminal, or with --once or --json, it prints one view and ends.",
+      "Show live health, traffic and consumer lag. The bottom line lists keyboard shortcuts; press ? for help or q to quit.\n\nWithout a terminal, or with --once or --json, the command prints one snapshot and exits.",
     )
-    .addOption(view("--topics", "Begin with the list of topics"))
-    .addOption(view("--groups", "Begin with the list of groups"))
-    .addOption(view("--topic <topic>", "Begin with this topic"))
-    .addOption(view("--group <group>", "Begin with this group"))
-    .addOption(new Option("--span <time>", "How far the graphs go back").choices(["5m", "1h"]).default("5m"))
-    .option("--once", "Print one view and end")
+    .addOption(view("--topics", "Open the topic list"))
+    .addOption(view("--groups", "Open the group list"))
+    .addOption(view("--topic <topic>", "Open this topic"))
+    .addOption(view("--group <group>", "Open this group"))
+    .addOption(new Option("--span <time>", "Time range of the graphs").choices(["5m", "1h"]).default("5m"))
+    .option("--once", "Print one snapshot and exit")
     .clusterOptions()
     .examples("kontiki top", "kontiki top --group billing --span 1h", "kontiki top --topics --json")
     .action(async (options: TopOptions) => (await import("../top/top.js")).top(options));

@@ -24,7 +24,7 @@ export const settings = repeated(
 
 const partitionList = parsed((text) => {
   const numbers = numberRanges(text);
-  if (numbers === null) throw new UsageError("must be numbers of partitions, such as 0 or 0,3-5");
+  if (numbers === null) throw new UsageError("must be partition numbers, such as 0 or 0,3-5");
   return numbers;
 });
 
@@ -40,7 +40,7 @@ export function topicsCommands(program: Command): void {
     .command("list")
     .description("List topics")
     .option("--internal", "Include internal topics")
-    .option("--size", "Show the bytes on disk, the largest topic first")
+    .option("--size", "Show disk usage, largest topic first")
     .examples("kontiki topics list", "kontiki topics list --size", "kontiki topics list --internal --json")
     .onCluster("read", async (client, { internal = false, size = false }: { internal?: boolean; size?: boolean }) =>
       (await import("../../tools/cluster/topics.js")).listTopics(client, { internal, size }),
@@ -52,11 +52,11 @@ export function topicsCommands(program: Command): void {
     .option("--partitions <count>", "Number of partitions (default: num.partitions of the cluster)", count)
     .option(
       "--replicas <count>",
-      "Replicas of each partition (default: default.replication.factor of the cluster)",
+      "Replication factor (default: default.replication.factor of the cluster)",
       replicaCount,
     )
-    .option("--config <name=value>", "Setting of the topic; repeatable", settings)
-    .option("--if-not-exists", "Leave a topic of that name as it is, without an error")
+    .option("--config <name=value>", "Topic setting; repeatable", settings)
+    .option("--if-not-exists", "Succeed without changes if the topic already exists")
     .examples("kontiki topics create orders --partitions 6 --config retention.ms=7d")
     .onCluster("write", async (client, name: string, options: CreateGiven) => {
       const { partitions = -1, replicas = -1, config: configs = [] } = options;
@@ -75,11 +75,13 @@ export function topicsCommands(program: Command): void {
   topics
     .command("delete <name>")
     .summary("Delete a topic and all its records")
-    .description("Delete a topic and all its records. On a terminal it shows how many, and asks first.")
-    .option("--dry-run", "Show how many records it has, and delete nothing")
+    .description(
+      "Delete a topic and all its records. On a terminal, the command shows the record count and asks for confirmation.",
+    )
+    .option("--dry-run", "Only show how many records would be deleted")
     .option("--yes", "Do not ask for confirmation")
-    .option("--delete-schemas", "For the topic _schemas: accept the loss of the schema registry's schemas")
-    .option("--if-exists", "Do not fail if there is no such topic")
+    .option("--delete-schemas", "For the _schemas topic: accept the loss of the registry's schemas")
+    .option("--if-exists", "Do not fail if the topic does not exist")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("write", async (client, name: string, given: CautionGiven & { readonly ifExists?: boolean }) => {
       const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/one-topic.js");
@@ -90,17 +92,17 @@ export function topicsCommands(program: Command): void {
     .command("empty <name>")
     .summary("Delete the records of a topic, and keep the topic")
     .description(
-      "Delete the records of a topic, or those before an offset or a time. The topic keeps its settings, and its offsets go on. It shows how many records go, and asks first; without a terminal it needs --yes.",
+      "Delete all records of a topic, or the records before an offset or a time. The topic keeps its settings, and offsets are not reset. The command shows the record count and asks for confirmation, and requires --yes without a terminal.",
     )
     .option("--partition <numbers>", "Only these partitions, such as 0,3-5 (default: all)", partitionList)
     .option(
       "--before <offset|time>",
-      "Keep the records from this offset on, or from a time such as 2026-12-31T23:59 or -7d (default: keep none)",
+      "Delete only records before this offset, or before a time such as 2026-12-31T23:59 or -7d (default: delete all)",
       offsetOrTime,
     )
-    .option("--dry-run", "Show what would be deleted, and delete nothing")
+    .option("--dry-run", "Only show what would be deleted")
     .option("--yes", "Do not ask for confirmation")
-    .option("--delete-schemas", "For the topic _schemas: accept the loss of the schema registry's schemas")
+    .option("--delete-schemas", "For the _schemas topic: accept the loss of the registry's schemas")
     .examples(
       "kontiki topics empty orders",
       "kontiki topics empty orders --before -7d --dry-run",
@@ -115,12 +117,12 @@ export function topicsCommands(program: Command): void {
   topics
     .command("alter <name>")
     .description("Change the settings of a topic, or add partitions")
-    .option("--partitions <count>", "New total number of partitions; it can only grow", count)
+    .option("--partitions <count>", "New total number of partitions; can only be increased", count)
     .option("--config <name=value>", "Setting to change; repeatable", settings)
     .option("--remove-config <name>", "Setting to reset to its default; repeatable", repeatable)
-    .option("--dry-run", "Show the changes and the records that they delete, and change nothing")
-    .option("--yes", "Do not ask before a retention or a cleanup policy deletes records")
-    .option("--delete-schemas", "Allow a setting by which retention can delete the schemas in the topic _schemas")
+    .option("--dry-run", "Only show the changes and the records that they would delete")
+    .option("--yes", "Skip confirmation when a retention or cleanup policy change deletes records")
+    .option("--delete-schemas", "Allow a setting that lets retention delete schemas from the _schemas topic")
     .examples(
       "kontiki topics alter orders --partitions 12",
       "kontiki topics alter prices --config cleanup.policy=compact",
@@ -133,15 +135,15 @@ export function topicsCommands(program: Command): void {
     .command("move <name>")
     .summary("Move a topic to other brokers or disks")
     .description(
-      "Move the replicas of a topic to other brokers, or to another disk of their brokers, while clients write and read it.",
+      "Reassign the replicas of a topic to other brokers, or to another disk on the same brokers. Clients can keep producing and consuming.",
     )
     .option("--to <ids>", "Brokers that will hold the topic, such as 1,2,3 or 1-3", parsed(nodeIds))
-    .option("--replicas <count>", "Replicas of each partition (default: as many as now)", replicaCount)
-    .option("--disk <folder>", "Folder in log.dirs that will hold the replicas, on the brokers that have them")
+    .option("--replicas <count>", "Replication factor (default: unchanged)", replicaCount)
+    .option("--disk <dir>", "Move the replicas to this log directory on their current brokers")
     .option("--broker <ids>", "With --disk: only on these brokers (default: all)", parsed(nodeIds))
     .option("--partition <numbers>", "Only these partitions, such as 0,3-5 (default: all)", partitionList)
     .addOption(throttleOption())
-    .option("--cancel", "Cancel the moves that are in progress")
+    .option("--cancel", "Cancel ongoing reassignments")
     .option("--no-wait", "Do not wait until the move is complete")
     .overrides("--cancel", "--replicas", "--throttle")
     .examples(
@@ -152,7 +154,7 @@ export function topicsCommands(program: Command): void {
     .preparedOnCluster("write", (name: string, options: MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
       const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
-      if (folder === null && brokers !== null) throw new UsageError("--broker needs --disk");
+      if (folder === null && brokers !== null) throw new UsageError("--broker requires --disk");
       if (cancel && partitions !== null) throw new UsageError("--partition cannot be used with --cancel");
       if (folder !== null && (to !== null || replicas !== null || cancel))
         throw new UsageError("--disk cannot be used with --to, --replicas or --cancel");
@@ -164,7 +166,9 @@ export function topicsCommands(program: Command): void {
           );
         };
       if ((to === null) !== cancel)
-        throw new UsageError("give either the new brokers, as in --to 1,2,3, or --cancel; or --disk for another disk");
+        throw new UsageError(
+          "specify either the new brokers, as in --to 1,2,3, or --cancel; use --disk to move to another disk",
+        );
       return async (client) => {
         const { moveTopic } = await import("../../tools/reassign/move-topic.js");
         return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, partitions, throttle, wait }));

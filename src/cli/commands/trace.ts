@@ -22,19 +22,19 @@ export function traceCommands(program: Command): void {
     .command("slow")
     .summary("Show where the slowest requests spent their time")
     .description(
-      `Have every broker record for a while where produce requests and the fetches of consumers spend their time, and show the slowest, in ms:
+      `Trace produce and consumer fetch requests on every broker for a limited time, and show a latency breakdown of the slowest requests, in ms:
 
-  QUEUE     behind other requests of the same connection
-  LOG       until the records were written, or read
-  FSYNC     from the write until they were on this node's disk
-  FOLLOWER  from the write until the last follower had them, and which one
-  ANSWER    from the later of these two until the response was ready
-  SEND      until the response was sent
+  QUEUE     waiting behind other requests on the same connection
+  LOG       writing or reading the records
+  FSYNC     from the write until this node had fsynced the records
+  FOLLOWER  from the write until the slowest follower (shown) had the records
+  ANSWER    from the end of FSYNC and FOLLOWER until the response was ready
+  SEND      sending the response
 
-GC and WORK show how long the node was busy meanwhile with garbage collection and with other requests. The time in which a consumer waits for new records does not count.`,
+GC and WORK show the time that the node spent on garbage collection and on other requests during the request. Time that a consumer spends waiting for new records is excluded.`,
     )
-    .addOption(timeOption("--over <time>", "Show requests that take as long or longer", "20ms", latency))
-    .addOption(timeOption("--for <time>", "How long to watch", "30s", traceTime))
+    .addOption(timeOption("--over <time>", "Show requests that take at least this long", "20ms", latency))
+    .addOption(timeOption("--for <time>", "Duration of the trace", "30s", traceTime))
     .examples("kontiki trace slow", "kontiki trace slow --over 50ms --for 2m")
     .onCluster("nothing", async (client, { over: overMs, for: forMs }: { over: number; for: number }) => {
       const { traceSlow } = await import("../../tools/trace/slow.js");

@@ -18,12 +18,12 @@ export function transactionsCommands(program: Command): void {
     .command("list")
     .summary("List transactional ids and hanging transactions")
     .description(
-      "List the transactional ids that the cluster knows, open transactions, and hanging ones: those that are open in a partition but unknown to every coordinator.",
+      "List transactional ids, open transactions and hanging transactions. A hanging transaction is open in a partition but is not tracked by any coordinator.",
     )
-    .option("--state <state>", "Only those in this state, such as Ongoing; repeatable", repeatable)
-    .option("--producer-id <id>", "Only those of this producer; repeatable", repeated(longFromZero))
-    .option("--open-for <time>", "Only those that have been open for longer, such as 5m", parsed(duration))
-    .option("--pattern <regex>", "Only those whose whole id matches this regular expression")
+    .option("--state <state>", "Only transactions in this state, such as Ongoing; repeatable", repeatable)
+    .option("--producer-id <id>", "Only transactions of this producer; repeatable", repeated(longFromZero))
+    .option("--open-for <time>", "Only transactions open for longer than this, such as 5m", parsed(duration))
+    .option("--pattern <regex>", "Only transactional ids that fully match this regular expression")
     .examples("kontiki transactions list --open-for 5m")
     .onCluster("read", async (client, filters: TransactionFilters) =>
       (await import("../../tools/transactions/list.js")).listAll(client, filters),
@@ -41,11 +41,11 @@ export function transactionsCommands(program: Command): void {
     .command("abort [id]")
     .summary("Abort an open or a hanging transaction")
     .description(
-      "Abort the open transaction of a transactional id whose producer is gone, or one that hangs in a partition.",
+      "Abort the open transaction of a transactional id whose producer is no longer running, or a hanging transaction in a partition.",
     )
     .option("--topic <name>", "Topic of a hanging transaction")
-    .option("--partition <number>", "Its partition", numberFromZero)
-    .option("--start-offset <offset>", "The offset where the transaction begins there", longFromZero)
+    .option("--partition <number>", "Partition of the hanging transaction", numberFromZero)
+    .option("--start-offset <offset>", "First offset of the hanging transaction", longFromZero)
     .option("--yes", "Do not ask for confirmation")
     .examples(
       "kontiki transactions abort copy-orders-3",
@@ -57,7 +57,7 @@ export function transactionsCommands(program: Command): void {
       if (id !== undefined && !isNamed)
         return async (client) => (await import("../../tools/transactions/abort.js")).abortById(client, id, ask);
       if (id !== undefined || topic === undefined || partition === undefined || startOffset === undefined)
-        throw new UsageError("give either a transactional id, or --topic, --partition and --start-offset");
+        throw new UsageError("specify either a transactional id, or --topic, --partition and --start-offset");
       return async (client) =>
         (await import("../../tools/transactions/abort.js")).abortHanging(
           client,

@@ -13,11 +13,11 @@ export function usersCommands(program: Command): void {
   const users = program
     .command("users")
     .summary("List, add and delete users, and change their passwords")
-    .description("List, add and delete users that log in with a password, and change their passwords");
+    .description("List, add and delete users that authenticate with a password, and change their passwords");
 
   users
     .command("list", { isDefault: true })
-    .description("List users, and how their passwords are stored")
+    .description("List users and their SCRAM mechanisms")
     .examples("kontiki users list")
     .onCluster("read", async (client) => (await import("../../tools/access/users.js")).listUsers(client));
 
@@ -32,7 +32,7 @@ export function usersCommands(program: Command): void {
 
   users
     .command("delete <name>")
-    .description("Delete a user, who can then no longer log in")
+    .description("Delete a user's credentials")
     .examples("kontiki users delete alice")
     .onCluster("write", async (client, name: string) =>
       (await import("../../tools/access/users.js")).deleteUser(client, name),
@@ -41,8 +41,11 @@ export function usersCommands(program: Command): void {
 
 function withPassword(command: Command, user: "new" | "known"): Command {
   return command
-    .option("--password-file <file>", "File with the password, - for standard input (default: ask, or standard input)")
-    .option("--insecure-password <text>", "The password itself, which other users of this machine can see meanwhile")
+    .option(
+      "--password-file <file>",
+      "File containing the password, - for standard input (default: prompt, or standard input)",
+    )
+    .option("--insecure-password <text>", "Password; visible to other users of this machine while the command runs")
     .option(
       "--mechanism <name>",
       "Only for this SASL mechanism, such as SCRAM-SHA-512 (default: for both)",
@@ -50,7 +53,7 @@ function withPassword(command: Command, user: "new" | "known"): Command {
     )
     .option(
       "--iterations <count>",
-      "How often the password is hashed",
+      "SCRAM iteration count",
       integerBetween(ITERATIONS.min, ITERATIONS.max),
       ITERATIONS.min,
     )

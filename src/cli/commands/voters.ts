@@ -16,7 +16,7 @@ export function votersCommands(program: Command): void {
     .command("list", { isDefault: true })
     .summary("List voters and learners, with their lag and state")
     .description(
-      "List voters and learners, with their lag and state.\n\nThe exit code is 0 if the quorum has a leader and every voter keeps up, 2 if not, and 1 if no broker answers.",
+      "List voters and learners (non-voting members), with their lag and state.\n\nThe exit code is 0 if the quorum has a leader and every voter is caught up, 2 if not, and 1 if no broker responds.",
     )
     .examples("kontiki voters list")
     .onCluster("nothing", async (client) =>
@@ -25,11 +25,11 @@ export function votersCommands(program: Command): void {
 
   voters
     .command("set")
-    .summary("Make exactly these nodes the voters")
+    .summary("Replace the set of voters")
     .description(
-      "Make exactly these nodes the voters: add the missing ones as they catch up, then remove the others, one at a time. Run the command again to continue one that was interrupted.",
+      "Replace the set of voters: add the listed nodes as they catch up, then remove unlisted voters, one at a time. Run the command again to resume an interrupted change.",
     )
-    .argument("<nodes>", "Ids of the nodes, such as 0-2 or 0,1,2", parsed(nodeIds))
+    .argument("<nodes>", "Node ids, such as 0-2 or 0,1,2", parsed(nodeIds))
     .addOption(waitForNodesOption())
     .examples("kontiki voters set 0-2")
     .onCluster("write", async (client, nodes: readonly number[], { wait: waitMs }: { wait: number }) =>
@@ -38,15 +38,15 @@ export function votersCommands(program: Command): void {
 
   voters
     .command("add")
-    .summary("Make a node a voter")
-    .description("Make a node that follows the metadata quorum a voter, once it has caught up.")
-    .argument("<node>", "Id of the node", numberFromZero)
+    .summary("Promote a node to voter")
+    .description("Promote a node that replicates the metadata log to voter, once it has caught up.")
+    .argument("<node>", "Node id", numberFromZero)
     .option(
       "--at <host:port>",
-      "Address of its controller, if the other nodes were started without it",
+      "Controller address of the node, if it is not in the other nodes' configuration",
       parsed((text) => addresses(text)[0]),
     )
-    .option("--directory <id>", "With --at: directory.id from its quorum/meta.properties", parsed(directoryId))
+    .option("--directory <id>", "With --at: directory.id from the node's quorum/meta.properties", parsed(directoryId))
     .examples("kontiki voters add 4")
     .preparedOnCluster("write", (node: number, { at, directory }: { at?: Address; directory?: string }) => {
       if ((at === undefined) !== (directory === undefined))
@@ -57,9 +57,9 @@ export function votersCommands(program: Command): void {
 
   voters
     .command("remove")
-    .summary("Make a voter a learner")
-    .description("Make a voter a learner, which follows the metadata quorum without a vote.")
-    .argument("<node>", "Id of the node", numberFromZero)
+    .summary("Demote a voter to learner")
+    .description("Demote a voter to a learner, which replicates the metadata log but does not vote.")
+    .argument("<node>", "Node id", numberFromZero)
     .examples("kontiki voters remove 4")
     .onCluster("write", async (client, node: number) =>
       (await import("../../tools/voters/change-voters.js")).removeVoter(client, node),

@@ -3,13 +3,13 @@ import type { ZooKeeperProcess } from "../../node/zookeeper-process.js";
 import { type Command, count, integerBetween, numberFromZero, parsed } from "../command-line.js";
 import { UsageError } from "../../client/cluster/errors.js";
 
-const WHAT = `Run a server that speaks ZooKeeper's protocol, without Java. It is made for
-development, tests and comparisons: sessions, ephemeral and sequential nodes,
-watches and transactions work as in ZooKeeper 3.8; access lists, quotas,
-containers and time-to-live nodes are left out.
+const WHAT = `Run a ZooKeeper-compatible server without Java, for development, tests and
+comparisons. Sessions, ephemeral and sequential nodes, watches and transactions
+work as in ZooKeeper 3.8. ACLs, quotas, container nodes and TTL nodes are not
+supported.
 
-Without --ensemble it stands alone. Every change is on disk, in an ensemble on
-the disks of most members, before it is acknowledged.`;
+Without --ensemble the server runs standalone. Every change is written to disk
+(on a majority of an ensemble) before it is acknowledged.`;
 
 interface Options {
   readonly host?: string;
@@ -28,16 +28,16 @@ export function zookeeperCommand(program: Command): void {
     .summary("Run a ZooKeeper-compatible server")
     .description(WHAT)
     .option("--port <number>", "Port for clients; 0 for any free port", port, 2181)
-    .option("--host <address>", "Address for clients; if left out localhost, and with --ensemble all of this machine")
-    .requiredOption("--data <folder>", "Data directory of this server")
-    .option("--id <number>", "Number of this server in the ensemble", numberFromZero, 1)
+    .option("--host <address>", "Bind address for clients (default: localhost, or all interfaces with --ensemble)")
+    .requiredOption("--data <dir>", "Data directory of this server")
+    .option("--id <number>", "Id of this server in the ensemble", numberFromZero, 1)
     .option(
       "--ensemble <servers>",
-      "All servers, this one too, as id@host:clientPort:quorumPort,...; the same list for each",
+      "All servers, including this one, as id@host:clientPort:quorumPort,...; use the same list on every server",
       parsed((text) => readEnsemble(text) && text),
     )
     .option("--tick <ms>", "ZooKeeper's tickTime; sessions last from 2 to 20 ticks", count, 2_000)
-    .option("--election <ms>", "Silence of the leader after which another one is elected", count, 1_000)
+    .option("--election <ms>", "Time without contact from the leader before a new leader is elected", count, 1_000)
     .examples(
       "kontiki zookeeper --data ./zookeeper",
       "kontiki zookeeper --id 1 --data ./zk1 --port 2181 --ensemble \\\n      1@10.0.0.1:2181:2888,2@10.0.0.2:2181:2888,3@10.0.0.3:2181:2888",
@@ -63,10 +63,10 @@ function readEnsemble(text: string): readonly Listed[] {
     const [, id, host, one, other] =
       /^\s*(\d+)@(?:\[(.+)\]|([^:\s]+)):(\d+):(\d+)\s*$/.exec(part)?.flatMap((group) => group ?? []) ?? [];
     if (id === undefined || host === undefined || Number(one) > 65_535 || Number(other) > 65_535)
-      throw new UsageError(`${part} is not id@host:clientPort:quorumPort`);
+      throw new UsageError(`${part} must have the form id@host:clientPort:quorumPort`);
     return { id: Number(id), host, ports: [Number(one), Number(other)] };
   });
-  if (new Set(listed.map((one) => one.id)).size !== listed.length) throw new UsageError("an id is given twice");
+  if (new Set(listed.map((one) => one.id)).size !== listed.length) throw new UsageError("duplicate server id");
   return listed;
 }
 
@@ -80,11 +80,11 @@ export function ensembleOf({
   const listed = readEnsemble(ensemble);
   const self = listed.find((one) => one.id === id);
   if (self === undefined)
-    throw new UsageError(`--ensemble names no server ${id}: --id is the number of this server in it`);
+    throw new UsageError(`--ensemble does not list server ${id}: --id must be this server's id in the list`);
   const at = self.ports.indexOf(port);
   if (at < 0)
     throw new UsageError(
-      `--ensemble gives server ${id} the ports ${self.ports.join(" and ")}: one of them has to be --port ${port}`,
+      `--ensemble assigns server ${id} the ports ${self.ports.join(" and ")}: one of them must match --port ${port}`,
     );
   return listed.map(({ id, host, ports }) => ({ id, host, quorumPort: ports[at === 0 ? 1 : 0] }));
 }

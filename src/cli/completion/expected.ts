@@ -1,5 +1,5 @@
 /**
- * What may stand at the cursor, read from the commands themselves. A value is known by its choices, or by its name: `<file>`, `<folder>`, `--topic`,
+ * What may stand at the cursor, read from the commands themselves. A value is known by its choices, or by its name: `<file>`, `<dir>`, `--topic`,
  * `<group>`. So a new command is completed without a word about it here.
  */
 import type { Argument, Command, Option } from "../command-line.js";
@@ -111,7 +111,7 @@ function namesFor(name: string): Expected | null {
   if (/^groups?$/.test(name)) return { kind: "groups" };
   if (name === "subject") return { kind: "subjects" };
   if (/^files?$/.test(name)) return { kind: "files" };
-  return name === "folder" ? { kind: "folders" } : null;
+  return name === "dir" ? { kind: "folders" } : null;
 }
 
 function valuesOfOption(option: Option): Expected {

@@ -52,10 +52,11 @@ function securityOfClient(file: string, values: ReadonlyMap<string, string>): Cl
   const value = (name: string): string | null => values.get(name)?.trim() || null;
   const wrong = (text: string): UsageError => new UsageError(`${file}: ${text}`);
   const foreign = FOREIGN.find((name) => value(name) !== null);
-  if (foreign !== undefined) throw wrong(`${foreign} names a Java class, which cannot be loaded here: remove it`);
+  if (foreign !== undefined)
+    throw wrong(`${foreign} names a Java class, which Kontiki cannot load: remove the setting`);
   const wanted = value("security.protocol") ?? "PLAINTEXT";
   const protocol = PROTOCOLS.find((one) => one === wanted.toUpperCase());
-  if (protocol === undefined) throw wrong(`security.protocol=${wanted} is none of ${PROTOCOLS.join(", ")}`);
+  if (protocol === undefined) throw wrong(`security.protocol=${wanted} is not one of ${PROTOCOLS.join(", ")}`);
   return {
     file,
     tls: protocol.endsWith("SSL") ? tlsIdentity((name) => values.get(name) ?? null) : null,
@@ -87,13 +88,13 @@ function readLogin(value: Value, wrong: Wrong): SaslLogin {
     );
   if (isAdministrator && mechanism !== "OAUTHBEARER") return { mechanism, user: name, password };
   const text = value("sasl.jaas.config");
-  if (text === null) throw wrong("sasl.jaas.config is missing, which holds the user's name and password");
+  if (text === null) throw wrong("sasl.jaas.config is missing: add it with the user name and password");
   const modules = readJaas(text);
   if ("wrong" in modules) throw wrong(`sasl.jaas.config: ${modules.wrong}`);
   const own = modules.find(({ name }) => name === MODULES[mechanism]);
   if (own === undefined)
     throw wrong(
-      `sasl.jaas.config is for ${modules[0]?.name}, and sasl.mechanism=${mechanism} needs ${MODULES[mechanism]}`,
+      `sasl.jaas.config is for ${modules[0]?.name}, but sasl.mechanism=${mechanism} requires ${MODULES[mechanism]}`,
     );
   if (mechanism === "OAUTHBEARER") return bearer(own, value, wrong);
   if (own.options.get("tokenauth") === "true") throw wrong("sasl.jaas.config: delegation tokens are not supported");
@@ -118,7 +119,7 @@ function bearer({ options }: LoginModule, value: Value, wrong: Wrong): SaslLogin
   const path = /^file:(?:\/\/)?(\/.*)$/.exec(url ?? "")?.[1];
   if (path === undefined)
     throw wrong(
-      `tokens are not fetched over HTTP${url === null ? "" : ` from ${url}`}: save it in a file, and name that by ${TOKEN_URL}=file:///path`,
+      `tokens are not fetched over HTTP${url === null ? "" : ` from ${url}`}: save the token in a file, and set ${TOKEN_URL}=file:///path`,
     );
   const file = absolutePath(decodeURIComponent(path));
   return {

@@ -29,9 +29,11 @@ export function securityOfNode(
   const listener = listeners.find(({ bind, advertised }) => ports.has(bind.port) || ports.has(advertised.port));
   const own = listeners.map(({ name, bind }) => `${bind.port} (${name})`).join(" or ");
   const advice =
-    own === "" ? "use the file of a broker or a client" : `use port ${own} in --bootstrap, or a client's file`;
+    own === ""
+      ? "use a broker or client configuration file"
+      : `use port ${own} in --bootstrap, or a client configuration file`;
   if (listener === undefined)
-    throw new UsageError(`${file}: this node has no listener for clients at port ${[...ports].join(", ")}; ${advice}`);
+    throw new UsageError(`${file}: this node has no client listener on port ${[...ports].join(", ")}; ${advice}`);
   const { tls, sasl } = listener.security;
   return { file, tls, sasl: sasl === null ? null : administrator(sasl, file) };
 }
@@ -41,8 +43,8 @@ function administrator({ administrator: own, mechanisms }: SaslServerOptions, fi
   if (own === null || mechanism === undefined)
     throw new UsageError(
       own === null
-        ? `${file}: this listener requires a login, and kontiki.admin.user is not set: give a client's file`
-        : `${file}: this listener accepts only tokens: give a client's file with one`,
+        ? `${file}: this listener requires authentication, but kontiki.admin.user is not set: use a client configuration file`
+        : `${file}: this listener accepts only tokens: use a client configuration file that provides a token`,
     );
   return { mechanism, user: own.name, password: own.password };
 }

@@ -33,7 +33,7 @@ export async function withRegistryOf<T>(
   run: (registry: RegistryClient) => Promise<T>,
 ): Promise<T> {
   if (isRegistryNamed(options)) return withNamedRegistry(options, run);
-  if (options.registryCa !== undefined) throw new UsageError("--registry-ca needs --registry");
+  if (options.registryCa !== undefined) throw new UsageError("--registry-ca requires --registry");
   const { reach, address, timeoutMs } = client;
   const known = hasRegistry(client) ? (await client.metadata([])).brokers : [];
   const cluster = new ClusterClient({ reach, addresses: [address], timeoutMs }, { known });
@@ -65,7 +65,7 @@ async function withNamedRegistry<T>(
   const { httpTransport, registryAddress } = await import("../../tools/schemas/http-transport.js");
   const address = registryAddress(registry, environment());
   if (registryCa !== undefined && !address.origin.startsWith("https:"))
-    throw new UsageError("--registry-ca needs a --registry that begins with https://");
+    throw new UsageError("--registry-ca requires a --registry that begins with https://");
   const http = new HttpClient(STALL_MS, registryCa === undefined ? null : authorityIn(registryCa));
   try {
     return await run(new RegistryClient(httpTransport(http, address)));
@@ -77,5 +77,5 @@ async function withNamedRegistry<T>(
 function authorityIn(path: string): string {
   const { text } = decodeText(readFileOf("--registry-ca", homePath(path), CA_MAX_BYTES));
   if (text.includes("-----BEGIN CERTIFICATE-----")) return text;
-  throw new UsageError(`--registry-ca: ${path} has no certificate in PEM`);
+  throw new UsageError(`--registry-ca: ${path} contains no PEM certificate`);
 }

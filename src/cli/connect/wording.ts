@@ -17,33 +17,34 @@ export function commandWording(security: ClientSecurity | undefined, options = U
   return (fault, aim) => {
     if (fault.code === "advertised") return faultText(fault, aim);
     if (fault.code !== "no-broker") return advised(fault);
-    const question = `no broker answers; is the cluster running, and is ${options.bootstrap} right?`;
+    const question = `no broker is responding; check that the cluster is running and that ${options.bootstrap} is correct`;
     return [question, ...fault.attempts.map(advised)].join("\n  ");
   };
 }
 
 function withAdvice(fault: BrokerFault, security: ClientSecurity | undefined, config: string): string {
   const [text, { where }, file] = [faultText(fault), fault, security?.file ?? "the file"];
-  const giveFile = (protocols: string) => `give a file with security.protocol=${protocols} by ${config}`;
+  const giveFile = (protocols: string) => `pass a file with security.protocol=${protocols} to ${config}`;
   const wantsCertificate = () =>
     (security?.tls?.current().own ?? null) === null
-      ? `requires client certificates: name yours in ssl.keystore.location of ${file}`
-      : `does not trust the certificate that ${file} names in ssl.keystore.location`;
+      ? `requires client certificates: set ssl.keystore.location in ${file}`
+      : `does not trust the client certificate configured by ssl.keystore.location in ${file}`;
   switch (fault.code) {
     case "speaks-tls":
       return `${text}: ${giveFile("SSL or SASL_SSL")}`;
     case "no-tls":
-      return `${text}; if it is a port in plain text, take SSL out of security.protocol in ${file}`;
+      return `${text}; if the listener does not use TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT in ${file}`;
     case "client-untrusted":
       return `${where} ${wantsCertificate()}`;
     case "broker-untrusted":
-      return `no TLS with ${where}, as ${file} wants it: ${fault.why}`;
+      return `TLS handshake with ${where} failed, using the settings in ${file}: ${fault.why}`;
     case "login-refused":
       return security === undefined ? text : (loginAdvice(where, fault.refusal, security) ?? text);
     case "closed":
-      if (fault.lacks === "tls") return `${text}; if it requires TLS, ${giveFile("SSL or SASL_SSL")}`;
-      if (fault.lacks === "login") return `${text}; if it requires a login, ${giveFile("SASL_SSL or SASL_PLAINTEXT")}`;
-      return fault.lacks === "certificate" ? `${text}; perhaps it ${wantsCertificate()}` : text;
+      if (fault.lacks === "tls") return `${text}; if the listener requires TLS, ${giveFile("SSL or SASL_SSL")}`;
+      if (fault.lacks === "login")
+        return `${text}; if the listener requires authentication, ${giveFile("SASL_SSL or SASL_PLAINTEXT")}`;
+      return fault.lacks === "certificate" ? `${text}; perhaps the broker ${wantsCertificate()}` : text;
     default:
       return text;
   }
@@ -54,14 +55,14 @@ function loginAdvice(where: string, refusal: LoginRefusal, { file, sasl }: Clien
     case "unsupported":
       return null;
     case "no-such-mechanism":
-      return `${where} does not offer ${sasl?.mechanism} but ${refusal.offered.join(", ") || "nothing"}: change sasl.mechanism in ${file}`;
+      return `${where} does not support ${sasl?.mechanism} (enabled mechanisms: ${refusal.offered.join(", ") || "none"}): change sasl.mechanism in ${file}`;
     case "not-wanted":
-      return `${where} does not accept logins: take SASL_ out of security.protocol in ${file}, or use the port of a listener with SASL`;
+      return `${where} does not use SASL: remove SASL_ from security.protocol in ${file}, or use the port of a SASL listener`;
     case "bad-server":
-      return `no login at ${where}: ${refusal.message}`;
+      return `authentication to ${where} failed: ${refusal.message}`;
     case "bad-credentials":
       return sasl !== null && "user" in sasl
-        ? `${where} refuses user ${sasl.user}: the name or the password in ${file} is wrong`
-        : `${where} refuses the token that ${file} gives${refusal.message ? `: ${refusal.message}` : ""}; it may have expired`;
+        ? `${where} rejected user ${sasl.user}: the user name or password in ${file} is wrong`
+        : `${where} rejected the token configured in ${file}${refusal.message ? `: ${refusal.message}` : ""}; the token may have expired`;
   }
 }

@@ -35,10 +35,10 @@ export function fileAtStart(
   });
   const { path } = loaded;
   for (const one of loaded.notes) note(one);
-  if (leftOut > 0) note(`users and ACLs of ${path} are left out: clients of this cluster do not log in`);
+  if (leftOut > 0) note(`skipping the users and ACLs in ${path}: this cluster does not authenticate clients`);
   if (loaded.problems.length > 0) throw new UsageError(problemsText(path, loaded.problems));
   if (!hasRegistry && loaded.subjects.length > 0)
-    throw new UsageError(`the schemas of ${path} need a registry: leave out --no-schemas`);
+    throw new UsageError(`the schemas in ${path} require a registry: remove --no-schemas`);
   const file = {
     hasFailed: false,
     apply: (...[bootstrap, nodes, then]: Parameters<FileAtStart["apply"]>) =>

@@ -28,11 +28,12 @@ export async function startDevConsole(
   for (const port of taken.includes(first) ? [0] : [first, 0]) {
     try {
       const { url } = await serveLocalConsole({ port, bootstrap, allowsChanges, log });
-      if (wanted !== undefined && port !== wanted) note(`--console: port ${wanted} is not free, so it is at ${url}`);
+      if (wanted !== undefined && port !== wanted)
+        note(`--console: port ${wanted} is in use, so the console is at ${url}`);
       return url;
     } catch (error) {
       if (!(error instanceof NetworkFault)) throw error;
-      if (port === 0) note(`there is no console: ${error.message}`);
+      if (port === 0) note(`cannot start the console: ${error.message}`);
     }
   }
   return null;

@@ -22,11 +22,13 @@ const WRONG: readonly number[] = [400, 404, 405, 413];
 export async function control({ method, path, json = "" }: Request, { port, ascii }: ControlOptions): Promise<void> {
   if (!/^(GET|POST|DELETE)$/i.test(method)) throw new UsageError(`${method}: the method must be GET, POST or DELETE`);
   if (!/^\/[!-~]*$/.test(path))
-    throw new UsageError(`${path}: the path must begin with /, and have %XX for spaces and what is not ASCII`);
+    throw new UsageError(
+      `${path}: the path must begin with /, and spaces and non-ASCII characters must be percent-encoded`,
+    );
   const request = { method: method.toUpperCase(), target: path, body: Buffer.from(json) };
   const { status, body } = await askLocally(port, request).catch((error: unknown) => {
     if (!(error instanceof NetworkFault) || error.code !== "refused") throw error;
-    throw new UserError(`nothing listens on port ${port}: start "kontiki dev --control ${port}"`);
+    throw new UserError(`nothing is listening on port ${port}: start "kontiki dev --control ${port}"`);
   });
   const answer = parsed(body, port);
   onOutputClosed(() => undefined);
@@ -39,7 +41,7 @@ function parsed(body: string, port: number): { readonly error?: unknown } | null
   try {
     return JSON.parse(body) as { readonly error?: unknown } | null;
   } catch {
-    throw new UserError(`what listens on port ${port} is not the control API of "kontiki dev --control"`);
+    throw new UserError(`the server on port ${port} is not the control API of "kontiki dev --control"`);
   }
 }
 

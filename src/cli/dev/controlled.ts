@@ -41,15 +41,15 @@ const IMPATIENT_MS = 1_000;
 export async function runControlled(options: ControlledOptions, { hasData }: { hasData: boolean }): Promise<void> {
   if (hasData)
     throw new UsageError(
-      "--data: with --control the nodes' disks are in memory, so that they can lose writes and be restored: leave out one of the two",
+      "--data: with --control the nodes' disks are in memory, to simulate lost writes and support snapshots: remove one of the two options",
     );
   if (options.coordination !== "raft" || options.zookeeper !== undefined)
     throw new UsageError(
-      "--control: its nodes run on a simulated clock and network, which no ZooKeeper shares: leave out --control, or --coordination zookeeper and --zookeeper",
+      "--control: test clusters use a simulated clock and network, which ZooKeeper cannot join: remove --control, or --coordination zookeeper and --zookeeper",
     );
   if (typeof options.console === "number")
     throw new UsageError(
-      "--console: its requests would set off the faults of a test cluster: leave out --console or --control",
+      "--console: console requests would trigger the faults injected into a test cluster: remove --console or --control",
     );
   let url = "";
   // This refuses a wrong file.
@@ -63,7 +63,7 @@ export async function runControlled(options: ControlledOptions, { hasData }: { h
   const { port } = await serveControl(session, options.control).catch(portInUse("--control"));
   url = `http://127.0.0.1:${port}`;
   closeOnStop(session);
-  if (options.idle === true) print(`no cluster runs before POST /start\ncontrol: ${url}\n`);
+  if (options.idle === true) print(`waiting for POST /start to start a cluster\ncontrol: ${url}\n`);
   else await session.start().catch(portInUse("--port")).catch(refusedFile);
 }
 
@@ -95,7 +95,7 @@ async function registryOptions(options: ControlledOptions): Promise<TestClusterO
   if (first === 0) return { schemas: true };
   const isOurs = first === control || (first >= port && first < port + nodes);
   if (!isOurs && (await isPortFree(host, first))) return { schemas: true, schemasPort: first };
-  if (wanted !== undefined) note(`--schemas: port ${wanted} is not free, so the registry takes another`);
+  if (wanted !== undefined) note(`--schemas: port ${wanted} is in use, so the registry uses another port`);
   return { schemas: true };
 }
 
@@ -113,7 +113,7 @@ const portInUse =
     if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
     const port = /:(\d+)$/.exec(errorMessage(error.cause))?.[1];
     throw new UserError(
-      `${port === undefined ? "a port" : `port ${port}`} is in use: stop the program that listens there, or choose another ${option}; 0 picks a free one`,
+      `${port === undefined ? "a port" : `port ${port}`} is in use: stop the process that is using it, or choose another ${option}; 0 picks a free port`,
     );
   };
 
@@ -141,11 +141,11 @@ function closeOnStop(session: Session): void {
 function readyText({ bootstrap, bootstrapServers, registry }: TestCluster, url: string): string {
   return `
 kontiki is ready: a test cluster of ${bootstrap.length === 1 ? "one node" : `${bootstrap.length} nodes`}, all in this process
-data: in memory (gone at the end)
+data: in memory (discarded on exit)
 brokers: ${bootstrapServers}${registry === "" ? "" : `\nschema registry: ${registry}`}
 control: ${url}
 
-  curl ${url}/   # lists the calls
+  curl ${url}/   # lists the routes
   curl ${url}/advance -d '{"duration": "7d"}'
   ${exportLine("KONTIKI_BOOTSTRAP", bootstrapServers)}   # for kontiki's own commands
 

@@ -116,7 +116,7 @@ export async function runDev(options: DevOptions): Promise<void> {
     stop();
   });
   if (!(await serveRevive(ports, (ids, waitMs) => processes.revive(ids, waitMs))))
-    note('"kontiki revive" cannot reach this cluster: does another "kontiki dev" have the same --port?');
+    note('"kontiki revive" cannot reach this cluster: check whether another "kontiki dev" uses the same --port');
 }
 
 /** Loaded while the nodes start. @returns its address */
@@ -147,30 +147,32 @@ async function startRegistry(
   if (port === null) return null;
   const url = `http://${HOST}:${port}`;
   if (wanted !== undefined && wanted !== 0 && port !== wanted)
-    note(`--schemas: port ${wanted} is not free, so the registry is at ${url}`);
+    note(`--schemas: port ${wanted} is in use, so the registry is at ${url}`);
   return url;
 }
 
 function checkOptions({ nodes, port, coordination, zookeeper, ephemeral }: DevOptions): void {
   if (![1, 3, 5].includes(nodes))
-    throw new UsageError(`--nodes ${nodes}: must be 1, 3 or 5; one more node than that tolerates no more failures`);
+    throw new UsageError(`--nodes ${nodes}: must be 1, 3 or 5; an even number of nodes adds no fault tolerance`);
   if (port < 1 || port + COORDINATION_OFFSET + nodes > 65_536)
     throw new UsageError(`--port ${port}: must be from 1 to ${65_535 - COORDINATION_OFFSET - nodes}`);
   if (zookeeper !== undefined && coordination !== "zookeeper")
     throw new UsageError("--zookeeper: add --coordination zookeeper");
   if (zookeeper !== undefined && ephemeral)
     throw new UsageError(
-      "--ephemeral: the ZooKeeper that --zookeeper names would remember topics whose records are gone: leave out one of the two",
+      "--ephemeral: the external ZooKeeper (--zookeeper) would keep metadata for topics whose records are deleted on exit: remove one of the two options",
     );
 }
 
 /** @param above ports of the controllers or the ZooKeeper server. @throws UserError */
 async function checkPorts(ports: readonly number[], above: readonly number[], data: string): Promise<void> {
   for (const one of [...ports, ...above]) {
-    const use = ports.includes(one) ? "" : `, and the nodes coordinate on ports ${COORDINATION_OFFSET} above --port`;
+    const use = ports.includes(one)
+      ? ""
+      : ` (the nodes use ports ${COORDINATION_OFFSET} above --port for coordination)`;
     if (!(await isPortFree(ports.includes(one) ? "localhost" : HOST, one)))
       throw new UserError(
-        `port ${one} is in use${use}: stop the program that listens there, or choose another --port (beside a cluster that uses ${data} also another --data, or --ephemeral)`,
+        `port ${one} is in use${use}: stop the process that is using it, or choose another --port (if a running cluster uses ${data}, also choose another --data, or --ephemeral)`,
       );
   }
 }
@@ -198,30 +200,30 @@ async function checkDataDirectory({ data: given, nodes, coordination, zookeeper 
   const isFounded = clusters.size > 0; // an interrupted first start leaves empty folders of some nodes
   if (isFounded && present.length !== nodes)
     throw new UserError(
-      `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another folder with --data`,
+      `${given} belongs to a cluster of ${counted(present.length, "node")}: start it with --nodes ${present.length}, or choose another directory with --data`,
     );
   if (clusters.size > 1)
     throw new UserError(
-      `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another folder with --data`,
+      `${given} holds nodes of different clusters, ${[...clusters].join(" and ")}: choose another directory with --data`,
     );
   // The folder of a killed node is unlocked while other nodes of its cluster still run, so all are checked.
   for (const name of present) {
     const lock = await lockFile(`${folder}/${name}/.lock`);
     if (lock === null)
       throw new UserError(
-        `${given} is in use by a cluster that runs: stop it, or choose another folder with --data or --ephemeral`,
+        `${given} is in use by a running cluster: stop it, or choose another directory with --data or --ephemeral`,
       );
     lock.release();
   }
   const before = coordinatorBelow(folder);
   if (before !== null && before !== coordination)
     throw new UserError(
-      `${given} belongs to a cluster that is coordinated by ${before}: start it with --coordination ${before}, or choose another folder with --data`,
+      `${given} belongs to a cluster that is coordinated by ${before}: start it with --coordination ${before}, or choose another directory with --data`,
     );
   const isElsewhere = coordination === "zookeeper" && isFounded && !names.includes(OWN_ZOOKEEPER);
   if (isElsewhere && zookeeper === undefined)
     throw new UserError(
-      `${given} belongs to a cluster on a ZooKeeper elsewhere: name that with --zookeeper, or choose another folder with --data`,
+      `${given} belongs to a cluster that uses an external ZooKeeper: specify its address with --zookeeper, or choose another directory with --data`,
     );
 }
 
@@ -262,7 +264,7 @@ export function readyText(
     ports[0] === DEFAULT_PORT ? "" : `\n  ${exportLine("KONTIKI_BOOTSTRAP", servers)}   # for kontiki's own commands`;
   return `
 kontiki is ready: ${nodes === 1 ? "one node" : `${nodes} nodes`} in ${Math.round(uptimeMs())} ms, ${replicas}
-data: ${options.ephemeral ? `${data} (removed at the end)` : options.data}
+data: ${options.ephemeral ? `${data} (removed on exit)` : options.data}
 processes: ${children.map((child) => child.pid).join(", ")}${coordinated}${url === null ? "" : `\nconsole: ${url}`}${registry === null ? "" : `\nschema registry: ${registry}`}
 
   kcat -b ${servers} -L

@@ -145,7 +145,7 @@ export class DevProcesses {
     const child = member.spawn();
     member.state = { is: "starting", child };
     child.onExit((end) => this.#onExit(member, child, end));
-    if (this.#wasReady) print(`${member.name} starts again as process ${child.pid}\n`);
+    if (this.#wasReady) print(`${member.name} is restarting as process ${child.pid}\n`);
     if (member.id === null)
       member.state = { is: "ready", child, sinceMs: uptimeMs() }; // it sends no message
     else child.onMessage((message) => this.#onReady(member, child, message as Pick<Member, "registryPort">));
@@ -175,7 +175,7 @@ export class DevProcesses {
     if (!this.#wasReady) return this.#fail(exited); // the others cannot start without it
     if (!this.#members.some(({ id, state }) => id !== null && (state.is !== "down" || state.returns)))
       return this.#fail(`${exited}; ${restart.kind === "given-up" ? "it keeps failing, and " : ""}no node is left`);
-    const meanwhile = member.id === null ? "metadata cannot change without it; " : "";
+    const meanwhile = member.id === null ? "metadata cannot change while ZooKeeper is down; " : "";
     print(`${exited}; ${meanwhile}${restartText(restart, this.restarts.revive)}\n`);
     if (restart.kind !== "later") return;
     member.restarts = restart.restarts;

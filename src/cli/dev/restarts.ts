@@ -32,12 +32,12 @@ export function planRestart({ code, readyForMs, restarts }: Exit, afterMs: numbe
 export function restartText(restart: Restart, revive: string): string {
   switch (restart.kind) {
     case "later":
-      return `it starts again in ${restart.delayMs / 1_000} s, or now with "${revive}"`;
+      return `restarting in ${restart.delayMs / 1_000} s, or immediately with "${revive}"`;
     case "stopped":
-      return `it was asked to stop, and stays down until "${revive}"`;
+      return `it was stopped on request: restart it with "${revive}"`;
     case "off":
-      return `"${revive}" brings it back`;
+      return `restart it with "${revive}"`;
     case "given-up":
-      return `giving up after ${RESTARTS_MAX} restarts that failed. Fix what its lines above report, then run "${revive}"`;
+      return `not retrying after ${RESTARTS_MAX} failed restarts. Fix the errors logged above, then run "${revive}"`;
   }
 }

@@ -40,11 +40,11 @@ export async function revive(bootstrap: string, ids: readonly number[] | null): 
   const dev = await devAmong(bootstrap);
   if (dev === null)
     throw new UserError(
-      `no "kontiki dev" on this machine runs a node at ${bootstrap}: start it, or name its port with --bootstrap. With --control, use "kontiki control POST /brokers/ID/start"`,
+      `no "kontiki dev" on this machine runs a node at ${bootstrap}: start the cluster, or specify its port with --bootstrap. With --control, use "kontiki control POST /brokers/ID/start"`,
     );
   const answer = (await askName(devSocketName(dev.port), ids, READY_MAX_MS + 5_000)) as Answer | undefined;
   if (answer === undefined)
-    throw new UserError(`"kontiki dev" at ${addressText(dev)} has ended or does not answer: see its terminal`);
+    throw new UserError(`"kontiki dev" at ${addressText(dev)} has exited or is not responding: check its output`);
   if ("error" in answer) throw new UserError(answer.error);
   const { revived } = answer;
   const nothing = ids === null ? "no node is down" : "already running";
@@ -58,6 +58,6 @@ export async function revive(bootstrap: string, ids: readonly number[] | null): 
 function revivedText({ name, state, pid, wasPaused }: Revived): string {
   if (state === "ready" && wasPaused) return `${name} was paused: resumed process ${pid}`;
   if (state === "ready") return `${name} is back as process ${pid}`;
-  if (state === "down") return `${name} did not start: the output of "kontiki dev" says why`;
-  return `${name} runs as process ${pid}, but is not ready after ${READY_MAX_MS / 1_000} s: it needs most of the nodes`;
+  if (state === "down") return `${name} did not start: see the output of "kontiki dev" for the cause`;
+  return `${name} is running as process ${pid}, but is not ready after ${READY_MAX_MS / 1_000} s: a majority of the nodes must be running`;
 }

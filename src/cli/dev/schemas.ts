@@ -24,7 +24,7 @@ export async function startDevRegistry(
       return (await serveRegistry({ at: { host: "localhost", port }, tls: null, names: [], answer })).port;
     } catch (error) {
       if (!(error instanceof NetworkFault)) throw error;
-      if (port === 0) note(`there is no schema registry: ${error.message}`);
+      if (port === 0) note(`cannot start the schema registry: ${error.message}`);
     }
   }
   return null;

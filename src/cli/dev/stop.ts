@@ -36,14 +36,14 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
   for (let last: StopAnswer | null = null; ;) {
     const answer: StopAnswer | null = await ask(at, path, last !== null);
     if (answer === null && last?.phase !== "safe")
-      throw new UserError(`the node at ${where} exited before it reported that this is safe`);
+      throw new UserError(`the node at ${where} exited before it reported that stopping was safe`);
     if (last?.phase !== "safe") for (const wait of answer?.waits ?? []) printOnce(`waiting: ${wait}`);
     if (answer !== null) last = answer;
-    if (last?.phase === "stays") throw new UserError(`node ${last.node} keeps running: its stop was cancelled`);
+    if (last?.phase === "stays") throw new UserError(`node ${last.node} keeps running: its shutdown was cancelled`);
     if (last?.phase === "safe" && (answer === null || prepare)) {
-      for (const one of last.broke) printOnce(`broken: ${one}`);
-      for (const one of last.costs) printOnce(`until it is back: ${one}`);
-      print(`node ${last.node} ${prepare ? "can be ended" : "has stopped"}\n`);
+      for (const one of last.broke) printOnce(`unsafe shutdown: ${one}`);
+      for (const one of last.costs) printOnce(`while the node is down: ${one}`);
+      print(`node ${last.node} ${prepare ? "can be terminated" : "has stopped"}\n`);
       return exit(last.broke.length > 0 ? UNSAFE : 0);
     }
     await pause(RETRY_MS);
@@ -58,14 +58,14 @@ async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAn
     if (status === 200) return JSON.parse(body) as StopAnswer;
     throw new UserError(
       status === 403
-        ? `${where} accepts this only from its own machine: run the command there`
-        : `the program at ${where} is not a node that can be stopped this way (HTTP status ${status})`,
+        ? `${where} accepts stop requests only from its own machine: run the command there`
+        : `the server at ${where} does not support "kontiki stop" (HTTP status ${status})`,
     );
   } catch (error) {
     if (!(error instanceof NetworkFault)) throw error;
     if (wasThere && (error.code === "refused" || error.code === "reset")) return null;
     throw new UserError(
-      `no node answers at ${where}: ${error.message}. Give its settings with --config, or its kontiki.http.listener with --at`,
+      `no node is responding at ${where}: ${error.message}. Pass the node's configuration file with --config, or its kontiki.http.listener with --at`,
     );
   }
 }
@@ -77,7 +77,7 @@ function listenerOf(files?: readonly string[]): Address {
   if (text === "" && files === undefined) return DEFAULT;
   if (text === "")
     throw new UserError(
-      "this node has no kontiki.http.listener to reach it: send its process a SIGTERM instead, which does the same",
+      "this node has no kontiki.http.listener to connect to: send SIGTERM to its process instead, which also shuts it down cleanly",
     );
   const { host, port } = readAddress(text.replace(/^http:\/\//, ""), "kontiki.http.listener");
   return { host: host === "" || isWildcard(host) ? "localhost" : host, port };

@@ -33,12 +33,14 @@ export const ACTIONS: Readonly<Record<string, Readonly<Record<string, string | I
   acls: {
     "--list": "list",
     "--add": "add",
-    "--remove": instead('use "kontiki acls delete", where an option that is left out matches every operation or host'),
+    "--remove": instead(
+      'use "kontiki acls delete"; if the operation or host is omitted, it matches every operation or host',
+    ),
   },
 };
 
 const CLIENT_SETTING =
-  "settings for login and TLS go into a file for --command-config FILE, and --help lists the options that replace others";
+  "put authentication and TLS settings in a file for --command-config FILE; for other client settings, see the options in --help";
 
 /** For all commands that connect to a cluster. */
 export const CONNECTION: Rules = {
@@ -48,7 +50,7 @@ export const CONNECTION: Rules = {
     ["-X", "--command-property", "--producer-property", "--consumer-property", "--producer-props"],
     instead(CLIENT_SETTING),
   ),
-  ...each(["--zookeeper", "--bootstrap-controller"], instead("give a broker, as in --bootstrap localhost:9092")),
+  ...each(["--zookeeper", "--bootstrap-controller"], instead("specify a broker, as in --bootstrap localhost:9092")),
 };
 
 const TOPIC: Rules = each(["-t", "--topic"], ARGUMENT);
@@ -57,19 +59,22 @@ const REPLICAS: Rules = each(["-r", "--replication-factor"], renamed("--replicas
 
 /** Of kafka-configs.sh, which separates settings by commas, and puts a value that has commas into brackets. */
 const settingsOf = (entities: string): Rules => ({
-  "--entity-type": byValue({ [entities]: [] }, `this command is for ${entities}; see "kontiki help" for the others`),
+  "--entity-type": byValue(
+    { [entities]: [] },
+    `this command is for ${entities}; see "kontiki help" for other entity types`,
+  ),
   "--add-config": {
     valued: (list) => list.split(/,(?![^[\]]*\])/).flatMap((one) => ["--config", one.replace(/=\[([^]*)\]$/, "=$1")]),
   },
   "--delete-config": { valued: (list) => list.split(",").flatMap((name) => ["--remove-config", name]) },
-  "--add-config-file": instead('give each setting with --config NAME=VALUE, or use "kontiki apply"'),
+  "--add-config-file": instead('pass each setting with --config NAME=VALUE, or use "kontiki apply"'),
 });
 
 /** kafka-acls.sh has a host for those who are allowed and one for those who are denied, and we have one for both. */
 const hostUnless = (...others: readonly string[]): Rule => ({
   valued: (host, line) =>
     line.some((word) => others.includes(word.split("=")[0] ?? ""))
-      ? instead("--host holds for --allow and --deny alike, so run one command for each")
+      ? instead("--host applies to both --allow and --deny, so run a separate command for each")
       : ["--host", host],
 });
 
@@ -80,7 +85,7 @@ const ACL: Rules = {
   "--deny-host": hostUnless("--allow-principal", "--allow"),
   "--resource-pattern-type": byValue(
     { literal: [], prefixed: ["--prefixed"] },
-    "give --prefixed for ACLs on a prefix, and leave it out for the others",
+    "use --prefixed for prefixed ACLs, and omit it for literal ACLs",
   ),
 };
 
@@ -99,7 +104,7 @@ function readerProperty(property: string, line: readonly string[]): readonly str
   if (name === "parse.key") return parsesKey && !has(/(^|=)key\.separator=/) ? ["--key-separator", "\t"] : [];
   if (name === "key.separator") return parsesKey ? ["--key-separator", value] : [];
   if (name === "null.marker") return ["--null-marker", value];
-  return instead("give --key-separator for keys, and --header NAME=VALUE or --input-format json for headers");
+  return instead("use --key-separator for keys, and --header NAME=VALUE or --input-format json for headers");
 }
 
 /** The console consumer prints keys only with `print.key=true`, with the same separator. */
@@ -110,7 +115,7 @@ function formatterProperty(property: string, line: readonly string[]): readonly 
   if (/^print\.value=true$/i.test(property)) return [];
   if (property.startsWith("null.literal=")) return ["--null-marker", property.slice("null.literal=".length)];
   return instead(
-    "give --format, as in --format '%T %p %o %h %k %s\\n' for time, partition, offset, headers, key and value",
+    "use --format, as in --format '%T %p %o %h %k %s\\n' for time, partition, offset, headers, key and value",
   );
 }
 
@@ -123,15 +128,17 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
     "-c": renamed("--config"),
     ...TOPIC,
     ...REPLICAS,
-    "--replica-assignment": instead('create the topic, and then place it with "kontiki topics move TOPIC --to 1,2,3"'),
+    "--replica-assignment": instead(
+      'create the topic, and then assign its replicas with "kontiki topics move TOPIC --to 1,2,3"',
+    ),
   },
   "topics describe": {
     ...TOPIC,
     "--exclude-internal": IMPLIED,
     ...each(["--under-replicated-partitions", "--unavailable-partitions"], UNHEALTHY),
     ...each(["--under-min-isr-partitions", "--at-min-isr-partitions"], UNHEALTHY),
-    "--topics-with-overrides": instead('"kontiki export" prints all topics with their own settings'),
-    "--entity-type": byValue({ topics: [] }, 'this command is for topics; see "kontiki help" for the others'),
+    "--topics-with-overrides": instead('"kontiki export" prints all topics with their configuration overrides'),
+    "--entity-type": byValue({ topics: [] }, 'this command is for topics; see "kontiki help" for other entity types'),
     "--entity-name": ARGUMENT,
   },
   "topics alter": {
@@ -146,13 +153,13 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
   "topics delete": TOPIC,
   "topics empty": {
     ...TOPIC,
-    "--offset-json-file": instead("give the topic, with --partition and --before, once for each partition"),
+    "--offset-json-file": instead("specify the topic, with --partition and --before, once for each partition"),
   },
   "topics move": {
     ...TOPIC,
     ...REPLICAS,
     "--broker-list": renamed("--to"),
-    "--reassignment-json-file": instead("give the topic and its brokers, as in --partition 0 --to 1,2,3"),
+    "--reassignment-json-file": instead("specify the topic and its brokers, as in --partition 0 --to 1,2,3"),
   },
   produce: {
     ...TOPIC,
@@ -164,8 +171,8 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
       byValue({ "acks=all": [], "acks=-1": [], "enable.idempotence=true": [] }, CLIENT_SETTING),
     ),
     "--request-required-acks": byValue({ all: [], "-1": [] }, "every record is written with acks=all"),
-    "-l": instead('give the file as standard input, as in "kontiki produce TOPIC < FILE"'),
-    "-D": instead("each line is a record; give --file for a record of several lines"),
+    "-l": instead('redirect the file to standard input, as in "kontiki produce TOPIC < FILE"'),
+    "-D": instead("each line is a record; use --file for a multi-line record"),
   },
   consume: {
     ...TOPIC,
@@ -180,10 +187,10 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
     "-o": { valued: startOf },
     "-e": { flag: ["--no-follow"] },
     "-Z": { flag: ["--null-marker", "NULL"] },
-    "-J": instead("give --json, whose lines have other keys than kcat's"),
-    ...each(["-D", "-O", "--formatter"], instead("give --format, as in --format '%o %k %s\\n'")),
+    "-J": instead("use --json; its field names differ from kcat's"),
+    ...each(["-D", "-O", "--formatter"], instead("use --format, as in --format '%o %k %s\\n'")),
     ...each(["--property", "--formatter-property"], { valued: formatterProperty }),
-    ...each(["--include", "--whitelist"], instead('name the topics, as in "kontiki consume orders refunds"')),
+    ...each(["--include", "--whitelist"], instead('list the topics, as in "kontiki consume orders refunds"')),
     "--timeout-ms": instead("--no-follow stops at the end of the topic"),
   },
   copy: { "--to": renamed("--bootstrap"), "--topics": renamed("--topic"), ...REPLICAS },
@@ -196,11 +203,14 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
   "groups reset": {
     ...GROUP,
     "--all-groups": instead("run the command for each group"),
-    ...each(["--export", "--to-current"], instead("the output of --dry-run is a file that --from-file reads")),
+    ...each(
+      ["--export", "--to-current"],
+      instead("save the output of --dry-run to a file, which --from-file can read"),
+    ),
   },
-  "groups delete": { ...GROUP, "--all-groups": instead('name the groups, as in "kontiki groups delete a b"') },
+  "groups delete": { ...GROUP, "--all-groups": instead('list the groups, as in "kontiki groups delete a b"') },
   "brokers config": {
-    "--entity-type": byValue({ brokers: [] }, 'this command is for brokers; see "kontiki help" for the others'),
+    "--entity-type": byValue({ brokers: [] }, 'this command is for brokers; see "kontiki help" for other entity types'),
     ...each(["--entity-name", "--broker"], ARGUMENT),
   },
   "brokers alter": { ...settingsOf("brokers"), "--entity-name": renamed("--broker"), "--entity-default": IMPLIED },
@@ -209,11 +219,11 @@ export const OPTIONS: Readonly<Record<string, Rules>> = {
   "acls add": ACL,
   "acls delete": {
     ...ACL,
-    "--force": instead("give --yes; an option that is left out matches every operation or host"),
+    "--force": instead("use --yes; if the operation or host is omitted, the command matches every operation or host"),
   },
   "quotas set": {
     "--client": renamed("--client-id"),
-    "--add-config": instead("give --produce 10MiB or --fetch 10MiB"),
+    "--add-config": instead("use --produce 10MiB or --fetch 10MiB"),
   },
   "transactions describe": { "--transactional-id": ARGUMENT },
   "voters remove": { "--controller-id": ARGUMENT },

@@ -43,18 +43,18 @@ function subcommandIn(group: Command, path: string, words: readonly string[]): S
 
   const actions = new Map(Object.entries(ACTIONS[path] ?? {}));
   const [flag, other] = words.filter((word) => actions.has(word));
-  if (other !== undefined) group.error(`error: ${flag} and ${other} are two commands: give one`);
+  if (other !== undefined) group.error(`error: ${flag} and ${other} are separate commands: specify only one`);
   if (flag === undefined) {
     // kcat needs no -C beside -G, and otherwise guesses the direction from its input.
     const consumer = path === "" && words.includes("-G") ? named("consume") : undefined;
     if (consumer !== undefined) return { command: consumer, rest: words };
-    if (path === "" && words.includes("-t")) group.error("error: -t needs -C to consume, or -P to produce");
+    if (path === "" && words.includes("-t")) group.error("error: -t requires -C to consume, or -P to produce");
     const command = group.defaultSubcommand();
     return command === null ? null : { command, rest: words, isDefault: true };
   }
   // Without a topic, our command would delete the whole group.
   if (flag === "--delete-offsets" && !words.some((word) => splitOption(word)[0] === "--topic"))
-    group.error("error: --delete-offsets needs --topic");
+    group.error("error: --delete-offsets requires --topic");
   const action = actions.get(flag);
   if (typeof action === "object") return refuse(group, flag, action);
   const command = named(action);

@@ -34,7 +34,7 @@ export function consumerOptions(
   const group = groupOf(line, [line.one("group"), typed.get("group.id")?.trim()], file, warn);
   if (group !== undefined && line.has("partition")) throw new UsageError("--partition cannot be used with a group");
   if (line.has("offset") && (!line.has("partition") || line.has("from-beginning")))
-    throw new UsageError("--offset needs --partition, and cannot be used with --from-beginning");
+    throw new UsageError("--offset requires --partition, and cannot be used with --from-beginning");
   let start = (
     line.one("offset") ?? (line.has("from-beginning") ? "earliest" : (setting("auto.offset.reset") ?? "latest"))
   ).toLowerCase();
@@ -71,7 +71,7 @@ function groupOf(
   warn: (text: string) => void,
 ): string | undefined {
   const [group, other] = new Set([...typed, file.get("group.id")?.trim()].filter((one) => one !== undefined));
-  if (other !== undefined || group === "") throw new UsageError("--group and group.id must name one group");
+  if (other !== undefined || group === "") throw new UsageError("--group and group.id must specify the same group");
   if (group === undefined) return undefined;
   const commits = isTrue(file, "enable.auto.commit", true);
   if (typed.includes(group)) {
@@ -80,7 +80,7 @@ function groupOf(
   }
   warn(
     commits
-      ? `the configuration file has group.id=${group}: this command joins that group and commits what it prints`
+      ? `the configuration file has group.id=${group}: this command joins that group and commits the offsets of the printed records`
       : `the configuration file has enable.auto.commit=false: reading without a group, not from the offsets of ${group}`,
   );
   return commits ? group : undefined;

@@ -50,7 +50,7 @@ export async function storage(given: readonly string[]): Promise<void> {
   if (line.words[0] !== "format") throw line.unsupported(line.words[0]);
   for (const user of line.all("add-scram")) readScramUser(user);
   for (const user of line.all("add-scram")) appendPrivateFile(USERS_FILE, `${user}\n`);
-  print("nothing to format: the node prepares its folder when it starts\n");
+  print("nothing to format: the node formats its log directory at startup\n");
 }
 
 /** `SCRAM-SHA-256=[name=alice,password=secret]`. @throws UsageError, without the password */
@@ -61,7 +61,7 @@ export function readScramUser(text: string): InitialUser {
   return { name, mechanism, password: fields.get("password") ?? "" };
 }
 
-const SCRAM_FORM = "a user is written SCRAM-SHA-512=[name=alice,password=secret]";
+const SCRAM_FORM = "a user must have the form SCRAM-SHA-512=[name=alice,password=secret]";
 
 export function readScram(text: string) {
   const [, mechanism = "", inner = ""] = /^\s*([\w-]+)=\[(.*)\]\s*$/.exec(text) ?? [];
@@ -77,11 +77,12 @@ export function readScram(text: string) {
 
 export async function startZooKeeper([file = ""]: readonly string[]): Promise<void> {
   const text = file === "" ? null : readTextFile(file);
-  if (text === null) throw new UsageError(`no file of settings at "${file}": give one, or use "kontiki zookeeper"`);
+  if (text === null)
+    throw new UsageError(`no configuration file at "${file}": specify an existing file, or use "kontiki zookeeper"`);
   const { values } = readProperties(text);
   if ([...values.keys()].some((name) => /^(server\.\d|authProvider|secureClientPort|requireClientAuth)/.test(name)))
     throw new UsageError(
-      `${file}: only a single server without logins starts this way: see "kontiki zookeeper --help"`,
+      `${file}: this script supports only a standalone server without authentication: see "kontiki zookeeper --help"`,
     );
   const { runZooKeeper } = await import("../../node/zookeeper-process.js");
   await runZooKeeper({

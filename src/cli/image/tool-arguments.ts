@@ -33,7 +33,7 @@ export class ToolArguments {
         throw this.unsupported(word.split("=")[0]);
       else {
         const value = attached ?? rest.shift();
-        if (value === undefined) throw new UsageError(`${word} needs a value`);
+        if (value === undefined) throw new UsageError(`${word} requires a value`);
         this.#values.set(name, [...this.all(name), value]);
       }
     }
@@ -78,7 +78,7 @@ export class ToolArguments {
     const [name, other] = names.filter((one) => this.has(one));
     if (name !== undefined && other === undefined) return name;
     throw new UsageError(
-      `give ${names.length > 1 ? "exactly one of " : ""}${names.map((one) => `--${one}`).join(", ")}`,
+      `specify ${names.length > 1 ? "exactly one of " : ""}${names.map((one) => `--${one}`).join(", ")}`,
     );
   }
 
@@ -106,7 +106,7 @@ export class ToolArguments {
 
   unsupported(what = "this"): UsageError {
     return new UsageError(
-      `${what} is not supported by the image's stand-in for Kafka's tool: use "${this.syntax.instead}"`,
+      `${what} is not supported by this image's emulation of the Kafka tool: use "${this.syntax.instead}"`,
     );
   }
 }
@@ -117,14 +117,15 @@ export class ToolArguments {
  * @returns a note that says so. @throws UsageError for any other ZooKeeper: the command would change the wrong cluster
  */
 export function insteadOfZooKeeper(given: string, servers: string | undefined, environment: Environment): string {
-  if (servers !== undefined) throw new UsageError("--zookeeper and --bootstrap-server: give only --bootstrap-server");
+  if (servers !== undefined)
+    throw new UsageError("--zookeeper and --bootstrap-server cannot be combined: use only --bootstrap-server");
   const own = ensembleOf(environment["KAFKA_CFG_ZOOKEEPER_CONNECT"] ?? environment["KAFKA_ZOOKEEPER_CONNECT"] ?? "");
   const named = ensembleOf(given);
   if (named.path !== own.path || !named.servers.some((one) => own.servers.includes(one)))
     throw new UsageError(
-      `--zookeeper ${given} is not the KAFKA_ZOOKEEPER_CONNECT of this container, and the tool speaks to brokers only: use --bootstrap-server HOST:PORT`,
+      `--zookeeper ${given} is not the KAFKA_ZOOKEEPER_CONNECT of this container, and this tool connects only to brokers: use --bootstrap-server HOST:PORT`,
     );
-  return `--zookeeper ${given}: asking the broker of this container instead`;
+  return `--zookeeper ${given}: connecting to this container's broker instead`;
 }
 
 function ensembleOf(text: string): { readonly servers: readonly string[]; readonly path: string } {

@@ -16,7 +16,7 @@ export async function typedYes(text: string): Promise<boolean> {
   const input = standardInput();
   printError(`${text}\n\n`); // in an error, "kontiki: " would stand before the head of a table
   if (input.kind !== "typed")
-    throw new UserError("cannot ask for confirmation, because the input is no terminal: add --yes to continue");
+    throw new UserError("cannot ask for confirmation, because the input is not a terminal: add --yes to continue");
   printError('Type "yes" to continue: ');
   for await (const bytes of input.bytes) return Buffer.from(bytes).toString("utf8").trim() === "yes";
   return false;

@@ -137,7 +137,7 @@ export function summaryOf(path: string, { outcome, changes }: Report): string {
   const all = counted(changes.length, "change");
   switch (outcome) {
     case "unchanged":
-      return `the cluster is as ${path} says: nothing to change`;
+      return `the cluster matches ${path}: nothing to change`;
     case "planned":
       return changes.length === 0 ? `${path} is valid` : `${all} to make; ${NOTHING}`;
     case "refused":
@@ -151,8 +151,8 @@ export function summaryOf(path: string, { outcome, changes }: Report): string {
       const left = changes.filter(({ status }) => status !== "done" && status !== "moving");
       const statuses = new Map<object, string>(left.map((one) => [one, one.status]));
       const advice = left.some(({ status }) => status === "failed")
-        ? "What failed will fail again until the error above is corrected. Then apply again: only what is left is changed"
-        : "What is unknown may have been made. Once the cluster answers, apply again: only what is left is changed";
+        ? "Fix the error above, or the failed changes will fail again. Then apply again: only the remaining changes are made"
+        : "Changes marked unknown may have been applied. Once the cluster responds, apply again: only the remaining changes are made";
       return `${changes.length - left.length} of ${all} made, ${left.length} left:\n${changesTable(left, (one) => statuses.get(one) ?? "")}\n${advice}`;
     }
   }

@@ -24,7 +24,8 @@ export function runBundle(options: BundleOptions): Promise<void> {
     const file = options.out ?? `kontiki-bundle-${time}.${json ? "json" : "txt"}`;
     const refusal = (why: string) => `cannot write ${file}: ${why}`;
     const early = file === "-" ? null : whyUnwritable(file, how);
-    if (early !== null) throw new UsageError(`${refusal(early)} (--out names another file, --out - prints the bundle)`);
+    if (early !== null)
+      throw new UsageError(`${refusal(early)} (choose another file with --out, or print the bundle with --out -)`);
     const client = await connect();
     const bundle = await withProgress((line) => collect(client, { rowsMax, withinMs }, line));
     const data = {
@@ -41,9 +42,11 @@ export function runBundle(options: BundleOptions): Promise<void> {
     const bytes = Buffer.byteLength(content);
     const gaps = bundle.sections.filter((one) => one.missing.length > 0);
     const text = [
-      `wrote ${file} (${sizeText(bytes)}): read it before you send it`,
+      `wrote ${file} (${sizeText(bytes)}): review the file before sharing it`,
       bundle.summary,
-      ...(gaps.length === 0 ? [] : [`not whole: ${gaps.map((one) => one.name).join(", ")}; each section says why`]),
+      ...(gaps.length === 0
+        ? []
+        : [`incomplete sections: ${gaps.map((one) => one.name).join(", ")}; see each section for the cause`]),
     ].join("\n");
     const missing = Object.fromEntries(gaps.map((one) => [one.name, one.missing]));
     return { text, data: { file, bytes, summary: bundle.summary, missing } };

@@ -27,11 +27,16 @@ export function compareOptions(given: CompareGiven): CompareOptions {
     (arm) => arm !== "raft-separate" || isFull || given.faults !== undefined,
   );
   const arms = given.arms === undefined ? usual : given.arms.map((name) => oneOf(FAULT_ARMS, name, "--arms"));
-  if (arms.length < 2) throw new UsageError("--arms: name at least two; an arm named twice is compared with itself");
+  if (arms.length < 2)
+    throw new UsageError(
+      "--arms: list at least two configurations; a configuration listed twice is compared with itself",
+    );
   const metrics = given.metrics?.map((name): MetricId => oneOf(METRIC_IDS, name, "--metrics")) ?? null;
   const hasFaults = given.faults !== undefined || (metrics === null && given.kills === undefined);
   if (given.arms?.includes("raft-separate") === true && !hasFaults)
-    throw new UsageError("--arms: raft-separate takes part in faults alone; add --faults, or leave it out");
+    throw new UsageError(
+      "--arms: raft-separate is only used in fault benchmarks; add --faults, or remove raft-separate",
+    );
   if (zookeeper !== "auto" && zookeeper !== "none") throw new UsageError("--zookeeper: must be auto or none");
   return {
     arms,
@@ -67,6 +72,6 @@ const METRIC_IDS = METRICS.map(({ id }) => id);
 
 function oneOf<Name extends string>(names: readonly Name[], text: string, option: string): Name {
   const found = names.find((name) => name === text);
-  if (found === undefined) throw new UsageError(`${option}: ${text} is none of ${names.join(", ")}`);
+  if (found === undefined) throw new UsageError(`${option}: ${text} is not one of ${names.join(", ")}`);
   return found;
 }

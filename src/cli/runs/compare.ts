@@ -37,13 +37,13 @@ const INTERRUPTED = 130;
 
 export async function runCompare(options: CompareOptions, outputs: Outputs): Promise<void> {
   const results = await measure(options, outputs);
-  if (results === null) throw new UserError("nothing could be measured; the notes say why");
+  if (results === null) throw new UserError("nothing could be measured; see the notes for the cause");
   show(results, outputs);
 }
 
 export function replay(file: string, outputs: Outputs): void {
   const text = readTextFile(file);
-  if (text === null) throw new UserError(`--replay ${file}: there is no such file`);
+  if (text === null) throw new UserError(`--replay ${file}: no such file`);
   const results = readResults(text);
   if ("wrong" in results) throw new UserError(`--replay: ${file} ${results.wrong}`);
   show(results, outputs);

@@ -28,7 +28,9 @@ export async function runCopy(from: ClusterOptions, to: ClusterOptions, options:
       onStopSignal(() => {
         if (isStopped) exit(1);
         isStopped = true;
-        line.warn("stopping after the offsets of groups; Ctrl-C again stops at once, which loses nothing");
+        line.warn(
+          "stopping after the group offsets are copied; press Ctrl-C again to stop immediately, which loses no data",
+        );
       });
       return copy(clients, { ...options, isStopped: () => isStopped }, line);
     });

@@ -11,7 +11,9 @@ const IMPATIENT_MS = 1_000;
 
 export async function oldConsumerLab({ json, ...options }: GroupsOptions & { readonly json: boolean }): Promise<void> {
   if (options.partitions <= options.members)
-    throw new UsageError("--partitions: must be more than --members, so that the one that joins gets something too");
+    throw new UsageError(
+      "--partitions: must be more than --members, so that the member that joins later is assigned a partition",
+    );
   if (options.sessionMs < SESSION_LEAST_MS) throw new UsageError("--session: must be at least 1s");
   const stopped = new Promise<never>((_, reject) => {
     let stoppedMs = Infinity;

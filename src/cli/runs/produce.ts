@@ -60,14 +60,14 @@ export async function produceFromInput(
   const isForLines = keySeparator !== null || emptyValue || marker !== null || files !== undefined;
   if (words.inputFormat === "json" && isForLines)
     throw new UsageError(
-      "--input-format json reads keys, values and nulls from the lines of standard input: leave out --key-separator, --null-values, --null-marker and --file",
+      "--input-format json reads keys, values and nulls from the lines of standard input: remove --key-separator, --null-values, --null-marker and --file",
     );
   const timestamp = timestampOf(words.timestamp, client.reach.clock.wallMs());
   // Node has replaced such bytes before the program sees its arguments.
   const texts = [key, ...(words.header ?? []).map(({ value }) => value && Buffer.from(value).toString())];
   if (texts.some((text) => text?.includes("\ufffd")))
     throw new UsageError(
-      'bytes in --key and --header that are not UTF-8 would be stored as U+FFFD: --input-format json takes {"base64": "…"}',
+      'bytes in --key and --header that are not UTF-8 would be stored as U+FFFD: use --input-format json with {"base64": "…"}',
     );
   if (topic === SCHEMAS_TOPIC && words.deleteSchemas !== true) {
     const { requireSchemaConsent, schemaLossByWriting } = await import("../../tools/common/schema-loss.js");
@@ -132,10 +132,10 @@ async function withSchemaCheck<T>(
 
 async function encoderOf(client: KafkaClient, topic: string, words: ProduceWords): Promise<ProduceOptions["encoder"]> {
   const { schema, keySchema, message, keyMessage, rawValues, skipRule: skipRules, allowIncomplete } = words;
-  if (message !== undefined && schema === undefined) throw new UsageError("--message needs --schema");
-  if (keyMessage !== undefined && keySchema === undefined) throw new UsageError("--key-message needs --key-schema");
+  if (message !== undefined && schema === undefined) throw new UsageError("--message requires --schema");
+  if (keyMessage !== undefined && keySchema === undefined) throw new UsageError("--key-message requires --key-schema");
   if (keySchema !== undefined && (words.key ?? words.keySeparator) === undefined && words.inputFormat !== "json")
-    throw new UsageError("--key-schema needs keys: give --key-separator, --key or --input-format json");
+    throw new UsageError("--key-schema requires keys: use --key-separator, --key or --input-format json");
   if (schema === undefined && keySchema === undefined) return undefined;
   const { withRegistryOf } = await import("../connect/registry.js");
   const { partEncoder, recordEncoder } = await import("../../tools/schemas/record-encoder.js");
@@ -168,7 +168,10 @@ async function createIfMissing(client: KafkaClient, topic: string, isLoad: boole
   const { createTopic, TopicExists } = await import("../../tools/cluster/topics.js");
   try {
     note((await createTopic(client, topic, { partitions: -1, replicas: -1, configs: [] })).text);
-    if (isLoad) note(`${topic} has the cluster's default retention and cleanup policy, not those of the saved topic`);
+    if (isLoad)
+      note(
+        `${topic} has the cluster's default retention and cleanup policy, which may differ from the exported topic's`,
+      );
   } catch (error) {
     if (!(error instanceof TopicExists)) throw error; // another client may be faster
   }

@@ -18,7 +18,7 @@ export function runRestore(given: Given) {
     const { until } = given;
     const untilMs = until && ("agoMs" in until ? Math.floor(client.reach.clock.wallMs() - until.agoMs) : until.sinceMs);
     if (until !== undefined && "isLocal" in until && until.isLocal)
-      line.warn(`--until has no zone, so it is this machine's time: ${timeText(until.sinceMs)}`);
+      line.warn(`--until has no time zone, so local time is assumed: ${timeText(until.sinceMs)}`);
     let isStopped = false;
     onStopSignal(() => (isStopped = true));
     const user = { places: placesOf(store, given), ask: confirmationOnTerminal(given.yes), isStopped: () => isStopped };

@@ -46,7 +46,7 @@ export function runShow(subject: string | undefined, version: Version, given: Sh
   const tell = json === true ? () => undefined : printLine;
   if (id !== undefined && subject === undefined) return run(given, (registry) => showId(registry, id, tell));
   if (id !== undefined || subject === undefined)
-    throw new UsageError("give either a subject, such as orders-value, or --id");
+    throw new UsageError("specify either a subject, such as orders-value, or --id");
   requireName(subject);
   return run(given, (registry) => showVersion(registry, subject, version, tell));
 }
@@ -59,7 +59,7 @@ export async function runAdd(subject: string, file: string, given: FileGiven): P
     const result = await addSchema(registry, wanted);
     if (isTopic)
       note(
-        `serializers and "kontiki produce --schema" look for the schema of topic ${subject} under the subject ${subject}-value: add it there, unless they name this one`,
+        `serializers and "kontiki produce --schema" look up the schema of topic ${subject} under the subject ${subject}-value: register it there, unless they are configured to use this subject`,
       );
     return result;
   });
@@ -87,7 +87,7 @@ async function wantedIn(subject: string, file: string, given: FileGiven): Promis
   const { reference: references = [], compatibility: level = null } = given;
   const type = SCHEMA_TYPES.find((name) => name === given.type?.toUpperCase()) ?? null;
   requireName(subject);
-  if (file === "-" && type === null) throw new UsageError("a schema from standard input needs --type");
+  if (file === "-" && type === null) throw new UsageError("a schema from standard input requires --type");
   const { SCHEMA_FILE_MAX_BYTES, schemaTextOf } = await import("../../tools/cluster-file/schemas/files.js");
   const { wantedSubjects } = await import("../../tools/schemas/add.js");
   const source = file === "-" ? { text: schemaTextOf(await readInput(SCHEMA_FILE_MAX_BYTES)) } : { file };
@@ -96,5 +96,5 @@ async function wantedIn(subject: string, file: string, given: FileGiven): Promis
 
 /** Without one, the request would be about the whole registry. */
 function requireName(subject: string): void {
-  if (subject === "") throw new UsageError("the name of the subject is empty");
+  if (subject === "") throw new UsageError("the subject name is empty");
 }

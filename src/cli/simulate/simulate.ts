@@ -82,9 +82,9 @@ export async function simulate(options: SimulateOptions): Promise<void> {
   if (options.seeds > 1 && options.history !== undefined)
     throw new UsageError("--history: works with a single seed only");
   if (options.seeds > 1 && options.watch) throw new UsageError("--watch: works with a single seed only");
-  if (options.port !== undefined && !options.watch) throw new UsageError("--port: needs --watch, whose page it serves");
+  if (options.port !== undefined && !options.watch) throw new UsageError("--port: requires --watch");
   if (options.shrink && options.keep === undefined)
-    throw new UsageError("--shrink: needs --keep, which names the folder for the plans");
+    throw new UsageError("--shrink: requires --keep, which sets the directory for saved plans");
   if (options.share !== undefined) return runShare(options, options.share);
   return options.seeds > 1 && options.plan === undefined ? runMany(options) : runOne(options);
 }
@@ -100,7 +100,7 @@ async function runOne(options: SimulateOptions): Promise<void> {
   if (!options.json)
     print(
       isLesson
-        ? `${LESSON_TITLE} For another run, give --seed, --faults or --plan.\n`
+        ? `${LESSON_TITLE} For another run, use --seed, --faults or --plan.\n`
         : `seed ${plan.seed}: ${plan.nodes} nodes, ${counted(plan.topics.length, "topic")}, ${counted(plan.clients.length, "client")}, ${counted(plan.faults.length, "fault")} in ${clock(plan.phases.faultsMs)}\n`,
     );
   const result = await run(plan, {
@@ -183,7 +183,7 @@ export function drawOptions(
       `--faults: unknown kind ${unknown}; the kinds are swarm, none, ${[...FAULT_INJECTORS.keys()].join(", ")}`,
     );
   const foreign = coordination === "raft" ? kinds.find((kind) => ZOOKEEPER_KINDS.includes(kind)) : undefined;
-  if (foreign !== undefined) throw new UsageError(`--faults: ${foreign} needs --coordination zookeeper`);
+  if (foreign !== undefined) throw new UsageError(`--faults: ${foreign} requires --coordination zookeeper`);
   return {
     ...(coordination === "raft" ? {} : { coordination }),
     faults: faults === "swarm" || faults === "none" ? faults : kinds,
@@ -333,7 +333,7 @@ async function runMany(options: SimulateOptions): Promise<void> {
   if (stopped) throw new UserError(`stopped after ${tally.seeds} of ${options.seeds} seeds`);
   if (ends.length > 0 || tally.seeds < options.seeds)
     throw new UserError(
-      `${tally.seeds} of ${options.seeds} seeds ran${ends.map((end) => `; a process of the simulation ended with ${end}`).join("")}`,
+      `${tally.seeds} of ${options.seeds} seeds ran${ends.map((end) => `; a simulation process exited with ${end}`).join("")}`,
     );
 }
 

@@ -41,7 +41,7 @@ export function frame(
   const height = Math.max(1, rows - 2);
   const selection = selectionOf(state.here, page);
   const failure = error === null ? [] : error.split("\n").flatMap((text) => toned(wrap(text, columns), "bad"));
-  const waiting = page === null && error === null ? toned(["asking the cluster…"], "faint") : [];
+  const waiting = page === null && error === null ? toned(["querying the cluster…"], "faint") : [];
   const top = [...failure.slice(0, page === null ? height : 3), ...waiting];
   const head = [...top, ...(page === null ? [] : headLines(page, columns))];
   let body: readonly Line[];

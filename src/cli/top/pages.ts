@@ -159,7 +159,7 @@ function groupRow({ name, givenUp }: GroupRow, cells: readonly Cell[]): Row {
 
 function listedGroup(one: GroupRow): Row {
   const more = one.topicCount > one.topics.length ? ` and ${one.topicCount - one.topics.length} more` : "";
-  const state = one.givenUp === undefined ? one.state : `${one.state}, ${whole(one.givenUp)} given up`;
+  const state = one.givenUp === undefined ? one.state : `${one.state}, ${whole(one.givenUp)} discarded`;
   return groupRow(one, [figure(one.lag), state, one.members, one.type, one.topics.join(", ") + more || "-"]);
 }
 
@@ -214,9 +214,9 @@ export function groupPage(view: GroupView, history: Rebalances | null): Page {
   };
   const facts = [group.state, `${group.type} protocol`, counted(group.members, "member")];
   if (share !== null) facts.push(`${whole(share.held)} held`, `${whole(share.failed)} failed`);
-  if (group.givenUp !== undefined) facts.push(`${whole(group.givenUp)} given up`);
+  if (group.givenUp !== undefined) facts.push(`${whole(group.givenUp)} discarded`);
   const awaited = (history?.members ?? []).flatMap(({ member, awaited: what }) =>
-    what === null ? [] : [line(`the rebalance waits for ${member} to ${AWAITED_TEXTS[what]}`, "warning")],
+    what === null ? [] : [line(`the rebalance is waiting for ${member} to ${AWAITED_TEXTS[what]}`, "warning")],
   );
   return {
     lines: [line(`group ${group.name}: ${facts.join(", ")}`, "strong"), ...awaited.slice(0, 3), ...gapLines(view)],

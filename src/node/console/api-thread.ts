@@ -62,7 +62,7 @@ export class ApiThread implements Api {
       return (await thread.ask("call", { id, call } satisfies NumberedCall)) as ApiResponse; // what console/server/thread.ts answers
     } catch {
       const doubt = call.method === "POST" ? "; check whether the change was made" : "";
-      return failure(503, `the console has failed, and starts again; the log says why${doubt}`);
+      return failure(503, `the console has failed and is restarting; see the node's log for the cause${doubt}`);
     } finally {
       if (--this.#pending === 0 && this.#thread !== null) this.#watch(this.#thread);
     }
@@ -87,7 +87,7 @@ export class ApiThread implements Api {
     const { hangMs, idleMs } = this.#options;
     this.#cancelWatch();
     this.#cancelWatch = deadline(this.#pending > 0 || isSilent() ? hangMs : idleMs, () => {
-      if (isSilent()) return void this.#end(thread, `no answer for ${hangMs} ms`);
+      if (isSilent()) return void this.#end(thread, `no response for ${hangMs} ms`);
       const [calls, wasIdle] = [this.#calls, this.#pending === 0];
       let hasAnswered = false;
       this.#watch(thread, () => !hasAnswered);
@@ -109,7 +109,7 @@ export class ApiThread implements Api {
     this.#thread = null;
     this.#cancelWatch();
     if (reason !== null)
-      this.log({ level: "error", message: "console failed: the next request starts it again", fields: { reason } });
+      this.log({ level: "error", message: "console failed: restarting on the next request", fields: { reason } });
     await thread.terminate();
   }
 }

@@ -27,12 +27,12 @@ export function consoleConfig(node: Node): ConsoleConfig | null {
   const { settings, listeners } = node;
   const text = settings.text(LISTENER) ?? "";
   if (text === "" || listeners.length === 0) return null;
-  const { scheme, at } = readWebListener(text, LISTENER, `that belongs in ${URLS}`);
+  const { scheme, at } = readWebListener(text, LISTENER, `set the path in ${URLS} instead`);
   const listener = chooseListener(node);
   const urls = settings.list(URLS).map(readUrl);
   const hasKeystore = (settings.text(`${KEYSTORE}.location`) ?? "") !== "";
   if (hasKeystore && scheme === "http")
-    throw new SettingsError(`${KEYSTORE}.location is set, and ${LISTENER} begins with http://: write https://`);
+    throw new SettingsError(`${KEYSTORE}.location is set, but ${LISTENER} begins with http://: use https://`);
   const hasTls =
     scheme === null ? hasKeystore || (listener.security.tls !== null && !isLoopback(at.host)) : scheme === "https";
   const config = {
@@ -49,7 +49,9 @@ export function consoleConfig(node: Node): ConsoleConfig | null {
 
 function readUrl(text: string): URL {
   if (!/^https?:\/\/[^?#@]+$/i.test(text) || !URL.canParse(text))
-    throw new SettingsError(`${URLS}: write the address that browsers open, such as https://tools.example.com/kafka/`);
+    throw new SettingsError(
+      `${URLS}: must be the URL that users open in a browser, such as https://tools.example.com/kafka/`,
+    );
   return new URL(text.endsWith("/") ? text : `${text}/`);
 }
 
@@ -57,9 +59,10 @@ function readUrl(text: string): URL {
 function chooseListener({ settings, listeners, interBrokerListener }: Node): ListenerConfig {
   const hasGuard = listeners.some(isGuarded);
   const flawOf = ({ security: { sasl, tls } }: ListenerConfig): string | null => {
-    if (tls?.clients === "required") return "requires client certificates, and the console never uses the node's";
+    if (tls?.clients === "required")
+      return "requires client certificates, and the console never authenticates with the node's certificate";
     return hasGuard && sasl === null
-      ? "has no logins, so the console would let in whom other listeners keep out"
+      ? "has no authentication, so the console would bypass the authentication of other listeners"
       : null;
   };
   // Brokers certainly reach each other's inter-broker listener, but people's logins are rather for another one.
@@ -71,7 +74,7 @@ function chooseListener({ settings, listeners, interBrokerListener }: Node): Lis
   const [best] = usable;
   if (best === undefined)
     throw new SettingsError(
-      `${LISTENER}: clients of this node authenticate by certificates, which a browser cannot pass on: add a listener with SASL that does not require them, or remove this setting`,
+      `${LISTENER}: clients of this node authenticate with mTLS, and the console cannot forward a browser's certificate: add a SASL listener that does not require client certificates, or remove this setting`,
     );
   const name = settings.text(LOGIN_LISTENER)?.toUpperCase() || best.name;
   const named = listeners.find((one) => one.name === name);
@@ -86,7 +89,7 @@ function readTls(settings: Settings, listener: ListenerConfig, hasKeystore: bool
     : (listener.security.tls ?? tlsSecurity(settings.of(listener.name), listener.name));
   if (tls.current().own !== null) return tls;
   throw new SettingsError(
-    `${LISTENER}: HTTPS needs a certificate: set ${KEYSTORE}.location to a PEM or PKCS#12 file with the certificate and its key`,
+    `${LISTENER}: HTTPS requires a certificate: set ${KEYSTORE}.location to a PEM or PKCS#12 file with the certificate and its key`,
   );
 }
 
@@ -112,20 +115,20 @@ function ownTls(settings: Settings): ListenerTls {
 function checkPasswords({ at, tls, urls }: ConsoleConfig): void {
   if (tls !== null || isLoopback(at.host) || urls.some(({ protocol }) => protocol === "https:")) return;
   throw new SettingsError(
-    `${LISTENER}: passwords would cross the network in plain text: write https://${at.host}:${at.port}, or ${at.port} alone for loopback; behind a proxy with TLS, set ${URLS}=https://...`,
+    `${LISTENER}: passwords would cross the network in plain text: use https://${at.host}:${at.port}, or just ${at.port} to listen on loopback; behind a TLS proxy, set ${URLS}=https://...`,
   );
 }
 
 /** Without logins, the console must not be open to more people than the listener is. */
 function checkOpen({ at, listener, urls }: ConsoleConfig, { access }: Node): void {
-  const advice = `write ${at.port} alone for loopback, or add a listener with SASL`;
+  const advice = `use just ${at.port} to listen on loopback, or add a SASL listener`;
   if (access !== null && (!isLoopback(at.host) || urls.length > 0))
     throw new SettingsError(
-      `${LISTENER}: without logins, every browser would have the rights that ACLs give this node's address: ${advice}${urls.length > 0 ? `; and remove ${URLS}` : ""}`,
+      `${LISTENER}: without authentication, every console user would have the permissions that ACLs grant to this node's address: ${advice}${urls.length > 0 ? `; also remove ${URLS}` : ""}`,
     );
   const { host } = listener.bind;
   if (!isWithin(at, listener))
     throw new SettingsError(
-      `${LISTENER}: without logins, the console would open the cluster beyond ${host}, where ${listener.name} listens: ${isLoopback(host) ? "" : `write ${host}:${at.port}, or `}${advice}`,
+      `${LISTENER}: without authentication, the console would expose the cluster beyond ${host}, the bind address of listener ${listener.name}: ${isLoopback(host) ? "" : `use ${host}:${at.port}, or `}${advice}`,
     );
 }

@@ -24,7 +24,7 @@ export function hostRefusal(site: Site, request: Request): string | null {
     site.urls.some(({ hostname }) => hostname === name);
   return isKnown
     ? null
-    : "the console does not know this host name: open it by an IP address, or add its address to kontiki.console.url";
+    : "this host name is not allowed: open the console by IP address, or add its URL to kontiki.console.url";
 }
 
 /** For the API. A link from another site may open the page itself. @returns why the request is refused, or null */
@@ -36,7 +36,7 @@ export function originRefusal(site: Site, { method, headers }: Request): string 
         origin === `${site.hasTls ? "https" : "http"}://${host}` ||
         site.urls.some((url) => url.origin === origin)
       : fetchSite === "same-origin" || (fetchSite === "none" && method !== "POST");
-  return isOwn ? null : "only the console's own page may ask; behind a proxy, set kontiki.console.url";
+  return isOwn ? null : "cross-origin requests to the console are not allowed; behind a proxy, set kontiki.console.url";
 }
 
 /** Has the browser used HTTPS, to this listener or to a proxy that the operator has declared? */

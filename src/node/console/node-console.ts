@@ -51,7 +51,10 @@ export async function serveNodeConsole(
   const url = `${tls === null ? "http" : "https"}://${addressText({ host, port: server.port })}`;
   logger.info({ url, listener: listener.name, changes: allowsChanges }, "console listening");
   if (sasl === null && !isLoopback(at.host))
-    logger.warn({ url }, "the console has no logins, like the cluster: whoever reaches it can read all records");
+    logger.warn(
+      { url },
+      "the cluster and its console have no authentication: anyone who can reach the console can read all records",
+    );
   return server;
 }
 

@@ -51,13 +51,13 @@ const HEADERS = {
 };
 
 const BUSY: WebResponse = {
-  ...failure(503, "too many large responses are on their way: try again in a moment"),
+  ...failure(503, "too many large responses are in flight: try again in a moment"),
   headers: { ...HEADERS, "content-type": "application/json; charset=utf-8", "retry-after": "1" },
 };
 
 const INDEX = "index.html";
 const NO_PAGE =
-  "This build has no page: the bundler (rolldown) has no binary for this machine. Install the npm package, which has the page, or copy dist/page from another build.";
+  "This build does not include the console's web page, because the bundler (rolldown) has no binary for this platform. Install the npm package, which includes the page, or copy dist/page from another build.";
 
 /** Closing it closes the API too. @throws NetworkFault "address-in-use", "failed" */
 export async function serveConsole(options: ConsoleOptions): Promise<HttpServer> {
@@ -85,7 +85,8 @@ async function respond(site: Served, files: WebFiles, request: WebRequest, gone:
     return json(site, request, refusal === null ? await callApi(site, request, call, gone) : failure(403, refusal));
   }
   if (refusal !== null) return text(403, refusal);
-  if (request.method !== "GET" && request.method !== "HEAD") return text(405, "only GET", { allow: "GET, HEAD" });
+  if (request.method !== "GET" && request.method !== "HEAD")
+    return text(405, "only GET is allowed", { allow: "GET, HEAD" });
   if (prefix === `${whole}/`) return text(308, "moved", { location: prefix }); // the page's addresses are relative
   if (path === "") site.api.prepare?.();
   return file(files, path || INDEX, request);

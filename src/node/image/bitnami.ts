@@ -42,10 +42,10 @@ export function addBitnamiUsers(values: Values, environment: Environment): reado
   if (listeners.length === 0 || names.length + passwords.length === 0) return [];
   if (names.length !== passwords.length)
     throw new SettingsError(
-      `KAFKA_CLIENT_USERS has ${names.length}, KAFKA_CLIENT_PASSWORDS ${passwords.length}: give a password for each user, there is no default`,
+      `KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS differ in length (${names.length} and ${passwords.length}): specify a password for each user`,
     );
   const odd = names.find((name) => /["'=]/.test(name));
-  if (odd !== undefined) throw new SettingsError(`KAFKA_CLIENT_USERS: ${odd}: a name cannot have quotes or =`);
+  if (odd !== undefined) throw new SettingsError(`KAFKA_CLIENT_USERS: ${odd}: a user name cannot contain quotes or =`);
   if (!values.has(MECHANISMS)) values.set(MECHANISMS, ["PLAIN", ...SCRAM_MECHANISMS].join(","));
   return names.flatMap((name, i) =>
     SCRAM_MECHANISMS.map((mechanism) => ({ name, password: passwords[i] ?? "", mechanism })),

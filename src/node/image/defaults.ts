@@ -50,7 +50,9 @@ export function addDefaults(values: Values, environment: Environment): void {
 function dataFolder(mounts: readonly string[]): string {
   const folders = [...new Set(DATA_FOLDERS.filter(([mount]) => mounts.includes(mount)).map(([, data]) => data))];
   if (folders.length > 1)
-    throw new SettingsError(`there are volumes for ${folders.join(" and ")}: add KAFKA_LOG_DIRS with the one to use`);
+    throw new SettingsError(
+      `volumes are mounted for ${folders.join(" and ")}: set KAFKA_LOG_DIRS to the directory to use`,
+    );
   return folders[0] ?? "/data";
 }
 

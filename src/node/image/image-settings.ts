@@ -30,10 +30,10 @@ export const MOUNTED_FILES: readonly string[] = [
 
 /** Variables that ask for something that does not happen here. */
 const UNUSED: readonly (readonly [RegExp, string])[] = [
-  [/^(KAFKA_(KRAFT_)?)?CLUSTER_ID$/, "the cluster chooses its own id"],
-  [/^KAFKA_(HEAP|JVM_PERFORMANCE)_OPTS$/, "there is no JVM"],
-  [/^(KAFKA_)?JMX_PORT$/, "there is no JMX; KONTIKI_HTTP_LISTENER=:8080 serves metrics for Prometheus"],
-  [/^KAFKA_(INTER_BROKER|CONTROLLER)_USER$/, "nodes do not log in to each other with passwords"],
+  [/^(KAFKA_(KRAFT_)?)?CLUSTER_ID$/, "the cluster generates its own id"],
+  [/^KAFKA_(HEAP|JVM_PERFORMANCE)_OPTS$/, "Kontiki does not run on a JVM"],
+  [/^(KAFKA_)?JMX_PORT$/, "JMX is not supported; set KONTIKI_HTTP_LISTENER=:8080 to serve Prometheus metrics"],
+  [/^KAFKA_(INTER_BROKER|CONTROLLER)_USER$/, "nodes do not authenticate to each other with passwords"],
 ];
 
 /** Start scripts read these, and some are one letter away from a setting. */
@@ -95,7 +95,7 @@ export function imageSource(
         const { values } = read;
         const literal = applyEscapes(read, own).map(
           (variable) =>
-            `${variable}: its backslashes are literal here, but escapes in Kafka's images. Set KONTIKI_ENVIRONMENT_ESCAPES=true to read them as Kafka does, or false to keep them`,
+            `${variable}: Kontiki reads backslashes literally, but Kafka's images treat them as escapes. Set KONTIKI_ENVIRONMENT_ESCAPES=true to read them as Kafka does, or false to keep them`,
         );
         addDefaults(values, environment);
         addBitnamiStores(values, environment, exists);

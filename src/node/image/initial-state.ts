@@ -32,7 +32,7 @@ export function topicsToCreate(environment: Environment): readonly NewTopic[] {
       const [, name = "", partitions = -1, replicas = -1, policy] = TOPIC.exec(item) ?? [];
       if (topicNameFault(name) !== null)
         throw new SettingsError(
-          `KAFKA_CREATE_TOPICS: ${item} is not NAME:PARTITIONS:REPLICAS, as in orders:3:1 or prices:1:1:compact`,
+          `KAFKA_CREATE_TOPICS: ${item} must have the form NAME:PARTITIONS:REPLICAS, as in orders:3:1 or prices:1:1:compact`,
         );
       const configs = policy === undefined ? [] : [{ name: "cleanup.policy", value: policy }];
       return { name, partitions: Number(partitions), replicationFactor: Number(replicas), assignments: [], configs };

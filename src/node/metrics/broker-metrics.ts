@@ -29,16 +29,16 @@ const TRAFFIC: readonly { readonly name: string; readonly help: string; readonly
   { name: "messagesin", help: "Records written by clients.", of: "messagesIn" },
   { name: "bytesin", help: "Bytes written by clients.", of: "bytesIn" },
   { name: "bytesout", help: "Bytes read by clients.", of: "bytesOut" },
-  { name: "totalproducerequests", help: "Partitions that Produce requests wrote to.", of: "produceRequests" },
+  { name: "totalproducerequests", help: "Produce requests, counted once per partition.", of: "produceRequests" },
   {
     name: "failedproducerequests",
-    help: "Partitions of Produce requests that failed with an error that a retry does not solve.",
+    help: "Produce requests that failed with a non-retriable error, counted once per partition.",
     of: "failedProduceRequests",
   },
-  { name: "totalfetchrequests", help: "Partitions that clients' Fetch requests read from.", of: "fetchRequests" },
+  { name: "totalfetchrequests", help: "Consumer Fetch requests, counted once per partition.", of: "fetchRequests" },
   {
     name: "failedfetchrequests",
-    help: "Partitions of clients' Fetch requests that failed with an error that a retry does not solve.",
+    help: "Consumer Fetch requests that failed with a non-retriable error, counted once per partition.",
     of: "failedFetchRequests",
   },
 ];
@@ -101,35 +101,41 @@ function observeOwn({ services, replicas }: ObservedBroker): void {
   const { world, coordination, settings } = services;
   const gauge = (name: string, help: string, read: Read) => world.meter.observe(`kontiki_${name}`, help, read);
   const counts = () => countReplicas(replicas.held);
-  gauge("broker_leased", "1 while this broker is unfenced and the controller has answered a recent heartbeat.", () =>
-    coordination.leased ? 1 : 0,
+  gauge(
+    "broker_leased",
+    "1 while this broker is unfenced and the controller has responded to a recent heartbeat.",
+    () => (coordination.leased ? 1 : 0),
   );
   gauge(
     "disk_silent_seconds",
-    "For how long the disk has not responded to any request.",
+    "Time for which the disk has not completed any pending I/O request.",
     () => world.disk.silentMs / 1000,
   );
-  gauge("metadata_position", "Position in the metadata log of the newest change that this broker has applied.", () =>
+  gauge("metadata_position", "Metadata log position of the latest change that this broker has applied.", () =>
     Number(coordination.image.position),
   );
-  gauge("replicas_leaders", "Partitions led here.", (scrape) => scrape.share(counts).leaders);
-  gauge("replicas_followers", "Partitions followed here.", (scrape) => scrape.share(counts).followers);
+  gauge("replicas_leaders", "Partitions that this broker leads.", (scrape) => scrape.share(counts).leaders);
+  gauge(
+    "replicas_followers",
+    "Partitions for which this broker is a follower.",
+    (scrape) => scrape.share(counts).followers,
+  );
   gauge(
     "replicas_tailing",
-    "Partitions followed here that are in sync, and get new records by the short round of replication, without a Fetch.",
+    "In-sync follower replicas on this broker that receive new records through tail replication instead of Fetch requests.",
     () => replicas.tailingCount,
   );
   gauge(
     "partitions_under_replicated",
-    "Partitions led here with a replica out of sync, including replicas that a reassignment adds.",
+    "Partitions led by this broker that have an out-of-sync replica, including replicas being added by a reassignment.",
     (scrape) => scrape.share(counts).incomplete,
   );
   gauge(
     "requests_waiting",
-    "Produce requests that wait for replicas, and Fetch requests that wait for records.",
+    "Produce requests waiting for replication, and Fetch requests waiting for records.",
     () => replicas.purgatory.count,
   );
-  gauge("acks_durable", "1 if kontiki.acks.durable is true on this broker: acks=all waits for the disks.", () =>
+  gauge("acks_durable", "1 if kontiki.acks.durable is true on this broker, so that acks=all waits for fsync.", () =>
     settings.flag("kontiki.acks.durable") ? 1 : 0,
   );
 }
@@ -137,20 +143,20 @@ function observeOwn({ services, replicas }: ObservedBroker): void {
 function observeAsKafka({ services, listeners, address }: ObservedBroker): void {
   const { coordination, nodeId, world } = services;
   const { meter } = world;
-  meter.observe("kafka_brokers", "Brokers of the cluster that are up; reported by the one with the lowest id.", () => {
+  meter.observe("kafka_brokers", "Live brokers in the cluster. Reported by the broker with the lowest id.", () => {
     const unfenced = coordination.image.brokers().filter((one) => !one.fenced && one.unregistered !== true);
     return unfenced[0]?.id === nodeId ? samples([[{}, unfenced.length]]) : null;
   });
-  meter.observe("kafka_exporter_build_info", "Always 1: dashboards for kafka_exporter find clusters by it.", () =>
-    samples([[{}, 1]]),
+  meter.observe(
+    "kafka_exporter_build_info",
+    "Always 1. Dashboards for kafka_exporter use this metric to discover clusters.",
+    () => samples([[{}, 1]]),
   );
-  meter.observe("kafka_broker_info", "Always 1. The labels have this broker's id and address.", () =>
+  meter.observe("kafka_broker_info", "Always 1. The labels contain this broker's id and address.", () =>
     samples([[{ id: nodeId, address }, 1]]),
   );
-  meter.observe(
-    "kafka_server_socket_server_metrics_connection_count",
-    "Open connections of clients and followers.",
-    () => samples(listeners.map(({ name, connectionCount }) => [{ listener: name }, connectionCount])),
+  meter.observe("kafka_server_socket_server_metrics_connection_count", "Open client and follower connections.", () =>
+    samples(listeners.map(({ name, connectionCount }) => [{ listener: name }, connectionCount])),
   );
 }
 
@@ -160,21 +166,21 @@ function observeReplicas({ services, replicas }: ObservedBroker): void {
     services.world.meter.observe(`kafka_server_replicamanager_${name}`, help, (scrape) =>
       samples([[{}, of(scrape.share(counts))]]),
     );
-  observe("leadercount", "Partitions led here.", (count) => count.leaders);
+  observe("leadercount", "Partitions that this broker leads.", (count) => count.leaders);
   observe("partitioncount", "Replicas on this broker.", (count) => count.leaders + count.followers + count.offline);
   observe(
     "underreplicatedpartitions",
-    "Partitions led here with a replica out of sync.",
+    "Under-replicated partitions led by this broker.",
     (count) => count.underReplicated,
   );
   observe(
     "atminisrpartitioncount",
-    "Partitions led here with exactly min.insync.replicas replicas in sync.",
+    "Partitions led by this broker with exactly min.insync.replicas in-sync replicas.",
     (count) => count.atMinIsr,
   );
   observe(
     "underminisrpartitioncount",
-    "Partitions led here with fewer than min.insync.replicas replicas in sync: writes with acks=all are rejected.",
+    "Partitions led by this broker with fewer than min.insync.replicas in-sync replicas. They reject writes with acks=all.",
     (count) => count.underMinIsr,
   );
   observe(
@@ -182,8 +188,16 @@ function observeReplicas({ services, replicas }: ObservedBroker): void {
     "Idempotent and transactional producers, summed over the replicas on this broker.",
     () => producerMemory(services.world).entries,
   );
-  observe("isrshrinks_total", "ISR shrinks of partitions led here.", () => replicas.traffic.total().isrShrinks);
-  observe("isrexpands_total", "ISR expansions of partitions led here.", () => replicas.traffic.total().isrExpands);
+  observe(
+    "isrshrinks_total",
+    "ISR shrinks of partitions led by this broker.",
+    () => replicas.traffic.total().isrShrinks,
+  );
+  observe(
+    "isrexpands_total",
+    "ISR expansions of partitions led by this broker.",
+    () => replicas.traffic.total().isrExpands,
+  );
 }
 
 function observeTraffic({ services, replicas }: ObservedBroker): void {
@@ -198,7 +212,7 @@ function observeTraffic({ services, replicas }: ObservedBroker): void {
   for (const { name, help, of } of TRAFFIC)
     services.world.meter.observe(
       `kafka_server_brokertopicmetrics_${name}_total`,
-      `${help} The series without a topic is the total.`,
+      `${help} The series without a topic label is the total.`,
       (scrape) => {
         const { labels, counts } = scrape.share(topics);
         return { labels, values: counts.map((count) => count[of]) };
@@ -227,11 +241,11 @@ function observeRequests({ services }: ObservedBroker): void {
   const observe = (name: string, help: string, read: Read, type: MetricType) =>
     world.meter.observe(`kafka_network_requestmetrics_${name}`, help, read, {}, type);
   const count = () => samples(known().map(([request, of]) => [{ request }, of.count]));
-  observe("requests_total", "Requests answered.", count, "counter");
-  observe("totaltimems_count", "Requests answered; the same as requests_total.", count, "counter");
+  observe("requests_total", "Requests completed.", count, "counter");
+  observe("totaltimems_count", "Requests completed; the same as requests_total.", count, "counter");
   observe(
     "totaltimems",
-    "Milliseconds until the response was ready, in the last minute; a Fetch waits for records.",
+    "Milliseconds until the response was ready, over the last minute. Includes the time that a Fetch waits for records.",
     () =>
       samples(
         known().flatMap(([request, of]) => {

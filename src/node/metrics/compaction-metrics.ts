@@ -32,21 +32,21 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
   uncleanable("bytes", "Bytes of the logs whose compaction has failed.", (logs) =>
     logs.reduce((sum, { cleanBytes, dirtyBytes, heldBytes }) => sum + cleanBytes + dirtyBytes + heldBytes, 0),
   );
-  manager("max_dirty_percent", "Percent of the dirtiest log that is still to be compacted.", (scrape) =>
+  manager("max_dirty_percent", "Uncompacted percentage of the dirtiest log.", (scrape) =>
     Math.round(100 * scrape.share(standings).reduce((most, one) => Math.max(most, dirtyRatio(one)), 0)),
   );
-  manager("time_since_last_run_ms", "Milliseconds since the last compaction ended, or since the start.", () =>
+  manager("time_since_last_run_ms", "Milliseconds since the last compaction ended, or since the node started.", () =>
     Math.round(options.clock.nowMs() - compaction.lastEndedMs),
   );
 
   const logs = (scrape: Scrape): readonly Waiting[] =>
     options.byPartition() ? scrape.share(standings) : byTopic(scrape.share(standings));
-  meter.observe("kontiki_compaction_dirty_bytes", "Bytes that are to be compacted.", (scrape) =>
+  meter.observe("kontiki_compaction_dirty_bytes", "Bytes waiting to be compacted.", (scrape) =>
     samples(scrape.share(logs).map(({ topic, partition, dirtyBytes }) => [labelsOf(topic, partition), dirtyBytes])),
   );
   meter.observe(
     "kontiki_compaction_held_bytes",
-    "Bytes that must not be compacted yet. The active segment is always among them.",
+    "Bytes not yet eligible for compaction, always including the active segment.",
     (scrape) =>
       samples(
         scrape.share(logs).map(({ topic, partition, heldBytes, heldBy }) => {
@@ -60,22 +60,26 @@ export function observeCompaction(meter: Meter, compaction: ReplicaCompaction, o
 function observeCleaner(meter: Meter, compaction: ReplicaCompaction): void {
   const cleaner = (name: string, help: string, read: () => number) =>
     meter.observe(`kafka_log_logcleaner_${name}`, help, () => samples([[{}, Math.round(read())]]));
-  cleaner("cleaner_recopy_percent", "Percent of its input that the last compaction kept.", () => {
+  cleaner("cleaner_recopy_percent", "Percentage of input bytes that the last compaction retained.", () => {
     const { bytesBefore, bytesAfter } = compaction.last ?? { bytesBefore: 0, bytesAfter: 0 };
     return bytesBefore === 0 ? 0 : (100 * bytesAfter) / bytesBefore;
   });
   cleaner(
     "max_buffer_utilization_percent",
-    "How full the map of keys was in the last compaction: log.cleaner.dedupe.buffer.size bounds it.",
+    "Utilization of the deduplication buffer (log.cleaner.dedupe.buffer.size) in the last compaction.",
     () => 100 * (compaction.last?.keysFilled ?? 0),
   );
-  cleaner("max_clean_time_secs", "Seconds that the last compaction took.", () => (compaction.last?.tookMs ?? 0) / 1000);
+  cleaner(
+    "max_clean_time_secs",
+    "Duration of the last compaction in seconds.",
+    () => (compaction.last?.tookMs ?? 0) / 1000,
+  );
   cleaner(
     "max_compaction_delay_secs",
-    "For how long the log compacted last had waited beyond max.compaction.lag.ms.",
+    "Time by which the most recently compacted log exceeded max.compaction.lag.ms.",
     () => (compaction.last?.overdueMs ?? 0) / 1000,
   );
-  cleaner("deadthreadcount", "Always 0: a node whose compaction crashes stops.", () => 0);
+  cleaner("deadthreadcount", "Always 0, because a crash of the log cleaner stops the node.", () => 0);
 }
 
 interface Waiting extends Pick<CompactionState, "topic" | "dirtyBytes" | "heldBytes" | "heldBy"> {

@@ -19,8 +19,8 @@ export function meterController(
   meter.observe("kontiki_controller_active", "1 while this node is the active controller.", () =>
     stats.active ? 1 : 0,
   );
-  meter.observe("kontiki_controller_topics", "Topics of the cluster.", () => newest().topicCount);
-  meter.observe("kontiki_controller_partitions", "Partitions of the cluster.", () => newest().partitionCount);
+  meter.observe("kontiki_controller_topics", "Topics in the cluster.", () => newest().topicCount);
+  meter.observe("kontiki_controller_partitions", "Partitions in the cluster.", () => newest().partitionCount);
   meter.observe(
     "kontiki_controller_unclean_elections_total",
     "Unclean leader elections in the cluster: the leader was neither in sync nor an eligible leader replica.",
@@ -38,9 +38,9 @@ export function meterController(
     image.brokers().filter((one) => one.fenced === fenced && one.unregistered !== true).length;
   gauge("activecontrollercount", "1 while this node is the active controller.", () => 1);
   gauge("activebrokercount", "Brokers that are up.", (image) => brokers(image, false));
-  gauge("fencedbrokercount", "Brokers that are registered and not up.", (image) => brokers(image, true));
-  gauge("globaltopiccount", "Topics of the cluster.", (image) => image.topicCount);
-  gauge("globalpartitioncount", "Partitions of the cluster.", (image) => image.partitionCount);
+  gauge("fencedbrokercount", "Brokers that are registered but fenced.", (image) => brokers(image, true));
+  gauge("globaltopiccount", "Topics in the cluster.", (image) => image.topicCount);
+  gauge("globalpartitioncount", "Partitions in the cluster.", (image) => image.partitionCount);
   gauge(
     "offlinepartitionscount",
     "Partitions without a leader: they can be neither read nor written.",

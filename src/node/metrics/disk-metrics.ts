@@ -40,34 +40,52 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
     meter.observe(`kontiki_log_dir_${name}`, help, async (scrape) =>
       samples((await scrape.share(measured)).map(({ path, room }) => [{ logdirectory: path }, of(room, scrape)])),
     );
-  each("size_bytes", "Size of the folder's disk.", (room) => room.totalBytes);
-  each("free_bytes", "Bytes that are free on the folder's disk.", (room) => room.freeBytes);
-  each("reserve_bytes", "Bytes that records of clients' topics must leave free.", (room) => room.reserveBytes);
-  each("log_bytes", "Bytes of the folder's logs.", (room, scrape) => scrape.share(logBytes).get(room) ?? 0);
-  each("full", "1 while the folder is below its reserve, and takes no records of clients' topics.", ({ level }) =>
-    level === "reserve" || level === "none" ? 1 : 0,
+  each("size_bytes", "Capacity of the disk that holds the log directory.", (room) => room.totalBytes);
+  each("free_bytes", "Free disk space of the log directory, in bytes.", (room) => room.freeBytes);
+  each(
+    "reserve_bytes",
+    "Disk reserve: the free bytes that writes to non-internal topics cannot use.",
+    (room) => room.reserveBytes,
+  );
+  each(
+    "log_bytes",
+    "Size of the logs in the log directory, in bytes.",
+    (room, scrape) => scrape.share(logBytes).get(room) ?? 0,
+  );
+  each(
+    "full",
+    "1 while the log directory's free disk space is below the reserve and writes to non-internal topics are rejected.",
+    ({ level }) => (level === "reserve" || level === "none" ? 1 : 0),
   );
 
-  meter.observe("kontiki_disk_free_bytes", "Bytes that are free for logs, summed over all folders.", async (scrape) => {
-    const all = await scrape.share(measured);
-    return all.length === 0 ? null : samples([[{}, sum(all.map(({ room }) => room.freeBytes))]]);
-  });
-  meter.observe("kontiki_disk_log_bytes", "Bytes of all logs on this node.", (scrape) =>
+  meter.observe(
+    "kontiki_disk_free_bytes",
+    "Free disk space for logs in bytes, summed over all log directories.",
+    async (scrape) => {
+      const all = await scrape.share(measured);
+      return all.length === 0 ? null : samples([[{}, sum(all.map(({ room }) => room.freeBytes))]]);
+    },
+  );
+  meter.observe("kontiki_disk_log_bytes", "Size of all logs on this node, in bytes.", (scrape) =>
     samples([[{}, sum([...scrape.share(logBytes).values()])]]),
   );
 
   const offline = () =>
     directories.slots.map(({ path, online }) => [{ logdirectory: path }, online === null ? 1 : 0] as const);
-  meter.observe("kafka_log_logmanager_logdirectoryoffline", "1 if the folder's disk has failed.", () =>
-    samples(offline()),
+  meter.observe(
+    "kafka_log_logmanager_logdirectoryoffline",
+    "1 if the log directory is offline because its disk has failed.",
+    () => samples(offline()),
   );
-  meter.observe("kafka_log_logmanager_offlinelogdirectorycount", "Folders whose disk has failed.", () =>
-    samples([[{}, sum(offline().map(([, count]) => count))]]),
+  meter.observe(
+    "kafka_log_logmanager_offlinelogdirectorycount",
+    "Log directories that are offline because their disk has failed.",
+    () => samples([[{}, sum(offline().map(([, count]) => count))]]),
   );
 
   meter.observe(
     "kontiki_log_dir_journal_syncs_total",
-    "Syncs of the folder's journal, each for several partitions.",
+    "Fsyncs of the log directory's journal (write-ahead log). Each fsync covers multiple partitions.",
     () => samples(directories.online.map(({ path, services }) => [{ logdirectory: path }, services.journal.frames])),
   );
 
@@ -87,7 +105,7 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
   for (const of of ["segments", "bytes"] as const)
     meter.observe(
       `kontiki_deleted_under_pressure_${of}_total`,
-      `Number of ${of} that were deleted early because the disk was near its reserve.`,
+      `Number of ${of} that were deleted early because free disk space was close to the reserve.`,
       () => samples(Array.from(replicas.pressure.deleted, ([path, counts]) => [{ logdirectory: path }, counts[of]])),
     );
 }

@@ -13,20 +13,23 @@ const METRICS = {
   current: { name: "kafka_consumergroup_current_offset", help: "Offset that this group has committed." },
   lag: {
     name: "kafka_consumergroup_lag",
-    help: "Records that this group has not read yet: from its committed offset, or the start of the log, to the end of the partition.",
+    help: "Consumer lag: records from the group's committed offset, or the log start offset, to the end of the partition.",
   },
   currentSum: {
     name: "kafka_consumergroup_current_offset_sum",
-    help: "Committed offsets of this group, over all partitions of the topic.",
+    help: "Committed offsets of this group, summed over the topic's partitions.",
   },
-  lagSum: { name: "kafka_consumergroup_lag_sum", help: "Lag of this group, over all partitions of the topic." },
+  lagSum: {
+    name: "kafka_consumergroup_lag_sum",
+    help: "Consumer lag of this group, summed over the topic's partitions.",
+  },
   lost: {
     name: "kontiki_consumergroup_deleted_unread",
-    help: "Offsets of this topic that were deleted before this group had committed them. Only where there are any.",
+    help: "Offsets of this topic that were deleted before this group committed them. Omitted when zero.",
   },
   summed: {
     name: "kontiki_consumergroups_without_partition_series",
-    help: "Groups that have only sums by topic, because this broker reports at most 100,000 offsets by partition.",
+    help: "Groups reported only as per-topic totals, because this broker reports at most 100,000 per-partition offsets.",
   },
 } as const;
 const NAMES = Object.keys(METRICS) as (keyof typeof METRICS)[]; // its own keys

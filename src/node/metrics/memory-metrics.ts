@@ -8,14 +8,30 @@ export function observeMemory({ meter, memoryBudget }: Pick<World, "meter" | "me
     meter.observe(`kontiki_memory_${name}`, help, () =>
       samples(Object.values(memoryBudget.shares).map((share) => [{ share: share.name }, read(share)])),
     );
-  observe("used_bytes", "Memory that this share holds. Sizes on the heap are estimates.", (share) => share.usedBytes);
-  observe("peak_bytes", "The most that this share has held since the node started.", (share) => share.peakBytes);
-  observe("limit_bytes", "The limit of this share.", (share) => share.limitBytes);
+  observe(
+    "used_bytes",
+    "Memory in use in this share of the memory budget. Heap sizes are estimates.",
+    (share) => share.usedBytes,
+  );
+  observe(
+    "peak_bytes",
+    "Peak usage of this share of the memory budget since the node started.",
+    (share) => share.peakBytes,
+  );
+  observe("limit_bytes", "Limit of this share of the memory budget.", (share) => share.limitBytes);
   observe(
     "fill_ratio",
-    "How full this share is. At 1, new producers, groups or transactional ids are rejected.",
+    "Utilization of this share of the memory budget. At 1, new producers, groups or transactional ids are rejected.",
     (share) => share.fillRatio(),
   );
-  observe("waits_total", "Requests that had to wait for memory of this share.", (share) => share.waits);
-  observe("rejections_total", "Requests that were rejected because this share was full.", (share) => share.rejections);
+  observe(
+    "waits_total",
+    "Requests that had to wait because this share of the memory budget was full.",
+    (share) => share.waits,
+  );
+  observe(
+    "rejections_total",
+    "Requests that were rejected because this share of the memory budget was full.",
+    (share) => share.rejections,
+  );
 }

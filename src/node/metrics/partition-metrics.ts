@@ -12,14 +12,14 @@ const OF_LEADERS: readonly { readonly name: string; readonly help: string; reado
     name: "kafka_topic_partition_current_offset",
     help: "High watermark of this partition: the offset after its last committed record.",
   },
-  { name: "kafka_topic_partition_oldest_offset", help: "First offset of this partition." },
+  { name: "kafka_topic_partition_oldest_offset", help: "Log start offset of this partition." },
   { name: "kafka_topic_partition_in_sync_replica", help: "Replicas that are in sync." },
   { name: "kafka_topic_partition_replicas", help: "Replicas of this partition." },
-  { name: "kafka_topic_partition_under_replicated_partition", help: "1 while a replica is not in sync." },
-  { name: "kafka_topic_partition_leader", help: "Id of the broker that leads.", one: true },
+  { name: "kafka_topic_partition_under_replicated_partition", help: "1 while this partition is under-replicated." },
+  { name: "kafka_topic_partition_leader", help: "Broker id of this partition's leader.", one: true },
   {
     name: "kafka_topic_partition_leader_is_preferred",
-    help: "1 while the preferred replica, the first of the list, is the leader.",
+    help: "1 while the preferred replica (the first in the replica list) is the leader.",
     one: true,
   },
   { name: "kafka_cluster_partition_replicascount", help: "Replicas of this partition." },
@@ -44,7 +44,7 @@ export interface ObservedPartitions {
 export function observePartitions(meter: Meter, observed: ObservedPartitions): void {
   const read = (scrape: Scrape) => readReplicas(observed, scrape);
   meter.observe("kafka_topic_partitions", "Partitions of this topic.", (scrape) => countPartitions(observed, scrape));
-  meter.observe("kafka_log_log_size", "Bytes of this log on this node.", async (scrape) =>
+  meter.observe("kafka_log_log_size", "Size of this log on this node, in bytes.", async (scrape) =>
     (await scrape.share(read)).sizes.column(0),
   );
   OF_LEADERS.forEach(({ name, help, one }, i) =>

@@ -7,12 +7,12 @@ export function observeProgress(meter: Meter, self: number, replicas: ReplicaMan
   const { progress } = replicas;
   meter.observe(
     "kontiki_partitions_stalled",
-    "Partitions led here in which records have waited for 10 s without the high watermark advancing.",
+    "Partitions led by this broker in which records have waited for 10 s without the high watermark advancing.",
     () => progress.stalled().length,
   );
   meter.observe(
     "kontiki_partitions_not_preferred",
-    "Partitions led here although their preferred replica is another broker and is in sync.",
+    "Partitions led by this broker although their preferred replica is on another broker and is in sync.",
     () => {
       let count = 0;
       for (const { role } of replicas.held) {
@@ -37,7 +37,7 @@ export function observeProgress(meter: Meter, self: number, replicas: ReplicaMan
   catchUp("idle_seconds", "Time since a follower outside the ISR last advanced.", (one) => one.idleMs / 1_000);
   meter.observe(
     "kontiki_catch_up_receiving_seconds",
-    "For how long one response of the leader has been arriving, if 2 s or more. The follower reports it.",
+    "Time that the follower has spent receiving the leader's current response, if 2 s or more. Reported by the follower.",
     () => samples(progress.incoming().map((one) => [{ leader: one.leader, follower: self }, one.receivingMs / 1_000])),
   );
 }

@@ -15,19 +15,19 @@ const KINDS: readonly {
   readonly rate: string;
   readonly help: string;
 }[] = [
-  { quota: "producer_byte_rate", type: "produce", rate: "byte_rate", help: "Bytes a second of Produce requests" },
-  { quota: "consumer_byte_rate", type: "fetch", rate: "byte_rate", help: "Bytes a second of records read" },
+  { quota: "producer_byte_rate", type: "produce", rate: "byte_rate", help: "Bytes produced per second" },
+  { quota: "consumer_byte_rate", type: "fetch", rate: "byte_rate", help: "Bytes fetched per second" },
   {
     quota: "request_percentage",
     type: "request",
     rate: "request_time",
-    help: "Percent of the event loop's time that requests took",
+    help: "Percentage of event loop time spent on requests",
   },
   {
     quota: "controller_mutation_rate",
     type: "controllermutation",
     rate: "mutation_rate",
-    help: "Partitions created and deleted a second",
+    help: "Partitions created and deleted per second",
   },
 ];
 
@@ -45,10 +45,10 @@ export function observeQuotas(meter: Meter, quotas: ClientQuotas, clock: Pick<Cl
           }),
         );
       });
-    observe(rate, `${help}, of clients that have a quota.`, (account, nowMs) => account.rate.perSecond(nowMs));
+    observe(rate, `${help}, for clients that have a quota.`, (account, nowMs) => account.rate.perSecond(nowMs));
     observe(
       "throttle_time",
-      "Average throttle time of recent responses that had one, in milliseconds.",
+      "Average throttle time of recently throttled responses, in milliseconds.",
       (account, nowMs) => account.throttled.average(nowMs),
     );
   }

@@ -25,12 +25,12 @@ export function observeShareLag(meter: Meter, observed: ObservedShareStates): vo
   const read = (scrape: Scrape) => readStates(observed, scrape);
   meter.observe(
     "kafka_sharegroup_lag",
-    "Offsets up to the end of the partition that this share group has neither acknowledged nor given up on.",
+    "Offsets up to the end of the partition that this share group has neither acknowledged nor discarded.",
     async (scrape) => (await scrape.share(read)).lag,
   );
   meter.observe(
     "kafka_sharegroup_start_offset",
-    "Offset below which this share group has acknowledged or given up on every record.",
+    "Offset below which this share group has acknowledged or discarded every record.",
     async (scrape) => (await scrape.share(read)).start,
   );
 }

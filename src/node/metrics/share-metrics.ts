@@ -21,31 +21,39 @@ interface PartitionMetric {
 const OF_PARTITIONS: readonly PartitionMetric[] = [
   {
     name: "kafka_server_sharepartitionmetrics_inflightmessagecount",
-    help: "Offsets from the share group's start offset to the last that was delivered.",
+    help: "Number of offsets from the share group's start offset to the last delivered offset.",
     of: ({ start, end }) => end - start,
   },
   {
     name: "kafka_server_sharepartitionmetrics_inflightbatchcount",
-    help: "Acquired batches that are not done.",
+    help: "Acquired batches that are still in flight.",
     of: ({ ranges }) => new Set(ranges.filter((range) => !isDone(range)).map(({ batch }) => batch)).size,
   },
   {
     name: "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
-    help: "Records whose lock has expired, since the share partition was loaded.",
+    help: "Records whose acquisition lock has expired since the share partition was loaded.",
     of: (_, partition) => partition.expiredLocks,
   },
   {
     name: "kontiki_share_records_held",
-    help: "Records that members of the share group hold.",
+    help: "Records currently acquired by members of the share group.",
     of: ({ ranges }) => countOf(ranges, ({ lock }) => lock !== null),
   },
 ];
 
 const REQUESTS: readonly (readonly [name: string, help: string, of: keyof RequestCounts])[] = [
-  ["totalsharefetchrequests", "Partitions that ShareFetch requests asked for.", "fetches"],
-  ["failedsharefetchrequests", "Partitions of ShareFetch requests that failed.", "failedFetches"],
-  ["totalshareacknowledgementrequests", "Partitions that requests had acknowledgements for.", "acknowledges"],
-  ["failedshareacknowledgementrequests", "Partitions whose acknowledgements failed.", "failedAcknowledges"],
+  ["totalsharefetchrequests", "ShareFetch requests, counted once per partition.", "fetches"],
+  ["failedsharefetchrequests", "Failed ShareFetch requests, counted once per partition.", "failedFetches"],
+  [
+    "totalshareacknowledgementrequests",
+    "Requests with share acknowledgements, counted once per partition.",
+    "acknowledges",
+  ],
+  [
+    "failedshareacknowledgementrequests",
+    "Failed share acknowledgement requests, counted once per partition.",
+    "failedAcknowledges",
+  ],
 ];
 
 const ACK_TYPES = { Accept: "accept", Release: "release", Reject: "reject", Renew: "renew" } as const;
@@ -76,12 +84,12 @@ export function observeShare(meter: Meter, observed: ObservedShare): void {
   );
   meter.observe(
     "kontiki_share_fetches_waiting",
-    "ShareFetch requests that wait for records.",
+    "ShareFetch requests waiting for records.",
     () => share.waitingFetches,
   );
   meter.observe(
     "kontiki_share_state_write_failures_total",
-    "Writes of share state that the share coordinator has not confirmed in time. They are repeated.",
+    "Share state writes that timed out waiting for the share coordinator. These writes are retried.",
     () => counts.failedWrites,
   );
   const read = (scrape: Scrape) => readPartitions(observed, scrape);

@@ -21,22 +21,22 @@ type Node = Pick<BrokerConfig, "settings" | "listeners" | "interBrokerListener">
 /** For a node of which `hasRegistry` holds. @throws SettingsError */
 export function registryConfig(node: Node): RegistryConfig {
   const { settings, listeners } = node;
-  const { scheme, at } = readWebListener(settings.text(SCHEMAS_LISTENER) ?? "", SCHEMAS_LISTENER, "leave it out");
+  const { scheme, at } = readWebListener(settings.text(SCHEMAS_LISTENER) ?? "", SCHEMAS_LISTENER, "remove the path");
   const listener = chooseListener(node);
   const { tls, sasl } = listener.security;
   const isLocal = isLoopback(at.host);
   const usesCertificates = tls !== null && (sasl === null ? tls.clients !== "none" : tls.clients === "required");
   if (scheme === "http" && usesCertificates)
     throw new SettingsError(
-      `${SCHEMAS_LISTENER}: clients of ${listener.name} show certificates, which needs TLS: write https:// in place of http://`,
+      `${SCHEMAS_LISTENER}: clients of ${listener.name} authenticate with certificates, which requires TLS: use https:// instead of http://`,
     );
   if (scheme === "http" && sasl !== null && !isLocal)
     throw new SettingsError(
-      `${SCHEMAS_LISTENER}: passwords would cross the network in plain text: write https:// in place of http://, or ${at.port} alone for loopback`,
+      `${SCHEMAS_LISTENER}: passwords would cross the network in plain text: use https:// instead of http://, or just ${at.port} to listen on loopback`,
     );
   if (!isGuarded(listener) && !listeners.some((one) => isWithin(at, one)))
     throw new SettingsError(
-      `${SCHEMAS_LISTENER}: without logins, the registry would be open beyond ${listener.bind.host}, where ${listener.name} listens: write ${at.port} alone for loopback, or add a listener with SASL`,
+      `${SCHEMAS_LISTENER}: without authentication, the registry would be exposed beyond ${listener.bind.host}, the bind address of listener ${listener.name}: use just ${at.port} to listen on loopback, or add a SASL listener`,
     );
   const hasTls =
     scheme === null ? usesCertificates || (!isLocal && (tls !== null || sasl !== null)) : scheme === "https";
@@ -54,7 +54,7 @@ function chooseListener({ settings, listeners, interBrokerListener }: Node): Lis
   const chosen = usable.find((one) => one.name === name);
   if (chosen !== undefined) return chosen;
   const flaw = listeners.some((one) => one.name === name)
-    ? "has no logins, so the registry would let in whom other listeners keep out"
+    ? "has no authentication, so the registry would bypass the authentication of other listeners"
     : "is not among the broker's listeners";
   throw new SettingsError(`${LOGIN_LISTENER}: ${name} ${flaw}: use ${usable.map((one) => one.name).join(" or ")}`);
 }
@@ -62,8 +62,11 @@ function chooseListener({ settings, listeners, interBrokerListener }: Node): Lis
 function readTls(settings: Settings, { name, security }: ListenerConfig, at: Address): ListenerTls {
   const tls = security.tls ?? { ...tlsSecurity(settings.of(name), name), clients: "none" };
   if (tls.current().own !== null) return tls;
-  const why = security.sasl === null ? "HTTPS needs a certificate" : "logins need HTTPS, which needs a certificate";
+  const why =
+    security.sasl === null
+      ? "HTTPS requires a certificate"
+      : "authentication requires HTTPS, which requires a certificate";
   throw new SettingsError(
-    `${SCHEMAS_LISTENER}: ${why}: set ssl.keystore.location, or write ${at.port} alone for plain HTTP on loopback`,
+    `${SCHEMAS_LISTENER}: ${why}: set ssl.keystore.location, or use just ${at.port} for plain HTTP on loopback`,
   );
 }

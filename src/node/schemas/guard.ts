@@ -26,5 +26,5 @@ export function browserRefusal(site: RegistrySite, request: Pick<WebRequest, "he
   const name = hostName(request);
   const isKnown =
     isLocalName(name) || PRIVATE_NAME.test(name) || site.names.includes(name) || plainAddress(name) !== null;
-  return isKnown ? null : "The schema registry does not know this host name: call it by localhost or an IP address";
+  return isKnown ? null : "This host name is not allowed: connect to the schema registry by localhost or an IP address";
 }

@@ -9,7 +9,7 @@ import type { Sender } from "./serve.js";
 
 type Services = Pick<BrokerServices, "admission" | "authenticator" | "schemas">;
 
-export const NOT_READY = registryError(503, "The broker is not ready: try again, here or at another broker");
+export const NOT_READY = registryError(503, "The broker is not ready: retry, or use another broker");
 
 export async function answerAtBroker(
   services: Services,
@@ -31,16 +31,17 @@ async function logIn(
   const { name, security } = listener;
   if (!isGuarded(listener)) return ANONYMOUS;
   if (security.sasl === null)
-    return subject === null ? unauthorized("show a client certificate") : security.principalOf(subject);
+    return subject === null ? unauthorized("present a client certificate") : security.principalOf(subject);
   const credentials = readAuthorization(authorization ?? "");
   if (credentials === null) {
     const { mechanisms } = security.sasl;
     const ways = mechanisms.map((one) => (one === "OAUTHBEARER" ? "a token (Bearer)" : "a user and password (Basic)"));
-    return unauthorized(`log in as at the cluster, with ${[...new Set(ways)].join(" or ")}`);
+    return unauthorized(`authenticate with your cluster credentials, using ${[...new Set(ways)].join(" or ")}`);
   }
   const client = { listener: name, remoteHost: host };
   const verdict = await authenticator.logIn(security.sasl, client, credentials, () => !gone.aborted);
-  if (verdict === null) return registryError(429, "Too many logins are waiting: try again in a moment");
+  if (verdict === null)
+    return registryError(429, "Too many authentication attempts are pending: try again in a moment");
   if (verdict.ok) return { type: "User", name: verdict.user };
   return unauthorized("token" in credentials ? "the token is not valid" : "wrong user name or password");
 }

@@ -35,6 +35,6 @@ export async function serveNodeRegistry(
   const url = `${tls === null ? "http" : "https"}://${addressText({ host, port: server.port })}`;
   logger.info({ url, listener: listener.name }, "schema registry listening");
   if (!isGuarded(listener) && !isLoopback(at.host))
-    logger.warn({ url }, "the schema registry has no logins, like the cluster");
+    logger.warn({ url }, "the cluster and its schema registry have no authentication");
   return { url, port: server.port, close: () => server.close() };
 }

@@ -56,7 +56,7 @@ export function serveRegistry(options: RegistryOptions): Promise<HttpServer> {
   return serveWeb(
     { ...at, tls },
     async (request, gone) => webResponse(await respond(options, site, request, gone), acceptedType(request)),
-    refusal(503, "Too many large responses are on their way: try again in a moment"),
+    refusal(503, "Too many large responses are in flight: try again in a moment"),
     { limits: LIMITS, unref, refusal, ...(tls !== null && { certificates: tls }) },
   );
 }
@@ -73,7 +73,7 @@ function respond(
   if (body === null)
     return registryError(
       413,
-      `The request is too large: the limit is ${LIMITS.bodyMaxBytes >> 20} MiB, and less while many large ones arrive`,
+      `The request is too large: the limit is ${LIMITS.bodyMaxBytes >> 20} MiB, and less while many large requests are in flight`,
     );
   const type = headers["content-type"]?.split(";")[0]?.trim().toLowerCase() ?? V1;
   if (body !== "" && !BODY_TYPES.includes(type))

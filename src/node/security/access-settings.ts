@@ -25,7 +25,7 @@ export function accessConfig(settings: Settings): AccessConfig | null {
   }
   if (!AUTHORIZERS.includes(authorizer))
     throw new SettingsError(
-      `authorizer.class.name: ${authorizer} is Java code, which cannot run here: use ${AUTHORIZERS[0]}`,
+      `authorizer.class.name: ${authorizer} is a Java class, which Kontiki cannot load: use ${AUTHORIZERS[0]}`,
     );
   const administrator = settings.text("kontiki.admin.user");
   const all = administrator === null ? superUsers : new Set([...superUsers, `User:${administrator}`]);

@@ -27,7 +27,7 @@ function watch({ clock, logger, meter }: World, listener: string, tls: ListenerT
     if (names !== null)
       logger.warn(
         { listener, advertised: host, certificate: names },
-        "certificate does not match the advertised host, so clients refuse it: add the host to its subjectAltName, or correct advertised.listeners",
+        "certificate does not match the advertised host, so clients reject it: add the host to its subjectAltName, or correct advertised.listeners",
       );
   };
   checkName(known);
@@ -35,13 +35,13 @@ function watch({ clock, logger, meter }: World, listener: string, tls: ListenerT
   const labels = { listener };
   meter.observe(
     "kontiki_tls_certificate_expires_seconds",
-    "When the certificate in force expires, in seconds since 1970.",
+    "Expiry time of the certificate in use, in seconds since the Unix epoch.",
     () => (tls.state().untilMs ?? 0) / 1000,
     labels,
   );
   meter.observe(
     "kontiki_tls_certificate_refused",
-    "1 while the files of keys and certificates are wrong, and older ones stay in force.",
+    "1 while the key or certificate files are invalid and the previous certificates remain in use.",
     () => (tls.state().wrong === null ? 0 : 1),
     labels,
   );

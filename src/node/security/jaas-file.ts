@@ -33,7 +33,7 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
     if (code !== null) warningCodes.set(warning, code);
   };
   if ("wrong" in sections) {
-    warn(`${at}: ${sections.wrong}: its users cannot log in`, "jaas-users-missing");
+    warn(`${at}: ${sections.wrong}: the users in this file cannot authenticate`, "jaas-users-missing");
     return { settings: settings.with(withoutUsers(settings, logins)), warnings, warningCodes };
   }
   const found: [string, string][] = [];
@@ -44,15 +44,15 @@ export function withJaasFile(settings: Settings, properties: ReadonlyMap<string,
     if (module === undefined || settings.has(prefix + JAAS)) continue;
     if (settings.of(listener, mechanism).has(JAAS))
       warn(
-        `${JAAS}: takes precedence over the file in KAFKA_OPTS. In Kafka the file does, and only ${prefix}${JAAS} overrides it: remove ${JAAS} to use the file`,
+        `${JAAS}: takes precedence over the file in KAFKA_OPTS. Kafka prefers the file unless ${prefix}${JAAS} is set: remove ${JAAS} to use the file`,
         mechanism === "PLAIN" ? "jaas-users-overridden" : null,
       );
     else found.push([prefix + JAAS, jaasText(module)]);
   }
   if (logins.length > 0 && ![...sections.keys()].some((name) => /(^|\.)KafkaServer$/.test(name)))
-    warn(`${at}: ${given} has no section KafkaServer, so it has no users`, "jaas-users-missing");
+    warn(`${at}: ${given} has no KafkaServer section, so it defines no users`, "jaas-users-missing");
   if (settings.coordinator === "zookeeper" && sections.has("Client"))
-    warnings.push(`${at}: the section Client has no effect, because logins to ZooKeeper are not supported`);
+    warnings.push(`${at}: the Client section has no effect, because authentication to ZooKeeper is not supported`);
   return { settings: settings.with(found), warnings: [...new Set(warnings)], warningCodes };
 }
 

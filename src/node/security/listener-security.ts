@@ -50,7 +50,7 @@ export function listenerProtocols(
   const missing = [...listeners, ...controllers].find((name) => !protocols.has(name));
   if (missing !== undefined)
     throw new SettingsError(
-      `${MAP}: add ${missing}:PLAINTEXT if the listener ${missing} may be unencrypted, else ${missing}:SSL`,
+      `${MAP}: add ${missing}:PLAINTEXT if the listener ${missing} may be unencrypted, otherwise ${missing}:SSL`,
     );
   return protocols;
 }
@@ -68,7 +68,7 @@ function readPair(pair: string): readonly [string, SecurityProtocol] {
   const protocol = SECURITY_PROTOCOLS.find((one) => one === wanted);
   if (protocol === undefined)
     throw new SettingsError(
-      `${MAP}: ${pair} is not NAME:PROTOCOL, the protocol being one of ${SECURITY_PROTOCOLS.join(", ")}`,
+      `${MAP}: ${pair} must have the form NAME:PROTOCOL, where PROTOCOL is one of ${SECURITY_PROTOCOLS.join(", ")}`,
     );
   return [name, protocol];
 }
@@ -90,13 +90,13 @@ export function interBrokerListener(settings: Settings, listeners: readonly Name
     const fits = listeners.filter((one) => protocol === null || one.security.protocol === protocol);
     const found = fits.find((one) => one.name === (protocol ?? "PLAINTEXT")) ?? fits[0];
     if (found !== undefined) return found.name;
-    throw new SettingsError(`${BETWEEN}: no listener of this broker speaks ${protocol}: add ${protocol}://:port`);
+    throw new SettingsError(`${BETWEEN}: no listener of this broker uses ${protocol}: add ${protocol}://:port`);
   }
   const found = listeners.find((one) => one.name === name);
   if (found === undefined) throw new SettingsError(`${INTER_BROKER}: ${name} is not among the broker's listeners`);
   if (protocol !== null && found.security.protocol !== protocol)
     throw new SettingsError(
-      `${BETWEEN} is ${protocol}, and ${INTER_BROKER} names ${name}, which speaks ${found.security.protocol}: keep one of the two`,
+      `${BETWEEN} is ${protocol}, but ${INTER_BROKER} is ${name}, which uses ${found.security.protocol}: remove one of the two settings`,
     );
   return name;
 }

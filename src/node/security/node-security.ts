@@ -40,7 +40,7 @@ export function readNodeSecurity(settings: Settings, port: NodePort): NodeSecuri
   const { name, protocol } = port;
   if (protocol !== "PLAINTEXT" && protocol !== "SSL")
     throw new SettingsError(
-      `listener ${name}: nodes authenticate to each other by certificates, not by ${protocol}: use ${name}:SSL in listener.security.protocol.map, with a key store and a trust store on each node. If only the nodes reach its port, ${name}:PLAINTEXT with ${ACCEPTS}=PLAINTEXT runs it without authentication`,
+      `listener ${name}: nodes authenticate to each other with mTLS, not with ${protocol}: use ${name}:SSL in listener.security.protocol.map, with a key store and a trust store on each node. If only cluster nodes can reach the port, ${name}:PLAINTEXT with ${ACCEPTS}=PLAINTEXT runs the listener without authentication`,
     );
   const accepts = readAccepts(settings, port);
   checkOpenPort(settings, port, accepts);
@@ -114,7 +114,7 @@ export function restrictToNodes(settings: Settings, security: ListenerSecurity):
   // Mapping rules that were written for clients may not match the nodes' own subject.
   const admits = (subject: string, altNames?: readonly string[]) =>
     (subject !== "" && subject === subjectOfOwn(tls.current())) || isNode(subject, altNames);
-  const rejection = `the listener is in ${NODES_ONLY}, and this certificate is not a node's`;
+  const rejection = `the listener is in ${NODES_ONLY}, and this certificate does not belong to a node`;
   return { ...security, tls: { ...tls, admits, rejection } };
 }
 
@@ -131,7 +131,7 @@ function checkOpenPort(settings: Settings, { name, host }: NodePort, accepts: No
   const isGuarded = (settings.text("authorizer.class.name") ?? "") !== "";
   if (!isGuarded || !accepts.plaintext || settings.has(ACCEPTS) || host === null || isLoopback(host)) return;
   throw new SettingsError(
-    `authorizer.class.name: every client that reaches the listener ${name} could change ACLs, because it is PLAINTEXT: use ${name}:SSL in listener.security.protocol.map, or ${ACCEPTS}=PLAINTEXT if only the nodes reach it`,
+    `authorizer.class.name: every client that reaches the listener ${name} could change ACLs, because the listener is PLAINTEXT: use ${name}:SSL in listener.security.protocol.map, or ${ACCEPTS}=PLAINTEXT if only cluster nodes can reach it`,
   );
 }
 

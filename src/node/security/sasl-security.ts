@@ -40,7 +40,7 @@ export function readSaslServing(settings: Settings, listener: string, protocol: 
       (name) => of(mechanism).has(name) && !KNOWN_CLASSES.test(of(mechanism).text(name) ?? ""),
     );
     if (strange !== undefined)
-      throw wrong(`${strange} of ${mechanism} names a Java class, which cannot run here: remove it`);
+      throw wrong(`${strange} of ${mechanism} names a Java class, which Kontiki cannot load: remove the setting`);
   }
   const options = new Map(mechanisms.map((one) => [one, readOptions(of(one), one, wrong)]));
   const tokens = mechanisms.includes("OAUTHBEARER")
@@ -69,7 +69,7 @@ export function readAdministrator(settings: Settings): SaslServerOptions["admini
   const [name, password] = [settings.text(ADMIN.user) ?? "", settings.text(ADMIN.password) ?? ""];
   if (name === "" && password === "") return null;
   if (name === "") throw new SettingsError(`${ADMIN.password} is set: add ${ADMIN.user}=...`);
-  if (password === "") throw new SettingsError(`${ADMIN.user} is set: add ${ADMIN.password}=..., there is no default`);
+  if (password === "") throw new SettingsError(`${ADMIN.user} is set: add ${ADMIN.password}=..., which has no default`);
   return { name, password };
 }
 
@@ -85,9 +85,9 @@ function readMechanisms(settings: Settings, wrong: Wrong): readonly Mechanism[] 
         : `${ENABLED} is required, because its default, GSSAPI (Kerberos), is not supported: add ${ENABLED}=SCRAM-SHA-512`,
     );
   if (unknown !== undefined)
-    throw wrong(`${ENABLED}: unknown mechanism ${unknown}; supported are ${MECHANISMS.join(", ")}`);
+    throw wrong(`${ENABLED}: unknown mechanism ${unknown}; the supported mechanisms are ${MECHANISMS.join(", ")}`);
   const mechanisms = MECHANISMS.filter((one) => named.includes(one));
-  if (mechanisms.length === 0) throw wrong(`${ENABLED} is empty, so no client could log in: add SCRAM-SHA-512`);
+  if (mechanisms.length === 0) throw wrong(`${ENABLED} is empty, so no client could authenticate: add SCRAM-SHA-512`);
   return mechanisms;
 }
 
@@ -99,7 +99,7 @@ function readOptions(settings: Settings, mechanism: Mechanism, wrong: Wrong): Re
   if ("wrong" in modules) throw wrong(`${JAAS} of ${mechanism}: ${modules.wrong}`);
   const found = modules.find((one) => one.name === MODULES[mechanism]);
   if (found === undefined)
-    throw wrong(`${JAAS} of ${mechanism} has ${modules[0]?.name}, but ${mechanism} needs ${MODULES[mechanism]}`);
+    throw wrong(`${JAAS} of ${mechanism} has ${modules[0]?.name}, but ${mechanism} requires ${MODULES[mechanism]}`);
   return found.options;
 }
 
@@ -116,7 +116,7 @@ function readTokenRules(
     throw wrong(`${KEYS_URL} must begin with https:// or file:///`);
   if (protocol === "http" && !settings.list(ALLOWED_URLS).includes(keysUrl))
     throw wrong(
-      `${KEYS_URL} must begin with https:// or file:///, because keys can be replaced on an unencrypted connection. If your network prevents that, add ${ALLOWED_URLS}=${keysUrl}`,
+      `${KEYS_URL} must begin with https:// or file:///, because an attacker could replace the keys on an unencrypted connection. If the network is trusted, add ${ALLOWED_URLS}=${keysUrl}`,
     );
   return {
     keysUrl,
@@ -145,11 +145,11 @@ function notesOn(
     notes.push("PLAIN sends passwords unencrypted on this listener: use SASL_SSL to protect them");
   if (tokens !== null && /^http:/i.test(tokens.keysUrl))
     notes.push(
-      "the JWKS endpoint is not encrypted: an attacker on the network could replace the keys, and log in as any user",
+      "the JWKS endpoint is not encrypted: an attacker on the network could replace the keys and authenticate as any user",
     );
   if (settings.has("sasl.mechanism.inter.broker.protocol"))
     notes.push(
-      "sasl.mechanism.inter.broker.protocol has no effect here: brokers authenticate to each other by tokens of their controller",
+      "sasl.mechanism.inter.broker.protocol has no effect in Kontiki: brokers authenticate to each other with tokens issued by the controller",
     );
   return notes;
 }

@@ -172,7 +172,7 @@ function readOwn(source: Source, nowMs: number): { readonly key: string; readonl
   const keys = blocks.filter(({ label }) => label.endsWith("PRIVATE KEY"));
   if (keys.length === 0) throw new SettingsError(`${at}: no private key found`);
   const certificates = certificatesIn(blocks, at);
-  let problem = "the private key does not match any certificate there";
+  let problem = "the private key does not match any certificate in the key store";
   for (const { text } of keys) {
     const key = readKey(text, source);
     const matching = certificates.filter((certificate) => certificate.checkPrivateKey(key));

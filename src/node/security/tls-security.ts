@@ -35,11 +35,11 @@ export function checkServing(tls: ListenerTls, listener: string): ListenerTls {
   const { own, authorities } = tls.current();
   if (own === null)
     throw new SettingsError(
-      `listener ${listener}: TLS needs a certificate: set ssl.keystore.location to a PEM, PKCS#12 or JKS file with the certificate and its key`,
+      `listener ${listener}: TLS requires a certificate: set ssl.keystore.location to a PEM, PKCS#12 or JKS file with the certificate and its key`,
     );
   if (tls.clients !== "none" && authorities === null)
     throw new SettingsError(
-      `listener ${listener}: ssl.client.auth=${tls.clients} needs ssl.truststore.location: otherwise clients with a certificate of any public authority would be accepted`,
+      `listener ${listener}: ssl.client.auth=${tls.clients} requires ssl.truststore.location: otherwise client certificates from any public CA would be accepted`,
     );
   return tls;
 }
@@ -143,6 +143,6 @@ function versionsAndCiphers(
   const names = listOf(value("ssl.cipher.suites") ?? "");
   const ciphers = names.length === 0 ? null : cipherList(names);
   if (ciphers !== null && typeof ciphers !== "string")
-    throw new SettingsError(`ssl.cipher.suites: ${ciphers.unknown.join(", ")}: not supported here: remove it`);
+    throw new SettingsError(`ssl.cipher.suites: ${ciphers.unknown.join(", ")}: not supported: remove from the list`);
   return { versions: VERSIONS.filter((one) => wanted.includes(one)), ciphers };
 }

@@ -7,7 +7,7 @@ import { watchCertificates } from "./certificate-watch.js";
 import type { NodeSecurity } from "./node-security.js";
 
 const METRIC = "kontiki_nodes_untrusted_total";
-const HELP = "Connections between nodes that ended because one side did not accept the other's certificate.";
+const HELP = "Inter-node connections that were closed because one side rejected the other's certificate.";
 
 export class UntrustedNodes {
   readonly #count = { ours: 0, theirs: 0 };
@@ -29,8 +29,8 @@ export class UntrustedNodes {
       if (!log.isDue(from, `${subject} ${why}`)) return;
       const facts = { peer: from, certificate: subject, detail: why };
       if (dial === "ours")
-        logger.error(facts, "connection to a node failed: certificate not accepted by one of the two");
-      else logger.error(facts, "connection refused: certificate is not a node of this cluster");
+        logger.error(facts, "connection to a node failed: one side rejected the other's certificate");
+      else logger.error(facts, "connection rejected: the certificate does not belong to a node of this cluster");
     };
   }
 

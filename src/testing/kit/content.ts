@@ -29,7 +29,7 @@ export function topicNamed(nodes: Nodes, what: string, name: string): TopicImage
   if (topic !== null) return topic;
   if (nodes.running.length === 0) throw new Error(`${what}: ${nodes.trouble()}`);
   const known = [...image.topics()].map((one) => one.name).filter((one) => !isInternalTopic(one));
-  throw new UnknownTopic(`${what}: there is no topic ${name}${alternatives(name, known)}`);
+  throw new UnknownTopic(`${what}: unknown topic ${name}${alternatives(name, known)}`);
 }
 
 /** The broker that runs and leads a partition in its newest epoch. */

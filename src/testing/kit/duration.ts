@@ -11,6 +11,6 @@ export function durationMs(given: Duration, what: string): number {
   if (typeof ms === "number" && ms >= 0 && ms <= LONGEST_MS) return ms;
   const shown = typeof given === "string" ? JSON.stringify(given) : String(given);
   throw new RangeError(
-    `${what}: ${shown} is not a duration from 0 to 100 years: use milliseconds, or a text such as "250ms", "30s", "5m", "1h30m" or "7d"`,
+    `${what}: ${shown} is not a duration from 0 to 100 years: use milliseconds, or a string such as "250ms", "30s", "5m", "1h30m" or "7d"`,
   );
 }

@@ -50,11 +50,13 @@ export function readFrom(paths: string | readonly string[], options: TestCluster
     ...file.users
       .filter(({ password }) => password === null)
       .map(({ line, name }) =>
-        located(loaded, { line, message: `user ${name} has no password: give it one with the option users` }),
+        located(loaded, { line, message: `user ${name} has no password: set one in the users option` }),
       ),
     ...(options.schemas === false ? (file.schemas ?? []) : [])
       .slice(0, 1)
-      .map(({ line }) => located(loaded, { line, message: "schemas need a registry: leave out schemas: false" })),
+      .map(({ line }) =>
+        located(loaded, { line, message: "schemas require a registry: remove the option schemas: false" }),
+      ),
   ];
   if (problems.length > 0) throw new ClusterFileError(problemsText(path, problems));
   for (const note of loaded.notes) options.log?.(JSON.stringify({ level: "warn", msg: `from: ${note}` }));

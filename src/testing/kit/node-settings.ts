@@ -79,12 +79,12 @@ function* defaults(options: TestClusterOptions): Generator<readonly [string, str
 function checked(name: string): string {
   if (FIXED.test(name))
     throw new SettingsError(
-      `settings: a test cluster sets ${name} by itself: see the options ${name.startsWith("kontiki.schemas.") ? "schemas and schemasPort" : "nodes, port and protocol"}, or use startCluster from "kontiki"`,
+      `settings: a test cluster sets ${name} automatically: see the options ${name.startsWith("kontiki.schemas.") ? "schemas and schemasPort" : "nodes, port and protocol"}, or use startCluster from "kontiki"`,
     );
   if (isSettingName(name) || name.startsWith("listener.name.")) return name;
   const nearest = nearestSetting(name, "raft");
   throw new SettingsError(
-    `settings: brokers have no setting ${name}${nearest === null ? "" : `; did you mean ${nearest}?`}`,
+    `settings: unknown broker setting ${name}${nearest === null ? "" : `; did you mean ${nearest}?`}`,
   );
 }
 

@@ -206,10 +206,10 @@ export class Nodes {
   trouble(): string {
     const found = this.all.flatMap((node) => {
       if (node.state !== "running") return [`broker ${node.id} is ${node.state}`];
-      if (this.#cut.has(node)) return [`broker ${node.id} is cut off from others`];
+      if (this.#cut.has(node)) return [`broker ${node.id} is isolated from other brokers`];
       return node.broker?.isReady() === true ? [] : [`broker ${node.id} is not ready (${node.broker?.awaits()})`];
     });
-    return found.length === 0 ? `not done within ${PATIENCE_MS / 1_000} s of the nodes' time` : found.join(", ");
+    return found.length === 0 ? `timed out after ${PATIENCE_MS / 1_000} s on the nodes' clock` : found.join(", ");
   }
 
   /** @throws the failure of a node */

@@ -34,18 +34,19 @@ export function checkOptions(options: TestClusterOptions): void {
   checkAddresses(options, nodes);
   checkOneOf("clock", clock, ["real", "manual"]);
   checkOneOf("protocol", protocol, PROTOCOLS);
-  if (log !== undefined && typeof log !== "function") throw new TypeError("log: must be a function, as console.log");
+  if (log !== undefined && typeof log !== "function")
+    throw new TypeError("log: must be a function, such as console.log");
   const paths: readonly unknown[] = options.from === undefined ? [""] : [options.from].flat();
   if (paths.length === 0 || paths.some((path) => typeof path !== "string"))
-    throw new TypeError('from: must be the path of a file or a folder, as in "cluster.yaml", or a list of paths');
+    throw new TypeError('from: must be the path of a file or a directory, as in "cluster.yaml", or a list of paths');
   checkSettings("settings", settings, '{ "auto.create.topics.enable": false }');
   checkTopics(topics, nodes);
   checkObject("users", users, '{ alice: "secret" }');
   for (const [name, password] of Object.entries(users))
     if (name === "" || typeof password !== "string" || password === "")
-      throw new TypeError(`users: ${JSON.stringify(name)} needs a name and a password, as in { alice: "secret" }`);
+      throw new TypeError(`users: ${JSON.stringify(name)} requires a name and a password, as in { alice: "secret" }`);
   if (options.users !== undefined && protocol?.startsWith("SASL_") === false)
-    throw new TypeError(`users: with protocol ${protocol} clients do not log in: use SASL_PLAINTEXT or SASL_SSL`);
+    throw new TypeError(`users: protocol ${protocol} has no password authentication: use SASL_PLAINTEXT or SASL_SSL`);
 }
 
 function checkAddresses({ host, advertised }: TestClusterOptions, nodes: number): void {
@@ -54,7 +55,7 @@ function checkAddresses({ host, advertised }: TestClusterOptions, nodes: number)
   const isAddress = (one: unknown) => typeof one === "string" && /^([\w.-]+|\[[\da-f:.]+\]):[1-9]\d*$/i.test(one);
   if (advertised === undefined) return;
   if (!Array.isArray(advertised) || advertised.length !== nodes || !advertised.every(isAddress))
-    throw new TypeError(`advertised: must be a list with one "host:port" for each broker, here ${nodes}`);
+    throw new TypeError(`advertised: must be a list with one "host:port" for each broker (${nodes} in this cluster)`);
 }
 
 export function checkTopics(topics: NonNullable<TestClusterOptions["topics"]>, nodes: number): void {
@@ -63,21 +64,21 @@ export function checkTopics(topics: NonNullable<TestClusterOptions["topics"]>, n
     checkObject(`topics.${name}`, topic, "{ orders: { partitions: 6 } }");
     checkNames(`topics.${name}`, topic, TOPIC_OPTIONS);
     if (Number(topic.replicas) > nodes)
-      throw new RangeError(`topics.${name}.replicas: ${topic.replicas} replicas need as many nodes, not ${nodes}`);
+      throw new RangeError(`topics.${name}.replicas: ${topic.replicas} replicas exceed the number of nodes (${nodes})`);
     if (topic.partitions !== undefined) checkWhole(`topics.${name}.partitions`, topic.partitions, 1, PARTITIONS_MAX);
     if (topic.replicas !== undefined) checkWhole(`topics.${name}.replicas`, topic.replicas, 1, nodes);
     checkSettings(`topics.${name}.config`, topic.config, '{ "cleanup.policy": "compact" }');
     const unknown = Object.keys(topic.config ?? {}).find((setting) => topicSetting(setting) === null);
     const known = TOPIC_SETTINGS.map((setting) => setting.name);
     if (unknown !== undefined)
-      throw new TypeError(`topics.${name}.config: there is no setting ${unknown}${alternatives(unknown, known)}`);
+      throw new TypeError(`topics.${name}.config: unknown setting ${unknown}${alternatives(unknown, known)}`);
   }
 }
 
 export function checkNames(what: string, given: object, known: readonly string[]): void {
   checkObject(what, given, `{ ${known[0]}: … }`);
   for (const name of Object.keys(given))
-    if (!known.includes(name)) throw new TypeError(`${what}: there is no option ${name}${alternatives(name, known)}`);
+    if (!known.includes(name)) throw new TypeError(`${what}: unknown option ${name}${alternatives(name, known)}`);
 }
 
 export function checkWhole(what: string, given: number, least: number, most: number): void {
@@ -93,7 +94,7 @@ export function checkOneOf(what: string, given: string | undefined, known: reado
 /** To follow "there is no X". */
 export function alternatives(name: string, known: readonly string[]): string {
   const isListed = known.length > 0 && known.length <= 10;
-  const list = isListed ? `; there ${known.length === 1 ? "is" : "are"}: ${known.join(", ")}` : "";
+  const list = isListed ? `; available: ${known.join(", ")}` : "";
   return didYouMean(String(name), known) || list;
 }
 
@@ -101,7 +102,7 @@ function checkSettings(what: string, given: Settings = {}, example: string): voi
   checkObject(what, given, example);
   for (const [name, value] of Object.entries(given))
     if (!["string", "number", "boolean"].includes(typeof value))
-      throw new TypeError(`${what}: ${name} is ${shown(value)}: use a text, a number, true or false`);
+      throw new TypeError(`${what}: ${name} is ${shown(value)}: use a string, a number, true or false`);
 }
 
 function checkObject(what: string, given: unknown, example: string): void {

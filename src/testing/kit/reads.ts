@@ -62,7 +62,7 @@ export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
       name === OFFSETS_TOPIC ? [leaderOf(nodes, partition)?.broker] : [],
     );
   await nodes.expect(
-    `${WHAT}: there is no coordinator`,
+    `${WHAT}: no coordinator is available`,
     () =>
       nodes.running.length > 0 &&
       leaders().every(
@@ -101,7 +101,7 @@ async function readShareGroup(coordinator: GroupCoordinator, listed: ListedGroup
     membersOf(coordinator, listed),
     coordinator.share.describeOffsets(listed.groupId, null),
   ]);
-  if (!read.ok) throw new Error(`${WHAT}: the coordinator answers ${read.error}`);
+  if (!read.ok) throw new Error(`${WHAT}: the coordinator returned ${read.error}`);
   const known = (value: number) => (value < 0 ? null : value);
   const offsets = read.topics.flatMap(({ topic, offsets: some }) =>
     some.map(({ partition, startOffset, lag }) => ({ topic, partition, offset: known(startOffset), lag: known(lag) })),
@@ -172,6 +172,6 @@ function assigned(bytes: Uint8Array): readonly (readonly [string, readonly numbe
 }
 
 function valueOf<Value>(outcome: Outcome<Value>): Value {
-  if (!outcome.ok) throw new Error(`${WHAT}: the coordinator answers ${outcome.error}`);
+  if (!outcome.ok) throw new Error(`${WHAT}: the coordinator returned ${outcome.error}`);
   return outcome.value;
 }

@@ -42,7 +42,9 @@ export function atBroker(
   if (life == null || services === undefined)
     return Promise.resolve(registryError(50004, `Leader not known: ${nodes.trouble()}`));
   return new Promise((resolve) => {
-    const forget = life.keep(() => resolve(registryError(50003, `Broker ${services.nodeId} has ended meanwhile`)));
+    const forget = life.keep(() =>
+      resolve(registryError(50003, `Broker ${services.nodeId} stopped during the request`)),
+    );
     const run = () => services.world.own(ask(services).then(resolve).finally(forget), "a call of the schema registry");
     nodes.runner.post(life.thread, () => life.run(run));
   });

@@ -11,7 +11,7 @@ import type { PartitionContent } from "./exchange.js";
 import { isSettled, partitionsOf } from "./health.js";
 import type { Nodes } from "./nodes.js";
 
-const WHAT = "restore did not end";
+const WHAT = "restore did not complete";
 /** Of the machines' time: for records that are on their way. */
 const CALM_MS = 100;
 

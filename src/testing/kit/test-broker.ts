@@ -41,7 +41,7 @@ export function testBroker(nodes: Nodes, node: TestNode, { inTurn, nodeOf }: Cal
     resume: () => settled("resume", () => node.freeze(false)),
     cutOffFrom: (...ids) =>
       unnoticed("cutOffFrom", (what) => {
-        if (ids.includes(node.id)) throw new RangeError(`${what}: broker ${node.id} cannot be cut off from itself`);
+        if (ids.includes(node.id)) throw new RangeError(`${what}: broker ${node.id} cannot be isolated from itself`);
         nodes.cut(node, ids.length === 0 ? nodes.all.filter((one) => one !== node) : ids.map((id) => nodeOf(what, id)));
       }),
     reconnect: () => settled("reconnect", () => nodes.reconnect(node)),

@@ -58,7 +58,7 @@ class TakenSnapshot implements Snapshot {
 
   static copyIn(given: Snapshot, nodes: Nodes): ClusterCopy {
     if (given instanceof TakenSnapshot && given.#of === nodes) return given.#copy;
-    throw new TypeError("restore: takes what `await snapshot()` of the same cluster has returned");
+    throw new TypeError("restore: requires the result of `await snapshot()` on the same cluster");
   }
 }
 
@@ -94,11 +94,12 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
   };
   /** @param to default: the next broker that runs */
   const move = async (what: string, topic: string, index: number, to?: number) => {
-    if (index === undefined) throw new TypeError(`${what}: takes a topic and a partition, as in ("orders", 0)`);
+    if (index === undefined) throw new TypeError(`${what}: requires a topic and a partition, as in ("orders", 0)`);
     for (const partition of partitionsIn(what, topic, index)) {
       const others = nodes.running.filter(({ id }) => id !== partition.leader);
       const next = to ?? (others.find(({ id }) => id > (partition.leader ?? 0)) ?? others[0])?.id;
-      if (next === undefined) throw new Error(`${what}: no other broker runs: start the cluster with { nodes: 3 }`);
+      if (next === undefined)
+        throw new Error(`${what}: no other broker is running: start the cluster with { nodes: 3 }`);
       await moveLeader(nodes, what, { topic, partition }, nodeOf(what, next));
     }
   };
@@ -127,7 +128,7 @@ function testCluster(nodes: Nodes, first: ClusterCopy, registry: TestRegistry | 
     moveCoordinator: (of, to) =>
       inTurn("moveCoordinator", (what) => {
         const [topic, key] = typeof of === "string" ? [OFFSETS_TOPIC, of] : [TRANSACTIONS_TOPIC, of?.transactionalId];
-        if (typeof key !== "string") throw new TypeError(`${what}: takes the id of a group, or { transactionalId }`);
+        if (typeof key !== "string") throw new TypeError(`${what}: requires a group id, or { transactionalId }`);
         return move(what, topic, coordinatorPartition(key, topicNamed(nodes, what, topic).partitionCount), to);
       }),
     heal: () =>
@@ -218,6 +219,6 @@ function callerOf(called: (...given: never[]) => unknown): string | null {
 }
 
 function neverStruck(faults: readonly string[]): string {
-  const some = faults.length === 1 ? "a fault never struck" : `${faults.length} faults never struck`;
-  return `${some}, so the test did not try what it says:\n${faults.map((one) => `  ${one}`).join("\n")}`;
+  const some = faults.length === 1 ? "a fault never triggered" : `${faults.length} faults never triggered`;
+  return `${some}, so the test did not exercise the intended failure:\n${faults.map((one) => `  ${one}`).join("\n")}`;
 }

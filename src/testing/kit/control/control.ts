@@ -33,18 +33,20 @@ async function answer(session: Session, { method, target, body }: LocalRequest):
     const name = nameIn(path, route);
     return name === null ? [] : [{ route, name }];
   });
-  if (here.length === 0) throw new NotFound(`there is no route ${path}: GET / lists them`);
+  if (here.length === 0) throw new NotFound(`unknown route ${path}: GET / lists the routes`);
   const found = here.find(({ route }) => route.method === method);
   if (found === undefined) {
     const allow = here.map(({ route }) => route.method).join(", ");
-    return { ...refusal(405, `${path} takes ${allow}, not ${method}`), allow };
+    return { ...refusal(405, `${path} accepts ${allow}, not ${method}`), allow };
   }
   const { route, name } = found;
   const what = `${method} ${route.path}`;
   const [inQuery, inBody] = [fieldsOfQuery(query), fieldsOfBody(what, body)];
   const [fields, misplaced] = method === "GET" ? [inQuery, inBody] : [inBody, inQuery];
   if (Object.keys(misplaced).length > 0)
-    throw new TypeError(`${what}: takes its fields ${method === "GET" ? "in the query" : "in a JSON body"}`);
+    throw new TypeError(
+      `${what}: fields must be passed ${method === "GET" ? "in the query string" : "in a JSON body"}`,
+    );
   if (route.takes !== "any") checkNames(what, fields, route.takes);
   return { status: 200, body: jsonText((await route.run(session, fields as never, name)) ?? {}) }; // the calls check their values
 }
@@ -55,7 +57,7 @@ function nameIn(path: string, route: Route): string | null {
   try {
     return match === null ? null : decodeURIComponent(match[1] ?? "");
   } catch {
-    throw new TypeError(`${path}: a % in a path must begin an escape of UTF-8`);
+    throw new TypeError(`${path}: invalid percent-encoding: a % in a path must begin a UTF-8 escape`);
   }
 }
 

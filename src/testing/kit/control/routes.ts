@@ -59,7 +59,7 @@ const CLUSTER = ofCluster("GET /cluster", [], "addresses and states of the broke
 const BROKER = ofBroker("GET /brokers/{id}", [], "address and state of a broker", () => undefined);
 
 const BY_CALL: { readonly [call in Call | Extra]: Route } = {
-  routes: route("GET /", [], "this list", () =>
+  routes: route("GET /", [], "lists all routes", () =>
     Object.fromEntries(
       ROUTES.map(({ method, path, takes, does }) => [
         `${method} ${path}`,
@@ -71,58 +71,75 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
   start: route(
     "POST /start",
     ["nodes", "topics", "settings", "clock", "users", "protocol", "schemas", "advertised"],
-    "starts a new cluster, in place of the one that runs",
+    "starts a new cluster, replacing the running cluster",
     async (session, options: object) => {
       const given = Object.entries(options).filter(([, value]) => value !== undefined);
       return clusterView(await session.start(Object.fromEntries(given)));
     },
   ),
-  close: route("POST /close", [], "closes the cluster; 409 names the faults that never struck", (session) =>
-    session.close(),
+  close: route(
+    "POST /close",
+    [],
+    "closes the cluster; a 409 response lists the faults that never triggered",
+    (session) => session.close(),
   ),
   bootstrap: CLUSTER,
   bootstrapServers: CLUSTER,
   registry: CLUSTER,
 
-  fail: route("POST /faults", "any", "adds the fault in the body, and answers with its id", (session, fault: Fault) =>
-    session.fail(fault),
+  fail: route(
+    "POST /faults",
+    "any",
+    "injects the fault in the request body, and returns its id",
+    (session, fault: Fault) => session.fail(fault),
   ),
   faults: route(
     "GET /faults",
     ["struck"],
-    "all faults; with struck=0 those that never struck",
+    "lists all faults, or with struck=0 the faults that never triggered",
     (session, { struck }: { struck?: number }) => {
       if (struck !== undefined) checkWhole("struck", struck, 0, Number.MAX_SAFE_INTEGER);
       return session.faults().filter((one) => one.struck === (struck ?? one.struck));
     },
   ),
-  "fault.struck": route("GET /faults/{id}", [], "how often a fault has struck", (session, _, id) => session.fault(id)),
+  "fault.struck": route("GET /faults/{id}", [], "how many times a fault has triggered", (session, _, id) =>
+    session.fault(id),
+  ),
   "fault.whenStruck": route(
     "POST /faults/{id}/wait",
     ["times", "timeout"],
-    "waits until it has struck; by default once, within 30 s",
+    "waits until the fault has triggered; by default once, within 30 s",
     (session, { times, timeout }: { times?: number; timeout?: Duration }, id) => session.whenStruck(id, times, timeout),
   ),
-  "fault.clear": route("DELETE /faults/{id}", [], "ends a fault", (session, _, id) => session.clear(id)),
+  "fault.clear": route("DELETE /faults/{id}", [], "removes a fault", (session, _, id) => session.clear(id)),
 
   broker: BROKER,
   "broker.id": BROKER,
   "broker.address": BROKER,
   "broker.state": BROKER,
-  "broker.kill": ofBroker("POST /brokers/{id}/kill", [], "kills it: it loses what it has not synced", (one) =>
-    one.kill(),
+  "broker.kill": ofBroker(
+    "POST /brokers/{id}/kill",
+    [],
+    "kills the broker, which loses all writes that were not fsynced",
+    (one) => one.kill(),
   ),
-  "broker.stop": ofBroker("POST /brokers/{id}/stop", [], "shuts it down, as SIGTERM does", (one) => one.stop()),
-  "broker.start": ofBroker("POST /brokers/{id}/start", [], "starts it again", (one) => one.start()),
-  "broker.freeze": ofBroker("POST /brokers/{id}/freeze", [], "freezes it, as SIGSTOP does", (one) => one.freeze()),
-  "broker.resume": ofBroker("POST /brokers/{id}/resume", [], "ends the freeze", (one) => one.resume()),
+  "broker.stop": ofBroker("POST /brokers/{id}/stop", [], "shuts the broker down cleanly, as SIGTERM does", (one) =>
+    one.stop(),
+  ),
+  "broker.start": ofBroker("POST /brokers/{id}/start", [], "starts a stopped broker", (one) => one.start()),
+  "broker.freeze": ofBroker("POST /brokers/{id}/freeze", [], "freezes the broker, as SIGSTOP does", (one) =>
+    one.freeze(),
+  ),
+  "broker.resume": ofBroker("POST /brokers/{id}/resume", [], "resumes a frozen broker", (one) => one.resume()),
   "broker.cutOffFrom": ofBroker(
     "POST /brokers/{id}/cut-off",
     ["from"],
-    "cuts its links to a list of brokers; by default to all",
+    "creates a network partition between the broker and the listed brokers (default: all)",
     (one, { from = [] }: { from?: number | number[] }) => one.cutOffFrom(...[from].flat()),
   ),
-  "broker.reconnect": ofBroker("POST /brokers/{id}/reconnect", [], "restores its links", (one) => one.reconnect()),
+  "broker.reconnect": ofBroker("POST /brokers/{id}/reconnect", [], "heals the broker's network partition", (one) =>
+    one.reconnect(),
+  ),
 
   moveLeader: ofCluster(
     "POST /move-leader",
@@ -130,7 +147,7 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
     "moves the leader of a partition",
     (cluster, { topic, partition, to }: { topic: string; partition: number; to?: number }) => {
       if (typeof topic !== "string" || partition === undefined)
-        throw new TypeError('moveLeader: needs a topic and a partition, as in {"topic": "orders", "partition": 0}');
+        throw new TypeError('moveLeader: requires a topic and a partition, as in {"topic": "orders", "partition": 0}');
       return cluster.moveLeader(topic, partition, to);
     },
   ),
@@ -140,31 +157,36 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
     "moves the coordinator of a group, or of a transactional producer",
     (cluster, { group, transactionalId, to }: { group?: string; transactionalId: string; to?: number }) => {
       if ((group === undefined) === (transactionalId === undefined))
-        throw new TypeError("moveCoordinator: needs either group or transactionalId");
+        throw new TypeError("moveCoordinator: requires either group or transactionalId");
       return cluster.moveCoordinator(group ?? { transactionalId }, to);
     },
   ),
-  heal: ofCluster("POST /heal", [], "ends every fault: of requests, brokers and links", (cluster) => cluster.heal()),
+  heal: ofCluster("POST /heal", [], "removes all request, broker and network faults", (cluster) => cluster.heal()),
 
-  now: ofCluster("GET /now", [], "the brokers' date, in milliseconds since 1970", ({ now }) => ({ now: now() })),
+  now: ofCluster("GET /now", [], "the brokers' current time, in milliseconds since the Unix epoch", ({ now }) => ({
+    now: now(),
+  })),
   advance: ofCluster(
     "POST /advance",
     ["duration"],
-    "moves the brokers' clock, and runs what is due",
+    "advances the brokers' clock, and runs the timers that are due",
     ({ advance, now }, { duration }: { duration: Duration }) => advance(duration).then(() => ({ now: now() })),
   ),
 
-  snapshot: route("POST /snapshots", [], "takes a snapshot, and answers with its id", (session) => session.snapshot()),
+  snapshot: route("POST /snapshots", [], "takes a snapshot, and returns its id", (session) => session.snapshot()),
   snapshots: route("GET /snapshots", [], "ids and sizes of the snapshots", (session) => session.snapshots()),
-  restore: route("POST /snapshots/{id}/restore", [], "restores a snapshot, and ends every fault", (session, _, id) =>
+  restore: route("POST /snapshots/{id}/restore", [], "restores a snapshot, and removes all faults", (session, _, id) =>
     session.restore(id),
   ),
-  deleteSnapshot: route("DELETE /snapshots/{id}", [], "frees a snapshot", (session, _, id) =>
+  deleteSnapshot: route("DELETE /snapshots/{id}", [], "deletes a snapshot", (session, _, id) =>
     session.deleteSnapshot(id),
   ),
   reset: ofCluster("POST /reset", [], "restores the state in which the cluster started", (cluster) => cluster.reset()),
-  createTopics: ofCluster("POST /topics", "any", "creates the topics in the body, by name", (cluster, topics: never) =>
-    cluster.createTopics(topics),
+  createTopics: ofCluster(
+    "POST /topics",
+    "any",
+    "creates the topics in the request body, keyed by name",
+    (cluster, topics: never) => cluster.createTopics(topics),
   ),
 
   topics: ofCluster("GET /topics", [], "the names of all topics", (cluster) => cluster.topics()),
@@ -183,9 +205,14 @@ const BY_CALL: { readonly [call in Call | Extra]: Route } = {
   settings: ofCluster("GET /settings", [], "the settings of the brokers", (cluster) => cluster.settings()),
   groups: ofCluster("GET /groups", [], "groups with their members, offsets and lag", (cluster) => cluster.groups()),
 
-  history: ofCluster("GET /history", [], "what clients did and saw", (cluster) => cluster.history()),
-  verify: ofCluster("POST /verify", [], "applies the guarantees to the history; 409 names the violations", (cluster) =>
-    cluster.verify(),
+  history: ofCluster("GET /history", [], "the history of client operations and their results", (cluster) =>
+    cluster.history(),
+  ),
+  verify: ofCluster(
+    "POST /verify",
+    [],
+    "checks the history against the cluster's guarantees; a 409 response lists the violations",
+    (cluster) => cluster.verify(),
   ),
 };
 

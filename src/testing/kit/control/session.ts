@@ -66,7 +66,7 @@ export class Session {
 
   async cluster(): Promise<TestCluster> {
     await this.#last;
-    if (this.#cluster === null) throw new Error("no cluster runs: POST /start starts one");
+    if (this.#cluster === null) throw new Error("no cluster is running: start one with POST /start");
     return this.#cluster;
   }
 
@@ -74,7 +74,7 @@ export class Session {
     const cluster = await this.cluster();
     const count = cluster.bootstrap.length;
     if (/^[1-9]$/.test(id) && Number(id) <= count) return cluster.broker(Number(id));
-    throw new NotFound(`there is no broker ${id}: they are numbered from 1 to ${count}`);
+    throw new NotFound(`unknown broker ${id}: brokers are numbered from 1 to ${count}`);
   }
 
   // ---- faults
@@ -83,7 +83,10 @@ export class Session {
     const cluster = await this.cluster();
     if (this.#faults.size >= FAULTS_MAX) {
       const oldest = [...this.#faults.values()].find(({ active }) => active.struck > 0);
-      if (oldest === undefined) throw new Error(`${FAULTS_MAX} faults have never struck: POST /start begins anew`);
+      if (oldest === undefined)
+        throw new Error(
+          `reached the limit of ${FAULTS_MAX} faults that never triggered: start a new cluster with POST /start`,
+        );
       this.#faults.delete(oldest.id);
     }
     const kept = { active: cluster.fail(fault), id: ++this.#lastId.fault, fault };
@@ -108,7 +111,7 @@ export class Session {
   async whenStruck(id: string, times = 1, timeout: Duration = "30s"): Promise<FaultView> {
     const kept = found(this.#faults, "fault", id);
     const ms = durationMs(timeout, "timeout");
-    if (ms > WAIT_MAX_MS) throw new RangeError("timeout: must be a day at most");
+    if (ms > WAIT_MAX_MS) throw new RangeError("timeout: must be at most one day");
     await kept.active.whenStruck(times, ms);
     return viewOf(kept);
   }
@@ -118,9 +121,7 @@ export class Session {
   async snapshot(): Promise<{ readonly id: number; readonly bytes: number }> {
     const snapshot = await (await this.cluster()).snapshot();
     if (this.#snapshots.size >= SNAPSHOTS_MAX)
-      throw new Error(
-        `${SNAPSHOTS_MAX} snapshots are kept, which is the limit: delete one with DELETE /snapshots/{id}`,
-      );
+      throw new Error(`reached the limit of ${SNAPSHOTS_MAX} snapshots: delete one with DELETE /snapshots/{id}`);
     const id = ++this.#lastId.snapshot;
     this.#snapshots.set(id, snapshot);
     return { id, bytes: snapshot.bytes };
@@ -157,6 +158,6 @@ const viewOf = ({ id, active, fault }: KeptFault): FaultView => ({ id, struck: a
 
 function found<T>(kept: ReadonlyMap<number, T>, kind: string, id: string): T {
   const one = /^\d+$/.test(id) ? kept.get(Number(id)) : undefined;
-  if (one === undefined) throw new NotFound(`there is no ${kind} ${id}: GET /${kind}s lists them`);
+  if (one === undefined) throw new NotFound(`unknown ${kind} ${id}: GET /${kind}s lists the valid ids`);
   return one;
 }

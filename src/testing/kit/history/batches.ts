@@ -52,7 +52,7 @@ export function readBatches(parts: readonly Uint8Array[], options: { readonly wi
       const header = readBatchHeader(bytes, span.position);
       const what = `the batch at offset ${header.baseOffset}`;
       try {
-        if (!isIntact(bytes, span.position, span.bytes)) damage ??= `${what} has a wrong checksum`;
+        if (!isIntact(bytes, span.position, span.bytes)) damage ??= `${what} has an invalid checksum`;
         else batches.push(readBatch(bytes.subarray(span.position, span.position + span.bytes), header, options));
       } catch (error) {
         damage ??= `${what} cannot be read: ${String(error)}`;

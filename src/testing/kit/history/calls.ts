@@ -66,10 +66,10 @@ export function brokersResponse<Response>(call: Call & { readonly response: Resp
 /** What became of one attempt. @param errorCode of its item in the response; undefined without one */
 export function resultOf(subject: Subject, call: Call, errorCode: number | undefined): Result {
   const error = errorCode === undefined ? "no response" : errorName(errorCode);
-  if (!call.isForwarded && call.endedMs < Infinity) return { outcome: "fail", why: `${error}, by a fault` };
+  if (!call.isForwarded && call.endedMs < Infinity) return { outcome: "fail", why: `${error}, injected by a fault` };
   if (errorCode === undefined) return { outcome: "info", why: error };
   if (errorCode === 0) return { outcome: "ok", why: "" };
-  if (call.isInjected) return { outcome: "info", why: `${error}, by a fault` };
+  if (call.isInjected) return { outcome: "info", why: `${error}, injected by a fault` };
   return { outcome: outcomeOf(subject, errorCode), why: error };
 }
 

@@ -10,7 +10,7 @@ export interface Violation {
 
 const OUTCOMES: { readonly [outcome in Write["outcome"]]: string } = {
   ok: "acknowledged",
-  fail: "refused",
+  fail: "rejected",
   info: "outcome unknown",
   open: "no response yet",
 };
@@ -20,9 +20,9 @@ export function historyViolation(violations: readonly Violation[]): Error & { vi
     ({ rule, text }) => `${rule}: ${RULES.find(({ name }) => name === rule)?.says}\n  ${text}`,
   );
   const message = [
-    "What clients saw violates the guarantees of the cluster.",
+    "The results that clients observed violate the cluster's guarantees.",
     ...paragraphs,
-    "history() lists what clients did and saw. There, record W.N is number N of writer W; the reader (verify) is the log at the end.",
+    "history() lists the client operations and their results. In that list, record W.N is the Nth record of writer W, and the reader (verify) shows the final contents of the log.",
   ].join("\n\n");
   return Object.assign(new Error(message), { name: "HistoryViolation", violations });
 }

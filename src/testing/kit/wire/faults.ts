@@ -93,7 +93,7 @@ export class LiveFault {
       if (this.#waiters.length === 0) return;
       timer = this.clock.after(ms, () => {
         const hint = this.#taken === 0 ? `: ${this.#hint()}` : "";
-        reject(new Error(`${this.rule.text} has struck ${this.#struck} of ${times} times in ${ms} ms${hint}`));
+        reject(new Error(`${this.rule.text} has triggered ${this.#struck} of ${times} times in ${ms} ms${hint}`));
       });
     });
     const end = () => timer?.cancel();
@@ -107,7 +107,9 @@ export class LiveFault {
       else if (this.state === "active" || waiter.times <= this.#taken) return true;
       else {
         const hint = this.#taken === 0 ? `: ${this.#hint()}` : "";
-        waiter.reject(new Error(`${this.rule.text} ended after ${this.#taken} of ${waiter.times} strikes${hint}`));
+        waiter.reject(
+          new Error(`${this.rule.text} ended after triggering ${this.#taken} of ${waiter.times} times${hint}`),
+        );
       }
       return false;
     });
@@ -116,11 +118,11 @@ export class LiveFault {
   #hint(): string {
     const { api, effect } = this.rule;
     const kind = effect.is === "rebalance" ? "group request" : `${api ?? ""} request`.trim();
-    if (this.#closest === null) return `no ${kind} came`;
-    const came = `${this.#missed} ${kind}${this.#missed === 1 ? "" : "s"} came`;
+    if (this.#closest === null) return `no ${kind} arrived`;
+    const came = `${this.#missed} ${kind}${this.#missed === 1 ? "" : "s"} arrived`;
     const { reason, seen } = this.#closest;
-    if (reason === "taken") return `${came}, and earlier faults struck all that matched`;
-    if (reason === "acks") return `${came}, with acks=0 and so without a response`;
+    if (reason === "taken") return `${came}, but earlier faults intercepted every matching request`;
+    if (reason === "acks") return `${came}, but requests with acks=0 have no response`;
     if (reason === "empty") return `${came}, none with a topic or partition to carry the error`;
     const wanted = reason === "version" ? this.rule.versions?.join(", ") : this.rule[reason];
     return `${came}, none for ${reason} ${wanted}${seen.size === 0 ? "" : ` (only for ${[...seen].join(", ")})`}`;

@@ -41,7 +41,7 @@ export class Recording {
     if (this.#kept !== null) return [...this.#kept];
     const { bytes, count } = this.limits;
     throw new RangeError(
-      `the history is incomplete: clients exchanged more than ${bytes / 2 ** 20} MiB or ${count} requests with the brokers. Send less in a test that uses it; reset() and restore() begin a new one`,
+      `the history is incomplete: clients exchanged more than ${bytes / 2 ** 20} MiB or ${count} requests with the brokers. Send less data in tests that use the history; reset() and restore() start a new history`,
     );
   }
 

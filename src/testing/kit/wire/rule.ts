@@ -110,7 +110,8 @@ function allVersions(api: ApiName): readonly number[] {
 }
 
 function versionsOf({ version }: Fault, api: ApiName | null): readonly number[] | null {
-  if (api === null && version !== undefined) throw new TypeError('fail: version needs an api, such as api: "Produce"');
+  if (api === null && version !== undefined)
+    throw new TypeError('fail: version requires an api, such as api: "Produce"');
   if (api === null) return null;
   const all = allVersions(api);
   if (version === undefined) return all;
@@ -125,24 +126,28 @@ function versionsOf({ version }: Fault, api: ApiName | null): readonly number[] 
 
 function effectOf(fault: Fault, api: ApiName | null, versions: readonly number[] | null): Effect {
   const given = EFFECTS.filter((key) => fault[key] !== undefined && fault[key] !== false);
-  if (given.length > 1) throw new TypeError(`fail: ${given.join(" and ")} exclude each other: use one of them`);
+  if (given.length > 1) throw new TypeError(`fail: ${given.join(" and ")} are mutually exclusive: use one of them`);
   const effect = given.at(0);
   switch (effect) {
     case "error":
-      if (api === null) throw new TypeError('fail: error needs an api, such as api: "Produce"');
+      if (api === null) throw new TypeError('fail: error requires an api, such as api: "Produce"');
       return { is: "error", error: errorOf(fault, api, versions ?? []) };
     case "drop":
       if (fault.delay !== undefined)
-        throw new TypeError("fail: a dropped response cannot be late: remove delay or drop");
+        throw new TypeError("fail: a dropped response cannot be delayed: remove delay or drop");
       return { is: "drop" };
     case "close":
       if (fault.close === "mid-response" && fault.handled === false)
-        throw new TypeError("fail: a request with half a response was handled: remove handled, or use close: true");
+        throw new TypeError(
+          "fail: a request whose connection closes mid-response is always handled: remove handled, or use close: true",
+        );
       return { is: fault.close === true ? "close" : "cut" };
     case "rebalance": {
       const extra = NOT_WITH_REBALANCE.find((key) => fault[key] !== undefined);
       if (extra !== undefined)
-        throw new TypeError(`fail: rebalance goes with group, clientId, broker and for only: remove ${extra}`);
+        throw new TypeError(
+          `fail: rebalance can only be combined with the options group, clientId, broker and for: remove ${extra}`,
+        );
       return { is: "rebalance" };
     }
     case undefined:
@@ -150,7 +155,7 @@ function effectOf(fault: Fault, api: ApiName | null, versions: readonly number[]
         throw new TypeError("fail: missing effect: add error, delay, drop, close or rebalance");
       if (fault.handled !== undefined)
         throw new TypeError(
-          "fail: a request with a late response is always handled: remove handled, or add error or close",
+          "fail: a request with a delayed response is always handled: remove handled, or add error or close",
         );
       return { is: "delay" };
   }
@@ -171,7 +176,7 @@ function errorOf({ error: given = "", version }: Fault, api: ApiName, versions: 
       : nearest === null
         ? ""
         : ` (did you mean "${nearest}"?)`;
-  throw new RangeError(`fail: ${what} cannot answer ${given}${hint}. It can answer ${possible.join(", ")}`);
+  throw new RangeError(`fail: ${what} cannot return ${given}${hint}. It can return ${possible.join(", ")}`);
 }
 
 function versionsWith(api: ApiName, error: string, versions: readonly number[]): readonly number[] {
@@ -188,7 +193,7 @@ function checkFilters(fault: Fault, api: ApiName, versions: readonly number[]): 
 
 export function checkWhole(value: unknown, what: string, least: number, most = Infinity): void {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= least && value <= most) return;
-  const range = most === Infinity ? `from ${least} up` : `from ${least} to ${most}`;
+  const range = most === Infinity ? `of at least ${least}` : `from ${least} to ${most}`;
   throw new RangeError(`fail: ${what} must be a whole number ${range}, not ${show(value)}`);
 }
 

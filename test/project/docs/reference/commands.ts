@@ -3,11 +3,11 @@ import { Command, Option } from "../../../../src/cli/command-line.js";
 import { makeProgram } from "../../../../src/cli/program.js";
 import { code, fenced, linkTo, page, plain, table } from "./markdown.js";
 
-const INTRODUCTION = `This page has every command with its arguments and options, as its \`--help\` shows them. In a clone,
+const INTRODUCTION = `This page lists every command with its arguments and options, as its \`--help\` shows them. In a clone,
 \`kontiki\` stands for \`node dist/main.js\`. \`kontiki --version\` shows the version.`;
 
-const EXIT_CODES = `A command exits with 0 on success, 1 if the cluster refuses the request or does not respond, and 2 if the command line
-is wrong. \`status\`, \`check\` and other commands that judge health exit with 2 if something is unhealthy: see their descriptions.`;
+const EXIT_CODES = `A command exits with 0 on success, 1 if the cluster rejects the request or does not respond, and 2 if the command line
+is invalid. \`status\`, \`check\` and other commands that check health exit with 2 if something is unhealthy: see their descriptions.`;
 
 /** Options that many commands have. They are described once, and the commands name them. */
 const SHARED = /^--(bootstrap|command-config|json|s3-.*)$/;
@@ -32,7 +32,7 @@ export function commandsPage(): string {
     ),
     EXIT_CODES,
     `## ${SHARED_HEADING}`,
-    "Each command below names those that it takes. All take `-h` or `--help`.",
+    "Each command below lists the shared options that it accepts. All commands accept `-h` or `--help`.",
     table(OPTION_COLUMNS, [...shared.values()]),
     ...groups.flatMap(({ title, commands }) => [
       `## ${title}`,
@@ -97,7 +97,7 @@ function commandBlocks(command: Command, depth: number, shared: ReadonlyMap<stri
 
 function defaultSubcommand(command: Command): string {
   const name: unknown = Reflect.get(command, "_defaultCommandName"); // commander has no getter for it
-  return typeof name === "string" ? `Without a subcommand it runs ${code(name)}.` : "";
+  return typeof name === "string" ? `The default subcommand is ${code(name)}.` : "";
 }
 
 /** What a command's help has after its options, except for the examples. */

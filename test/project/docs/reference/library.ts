@@ -5,28 +5,28 @@ import { groupBy } from "../../../../src/platform/base/group-by.js";
 import { code, fenced, linkTo, page, read, table } from "./markdown.js";
 
 const ENTRY_POINTS = [
-  { name: "kontiki", file: "src/index.ts", about: "a cluster on real files inside your process", guide: "" },
+  { name: "kontiki", file: "src/index.ts", about: "an embedded cluster that stores its data on disk", guide: "" },
   {
     name: "kontiki/testing",
     file: "src/testing.ts",
-    about: "a cluster in memory for tests, with faults, a clock and snapshots",
+    about: "an in-memory test cluster with fault injection, a controllable clock and snapshots",
     guide: "[Testing](../develop/testing.md)",
   },
   {
     name: "kontiki/queue",
     file: "src/queue.ts",
-    about: "a consumer of share groups, for Kontiki and Apache Kafka",
+    about: "a share group consumer, for Kontiki and Apache Kafka",
     guide: "[Queues](../develop/queues.md)",
   },
   {
     name: "kontiki/testcontainers",
     file: "src/testcontainers.ts",
-    about: "the test cluster in a container; it needs the package `testcontainers`",
+    about: "the test cluster in a container; requires the `testcontainers` package",
     guide: "[Testing](../develop/testing.md)",
   },
 ] as const;
 
-const INTRODUCTION = `The package has four entry points, for \`import\` and \`require\`, with types. Only they are its API: other files of \`dist/\`
+const INTRODUCTION = `The package has four entry points, for \`import\` and \`require\`, with types. Only these entry points are public API: other files in \`dist/\`
 can change with any version.`;
 
 type Declaration = ts.FunctionDeclaration | ts.ClassDeclaration | ts.InterfaceDeclaration | ts.TypeAliasDeclaration;
@@ -38,7 +38,7 @@ export function libraryPage(): string {
   return page("Library", "the declarations that the entry points export, and their comments", [
     INTRODUCTION,
     table(
-      ["Entry point", "Begin with", "What it is"],
+      ["Entry point", "Main export", "Provides"],
       ENTRY_POINTS.map(({ name, file, about }) => [
         linkTo(name),
         linkTo(nameOf(inReadingOrder(exportsOf(file))[0])),
@@ -49,7 +49,7 @@ export function libraryPage(): string {
       const ordered = inReadingOrder(exportsOf(file));
       return [
         `## ${name}`,
-        guide === "" ? "" : `${guide} is the guide.`,
+        guide === "" ? "" : `See ${guide} for a guide.`,
         ...[...groupBy(ordered, nameOf)].flatMap(([title, parts]) => [`### ${title}`, ...parts.flatMap(blocksOf)]),
       ];
     }),
@@ -102,7 +102,7 @@ function blocksOf(declaration: Declaration): readonly string[] {
   if (ts.isTypeAliasDeclaration(declaration))
     return [comment, fenced("ts", [declaration, ...privateTypesIn(declaration)].map(aliasText).join("\n"))];
   const bases = (declaration.heritageClauses ?? []).flatMap(({ types }) => types.map((type) => code(type.getText())));
-  const opening = [comment, bases.length === 0 ? "" : `It extends ${bases.join(" and ")}.`].join(" ").trim();
+  const opening = [comment, bases.length === 0 ? "" : `Extends ${bases.join(" and ")}.`].join(" ").trim();
   const members = [...declaration.members].filter((member) => !nameOf(member).startsWith("#"));
   if (!OPTIONS.test(nameOf(declaration)))
     return [

@@ -19,8 +19,8 @@ export const SECTIONS: readonly MetricSection[] = [
   },
   {
     title: "Requests and traffic",
-    note: `A series of \`kafka_server_brokertopicmetrics_*\` without \`topic\` is the total of the broker: do not add it to the others.
-\`request\` is Kafka's name of the API; a Fetch is \`FetchConsumer\` or \`FetchFollower\`.`,
+    note: `A series of \`kafka_server_brokertopicmetrics_*\` without \`topic\` is the broker total: do not add it to the per-topic series.
+\`request\` is the Kafka API name; a Fetch is \`FetchConsumer\` or \`FetchFollower\`.`,
     rules: [
       [/^kafka_server_brokertopicmetrics_(messages|bytes|(total|failed)(produce|fetch))/, "topic"],
       [/^kafka_network_requestmetrics_totaltimems$/, "request", "quantile"],
@@ -31,7 +31,7 @@ export const SECTIONS: readonly MetricSection[] = [
   },
   {
     title: "Topics and partitions",
-    note: `A partition's leader reports these, so a partition without a leader has none. Only \`kafka_log_log_size\` comes from every
+    note: `A partition's leader reports these metrics, so they are absent for an offline partition. Only \`kafka_log_log_size\` is reported by every
 replica. \`kafka_topic_partition_leader*\` are absent with \`kontiki.metrics.partitions=false\`.`,
     rules: [
       [/^kafka_topic_partitions$/, "topic"],
@@ -40,7 +40,7 @@ replica. \`kafka_topic_partition_leader*\` are absent with \`kontiki.metrics.par
   },
   {
     title: "Consumer groups",
-    note: "A group's coordinator reports these.",
+    note: "A group's coordinator reports these metrics.",
     rules: [
       [/^kontiki_consumergroups_without_partition_series$/, "role"],
       [/^kafka_consumergroup_members$/, "consumergroup"],
@@ -50,8 +50,8 @@ replica. \`kafka_topic_partition_leader*\` are absent with \`kontiki.metrics.par
   },
   {
     title: "Share groups",
-    note: `A partition's leader reports what is in flight, while the group reads from it. The share coordinator reports lag and start
-offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Release\`, \`Reject\` or \`Renew\`; \`state\` is \`loading\` or \`active\`.`,
+    note: `A partition's leader reports in-flight records while the group consumes the partition. The share coordinator reports lag and start
+offset, even while the group has no members. \`acktype\` is \`Accept\`, \`Release\`, \`Reject\` or \`Renew\`; \`state\` is \`loading\` or \`active\`.`,
     rules: [
       [/^kafka_(sharegroup|server_sharepartitionmetrics)_|^kontiki_share_records_held$/, "group", "topic", "partition"],
       [/^kafka_server_(sharesessioncache_|sharegroupmetrics_partitionload|brokertopicmetrics_(total|failed)share)/],
@@ -66,12 +66,12 @@ offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Releas
   },
   {
     title: "Schema registry",
-    note: "The broker that a client has called counts the request.",
+    note: "Each request is counted by the broker that received it from the client.",
     rules: [[/^kontiki_schemas_requests_total$/, "status"]],
   },
   {
     title: "Disks",
-    note: "`logdirectory` is a folder of `log.dirs`. A disk that does not answer within half a second reports no sizes.",
+    note: "`logdirectory` is a directory in `log.dirs`. Size metrics are omitted for a disk that does not respond within half a second.",
     rules: [
       [/^kontiki_(log_dir|deleted_under_pressure)_|^kafka_log_logmanager_logdirectoryoffline$/, "logdirectory"],
       [/^kontiki_disk_(free|log)_bytes$|^kafka_log_logmanager_offlinelogdirectorycount$/],
@@ -80,8 +80,8 @@ offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Releas
   },
   {
     title: "Compaction",
-    note: `\`by\` says what holds back the oldest of those bytes: \`active\`, \`transaction or replica\`, \`damage\` or
-\`min.compaction.lag.ms\`. It is absent together with \`partition\`.`,
+    note: `The \`by\` label gives the reason why the oldest ineligible bytes cannot be compacted yet: \`active\`, \`transaction or replica\`, \`damage\` or
+\`min.compaction.lag.ms\`. The label is omitted whenever the \`partition\` label is omitted.`,
     rules: [
       [/^kafka_log_logcleanermanager_uncleanable_/, "logdirectory"],
       [/^kafka_log_logcleaner(manager)?_/],
@@ -91,8 +91,8 @@ offset, also while the group has no members. \`acktype\` is \`Accept\`, \`Releas
   },
   {
     title: "Controller",
-    note: `Nodes with the controller role report these. Of \`kafka_controller_kafkacontroller_*\` only the active controller reports values,
-and the others 0. Every controller reports the counts of \`kontiki_controller_*\` for the whole cluster: do not sum them.`,
+    note: `Nodes with the controller role report these metrics. For \`kafka_controller_kafkacontroller_*\` only the active controller reports values,
+and standby controllers report 0. Every controller reports the counts of \`kontiki_controller_*\` for the whole cluster: do not sum them.`,
     rules: [[/^(kafka|kontiki)_controller_/, "role"]],
   },
   {
@@ -105,8 +105,8 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
     ],
   },
   {
-    title: "Logins and certificates",
-    note: `Logins are counted for listeners with SASL. \`dial\` is \`ours\` for a connection that this node opened, otherwise \`theirs\`.`,
+    title: "Authentication and certificates",
+    note: `Authentication attempts are counted for SASL listeners. \`dial\` is \`ours\` for a connection that this node opened, otherwise \`theirs\`.`,
     rules: [
       [/^kafka_server_socket_server_metrics_.*(authentication|expired)/, "listener"],
       [/^kontiki_tls_certificate_/, "role", "listener"],
@@ -115,12 +115,12 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
   },
   {
     title: "Quotas",
-    note: "Only clients that have a quota are reported, and of those the 500 most recent.",
+    note: "Only the 500 most recently active clients that have a quota are reported.",
     rules: [[/^kafka_server_(produce|fetch|request|controllermutation)_/, "user", "client_id"]],
   },
   {
-    title: "Metrics of clients",
-    note: `What clients push appears as \`kafka_client_*\`: see [Client metrics](../operate/monitoring.md#client-metrics). These metrics count the pushes.`,
+    title: "Client metrics",
+    note: `Metrics that clients push appear as \`kafka_client_*\`: see [Client metrics](../operate/monitoring.md#client-metrics). The metrics below count the pushes.`,
     rules: [[/^kontiki_telemetry_/, "role"]],
   },
   {
@@ -130,7 +130,7 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
   },
   {
     title: "Process",
-    note: `\`thread\` is \`main\`, which serves clients, or \`controller\`. Delays and shares of time cover the time since the last scrape.
+    note: `\`thread\` is \`main\`, which serves clients, or \`controller\`. Delay and utilization metrics cover the time since the last scrape.
 Open files and disk traffic are reported on Linux only.`,
     rules: [
       [/^nodejs_/, "thread"],

@@ -19,15 +19,15 @@ import type { Meter, MetricType } from "../../../../src/platform/world/meter.js"
 import { code, linkTo, page, plain, table } from "./markdown.js";
 import { SECTIONS } from "./metric-sections.js";
 
-const INTRODUCTION = `A node serves these at \`/metrics\` once \`kontiki.http.listener\` is set. [Monitoring](../operate/monitoring.md#metrics-to-watch) says which
-ones to watch. Names that begin with \`kafka_\` are those that dashboards for Strimzi and kafka_exporter expect.
+const INTRODUCTION = `A node serves these metrics at \`/metrics\` once \`kontiki.http.listener\` is set. [Monitoring](../operate/monitoring.md#metrics-to-watch) lists the
+metrics to watch. Names that begin with \`kafka_\` match the names that dashboards for Strimzi and kafka_exporter expect.
 
-- Each node reports its own share, so sum over all nodes, unless a section says otherwise.
-- A metric is absent while there is nothing to report: no group, no quota, no listener with TLS.
+- Each node reports only its local values, so sum over all nodes unless noted otherwise.
+- A metric is absent if it does not apply, for example on a node without groups, quotas or TLS listeners.
 - The label \`role\` is \`broker\` or \`controller\`.
-- With \`kontiki.metrics.partitions=false\` there is no label \`partition\`: values are sums by topic.
-- Brokers that [ZooKeeper coordinates](../concepts/raft-or-zookeeper.md) report the same, except for the sections Controller and
-  Metadata quorum. So no metric counts their offline partitions: use \`kontiki status\`.`;
+- With \`kontiki.metrics.partitions=false\` the \`partition\` label is omitted, and values are summed per topic.
+- Brokers that [ZooKeeper coordinates](../concepts/raft-or-zookeeper.md) report the same metrics, except for the sections Controller and
+  Metadata quorum. In ZooKeeper mode no metric counts offline partitions: use \`kontiki status\`.`;
 
 export interface Metric {
   readonly name: string;
