@@ -9,6 +9,7 @@ import { errorName } from "../protocol/wire/errors.js";
 import { ProtocolError } from "../protocol/wire/frame.js";
 import { MetadataRequest, MetadataResponse } from "../protocol/wire/messages/03-metadata.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../protocol/wire/messages/32-describe-configs.js";
+import { THIS_IS_BROKER } from "../protocol/wire/phrases.js";
 import type { Clock } from "../platform/world/clock.js";
 import { type Network, NetworkFault, type NetworkFaultCode } from "../platform/world/network.js";
 import type { TlsClientOptions } from "../platform/world/tls.js";
@@ -109,6 +110,6 @@ async function identify(
 
 /** Kontiki says "this is broker 2: …", Apache Kafka "Unexpected broker id, expected 2 or empty string, but received 1". */
 function ownIdIn(message: string): number | null {
-  const found = /\b(?:this is broker|expected) (\d+)/.exec(message)?.[1];
+  const found = new RegExp(`\\b(?:${THIS_IS_BROKER}|expected) (\\d+)`).exec(message)?.[1];
   return found === undefined ? null : Number(found);
 }
