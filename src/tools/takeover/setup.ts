@@ -94,7 +94,7 @@ export async function prepareTakeover(
   };
 
   const kafka = apart ?? resolved(unescaped(given, overlay, source), source.environment);
-  const { config, warnings } = settle(source, given, places, overlay);
+  const { config, warnings, warningCodes } = settle(source, given, places, overlay);
   if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
     throw refusal(
       "other-voters",
@@ -105,8 +105,8 @@ export async function prepareTakeover(
 
   const listeners = apart === null ? NO_FINDINGS : compareListeners(apart, config.listeners);
   const locksOut = (warning: string) =>
-    /users cannot log in|so it has no users/.test(warning) ||
-    (isKafkas && /In Kafka the file does.*\.plain\./.test(warning));
+    warningCodes?.get(warning) === "jaas-users-missing" ||
+    (isKafkas && warningCodes?.get(warning) === "jaas-users-overridden");
   const { zookeeperData } = options;
   return {
     setup: {
@@ -134,7 +134,7 @@ export async function prepareTakeover(
       ...old.notes,
       ...ignored.values(),
       ...variables.notes,
-      ...warnings.filter((one) => !locksOut(one) && !/no meaning here/.test(one)),
+      ...warnings.filter((one) => !locksOut(one) && warningCodes?.get(one) !== "no-effect"),
       ...listeners.notes,
     ],
   };
@@ -278,11 +278,11 @@ function settle(source: SettingsSource, given: GivenSettings, places: Places, ov
   redirect(given.values, source.environment, allFolders(places));
   applyOverlay(given.values, overlay);
   try {
-    const { settings, warnings } = source.settle(given);
+    const { settings, warnings, warningCodes } = source.settle(given);
     const config = nodeConfig(settings);
     consoleConfig(config);
     if (hasRegistry(config)) registryConfig(config);
-    return { config, warnings };
+    return { config, warnings, warningCodes };
   } catch (error) {
     if (!(error instanceof SettingsError)) throw error;
     const lines = error.message.split("\n");
