@@ -14,8 +14,14 @@ export function releasedModules() {
     .map((from) => ({ from, to: hasSource(movedTo(from)) ? movedTo(from) : null }));
 }
 
+/** Modules that were first released after bcfcd22 and have been renamed since. */
+const RENAMED = [
+  { from: "broker/log/journal/held-room", to: "broker/log/journal/space-reservation" },
+  { from: "controller/raft/core/patience", to: "controller/raft/core/timeouts" },
+];
+
 export function writeForwarders() {
-  for (const { from, to } of releasedModules()) {
+  for (const { from, to } of [...releasedModules(), ...RENAMED]) {
     if (to === from) continue;
     if (hasSource(from))
       throw new Error(`src/${from}.ts has the path of another module of a released build: rename it`);

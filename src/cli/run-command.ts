@@ -12,7 +12,7 @@ import {
 } from "../platform/host/process/process.js";
 import { NO_RPC } from "../platform/host/rpc/none.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
-import { KafkaClient, type Reach } from "../client/cluster/kafka-client.js";
+import { KafkaClient, type ConnectOptions } from "../client/cluster/kafka-client.js";
 import { readClientConfig } from "./connect/client-config.js";
 import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
@@ -72,7 +72,11 @@ export async function inWorld<T>(
 }
 
 /** The network, with the login and certificates of --command-config. */
-export function reachOf(world: HostWorld, { commandConfig, bootstrap }: ClusterOptions, names = USUAL_OPTIONS): Reach {
+export function reachOf(
+  world: HostWorld,
+  { commandConfig, bootstrap }: ClusterOptions,
+  names = USUAL_OPTIONS,
+): ConnectOptions {
   const { network, clock, random } = world;
   rememberForeign(commandLine()); // a script passes on the names that --json has given it
   const security =
@@ -110,7 +114,7 @@ export function withCluster<T>(
 /** For a command that checks the network before it connects. */
 export async function runUnconnected(
   options: ClusterOptions,
-  run: (reach: Reach, connect: () => Promise<KafkaClient>) => Promise<CommandResult>,
+  run: (reach: ConnectOptions, connect: () => Promise<KafkaClient>) => Promise<CommandResult>,
 ): Promise<void> {
   const result = await withWorld((world) => {
     const reach = reachOf(world, options);

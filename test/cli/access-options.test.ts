@@ -5,18 +5,17 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { ACCESS } from "../broker/server/access-table.js";
-import { FIRST_RIGHTS, refusalOf, rightOn, rightTo } from "../../src/client/cluster/refusals.js";
+import { API_PERMISSIONS, refusalOf, rightOn, rightTo } from "../../src/client/cluster/refusals.js";
 import { newPassword, typedTwice } from "../../src/cli/new-password.js";
 import { filtersOf, operations, rulesOf, type RuleWords } from "../../src/tools/access/rules.js";
 import { UsageError } from "../../src/client/cluster/errors.js";
 
 test("the advice for a refused user names the first right of its kind that brokers require", () => {
-  for (const [api, right] of Object.entries(FIRST_RIGHTS)) {
+  for (const [api, right] of Object.entries(API_PERMISSIONS)) {
     const type = right.slice(right.indexOf(" "));
-    expect([api, ACCESS[api as keyof typeof FIRST_RIGHTS].find((need) => need.right.endsWith(type))?.right]).toEqual([
-      api,
-      right,
-    ]);
+    expect([api, ACCESS[api as keyof typeof API_PERMISSIONS].find((need) => need.right.endsWith(type))?.right]).toEqual(
+      [api, right],
+    );
   }
   const refusal = (error: "TOPIC_AUTHORIZATION_FAILED" | "INVALID_REQUEST") =>
     refusalOf("t", { error }, rightTo({ user: null }, "DeleteTopics", "t")).message;

@@ -122,7 +122,7 @@ export class LogState {
     const segment = this.active;
     if (segment.bytes === 0) return header.lastOffset - segment.base > 0x7fffffff;
     return (
-      segment.bytes + header.bytes > segmentLimitBytes(this.settings, this.services.room) ||
+      segment.bytes + header.bytes > segmentLimitBytes(this.settings, this.services.diskSpace) ||
       header.lastOffset - segment.base > 0x7fffffff ||
       !segment.indexHasRoom(this.settings.segmentIndexBytes) ||
       (segment.firstTimestampMs >= 0 && header.maxTimestamp - segment.firstTimestampMs > this.settings.segmentMs)

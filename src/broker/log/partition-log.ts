@@ -103,7 +103,7 @@ export class PartitionLog implements CheckpointedLog {
   }
 
   get room(): Room {
-    return this.#services.room;
+    return this.#services.diskSpace;
   }
 
   // The offsets of the state come from checked batches. They are read dozens of times for a record, and not checked again.
@@ -342,13 +342,13 @@ export class PartitionLog implements CheckpointedLog {
       await this.#saver.expireProducers(options.nowMs);
       if (this.#state.closed) return;
       const { active, settings } = this.#state;
-      const { room } = this.#services;
+      const { diskSpace } = this.#services;
       this.repair.age();
       const ageMs = options.nowMs - (active.firstAppendMs ?? options.nowMs);
-      if (active.bytes > 0 && ageMs > settings.segmentMs && !room.isFull) this.#appender.roll();
+      if (active.bytes > 0 && ageMs > settings.segmentMs && !diskSpace.isFull) this.#appender.roll();
       if (settings.cleanupDelete) await this.#logStart.applyRetention(options, () => this.#appender.roll());
       else this.#logStart.dropSegments();
-      if (this.#writer.isFree && !room.isFull) await ifRoom(() => this.#saver.saveIndexes());
+      if (this.#writer.isFree && !diskSpace.isFull) await ifRoom(() => this.#saver.saveIndexes());
     });
   }
 

@@ -18,9 +18,9 @@ export const ANY_MOVE = 0;
 
 export interface DelayedOperation<Result> {
   /** The result once it is complete, else null. */
-  look(): Result | null;
+  tryComplete(): Result | null;
   /** The result after the deadline, or when the client has disconnected. */
-  expired(): Result;
+  onExpiration(): Result;
   readonly awaited: readonly Awaited[];
   readonly timeoutMs: number;
   /** Receives a function that ends the wait early. */
@@ -63,13 +63,13 @@ export class Purgatory {
   #count = 0;
   readonly #watched = new WeakMap<Replica, Watched>();
   /** By timeout, so that each set is in the order of its deadlines. */
-  readonly #wheel = new Map<number, Set<Entry>>();
+  readonly #byTimeout = new Map<number, Set<Entry>>();
   #timer: { readonly atMs: number; readonly timer: Timer } | null = null;
   #due = new Set<Entry>();
-  readonly #lookSoon: () => void;
+  readonly #completeSoon: () => void;
 
   constructor(readonly world: World) {
-    this.#lookSoon = world.pass.step("answer", () => this.#look());
+    this.#completeSoon = world.pass.step("answer", () => this.#completeDue());
   }
 
   get count(): number {
@@ -80,8 +80,8 @@ export class Purgatory {
     const { timeoutMs } = operation;
     const nowMs = this.world.clock.nowMs();
     const result = new Later<Result>();
-    let peers = this.#wheel.get(timeoutMs);
-    if (peers === undefined) this.#wheel.set(timeoutMs, (peers = new Set()));
+    let peers = this.#byTimeout.get(timeoutMs);
+    if (peers === undefined) this.#byTimeout.set(timeoutMs, (peers = new Set()));
     const entry: Entry = { operation, result, deadlineMs: nowMs + timeoutMs, watches: [], peers };
     peers.add(entry);
     this.#count++;
@@ -107,11 +107,11 @@ export class Purgatory {
     for (const { entry } of watched.anyMove) this.#due.add(entry);
     watched.role = role;
     watched.highWatermark = highWatermark;
-    if (this.#due.size > 0) this.#lookSoon();
+    if (this.#due.size > 0) this.#completeSoon();
   }
 
   /** All requests that wait for the replica look again, though it has not moved. */
-  lookAgain(replica: Replica): void {
+  recheck(replica: Replica): void {
     for (const { entry } of this.#watched.get(replica)?.byOffset ?? []) this.#due.add(entry);
     this.onMove(replica);
   }
@@ -123,7 +123,7 @@ export class Purgatory {
     return watched;
   }
 
-  #look(): void {
+  #completeDue(): void {
     const due = this.#due;
     this.#due = new Set();
     let left = TURN_WATCHES;
@@ -131,23 +131,24 @@ export class Purgatory {
       if (left <= 0) {
         for (const newer of this.#due) due.add(newer);
         this.#due = due;
-        return this.#lookSoon();
+        return this.#completeSoon();
       }
       due.delete(entry);
       left -= RESPONSE_WATCHES + entry.watches.length;
-      const result = entry.peers.has(entry) ? entry.operation.look() : null;
-      if (result !== null && this.#leave(entry)) entry.result.settle(result);
+      const result = entry.peers.has(entry) ? entry.operation.tryComplete() : null;
+      if (result !== null && this.#remove(entry)) entry.result.settle(result);
     }
   }
 
   #expire(entry: Entry): void {
-    if (this.#leave(entry)) entry.result.settle(entry.operation.expired());
+    if (this.#remove(entry)) entry.result.settle(entry.operation.onExpiration());
   }
 
-  #leave(entry: Entry): boolean {
+  #remove(entry: Entry): boolean {
     if (!entry.peers.delete(entry)) return false;
     this.#count--;
-    if (entry.peers.size === 0 && this.#wheel.size > TIMEOUTS_KEPT) this.#wheel.delete(entry.operation.timeoutMs);
+    if (entry.peers.size === 0 && this.#byTimeout.size > TIMEOUTS_KEPT)
+      this.#byTimeout.delete(entry.operation.timeoutMs);
     for (const watch of entry.watches) watch.peers.delete(watch);
     return true;
   }
@@ -164,8 +165,8 @@ export class Purgatory {
     const late: Entry[] = [];
     let nextMs = Infinity;
     let left = TURN_WATCHES;
-    for (const [timeoutMs, entries] of this.#wheel) {
-      if (entries.size === 0) this.#wheel.delete(timeoutMs);
+    for (const [timeoutMs, entries] of this.#byTimeout) {
+      if (entries.size === 0) this.#byTimeout.delete(timeoutMs);
       for (const entry of entries) {
         if (entry.deadlineMs > nowMs || (left <= 0 && late.at(-1)?.peers === entries)) {
           nextMs = Math.min(nextMs, Math.max(nowMs, entry.deadlineMs));

@@ -58,7 +58,7 @@ export class ClientConnection {
   /** The stream cannot be split into requests any more. Earlier ones get their responses, then the connection is closed. */
   #broken = false;
   /** A request was refused: no later one begins; the responses to earlier ones are still sent. */
-  #refused = false;
+  #rejected = false;
   #paused = false;
   #lingering = false;
   #congested = false;
@@ -178,11 +178,11 @@ export class ClientConnection {
   }
 
   #receive(chunk: Uint8Array): void {
-    if (this.#ended || this.#broken || this.#refused) return;
+    if (this.#ended || this.#broken || this.#rejected) return;
     this.lastActiveMs = this.services.world.clock.nowMs();
     this.#memory.requests.onData(chunk.length, this.lastActiveMs);
     if (this.#opening !== null && this.#isForeign(this.#opening, chunk)) this.#broken = true;
-    else this.#cut(chunk);
+    else this.#splitFrames(chunk);
     if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
   }
 
@@ -197,7 +197,7 @@ export class ClientConnection {
     return true;
   }
 
-  #cut(chunk: Uint8Array): void {
+  #splitFrames(chunk: Uint8Array): void {
     try {
       for (const frame of this.#splitter.push(chunk)) {
         const report = this.#context.isFollower === true ? decodeReport(frame) : null;
@@ -237,7 +237,7 @@ export class ClientConnection {
   get #mayBegin(): boolean {
     return (
       !this.#ended &&
-      !this.#refused &&
+      !this.#rejected &&
       !this.#congested &&
       this.#queue.hasFreeSlot &&
       !this.#memory.responses.isBacklogged
@@ -254,7 +254,7 @@ export class ClientConnection {
     const { requests } = this.#memory;
     for (;;) {
       if (!this.#queue.hasFreeSlot) this.#flush();
-      if (requests.shouldRetry) this.#cut(NO_BYTES);
+      if (requests.shouldRetry) this.#splitFrames(NO_BYTES);
       const first = this.#queue.waiting[0];
       if (first === undefined || !this.#mayBegin || this.#isThrottled) break;
       const next = this.#memory.mayBegin(first) ? this.#queue.take() : null;
@@ -266,10 +266,10 @@ export class ClientConnection {
     this.#notifyNext();
     this.#flush();
     if (this.#ended) return;
-    const hold = this.#queue.full || this.#congested || this.#isThrottled || requests.isDeferring;
-    if (hold === this.#paused) return;
-    this.#paused = hold;
-    if (hold) return this.connection.pause();
+    const shouldPause = this.#queue.full || this.#congested || this.#isThrottled || requests.isDeferring;
+    if (shouldPause === this.#paused) return;
+    this.#paused = shouldPause;
+    if (shouldPause) return this.connection.pause();
     requests.onResume();
     this.connection.resume();
   };
@@ -319,7 +319,7 @@ export class ClientConnection {
     }
     this.#memory.finish(held);
     if (this.#ended) return reply.release?.(); // the client is gone
-    if (reply.drop) this.#refused = true;
+    if (reply.drop) this.#rejected = true;
     if (reply.throttleMs > 0) this.#throttle(reply.throttleMs);
     this.#queue.answer(slot, reply);
   }
@@ -333,7 +333,7 @@ export class ClientConnection {
 
   /** Closes the connection. Responses get a moment to be sent, also if the client keeps its side open. */
   #drop(): void {
-    this.#refused = true;
+    this.#rejected = true;
     if (this.connection.queuedBytes() === 0) return this.connection.destroy();
     if (this.#lingering) return;
     this.#lingering = true;

@@ -50,7 +50,7 @@ export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
 const INTERRUPTION_MAX_BYTES = 64 * 1024;
 
-const DIAGNOSES: ReadonlySet<number> = new Set([
+const DIAGNOSTIC_APIS: ReadonlySet<number> = new Set([
   DescribeQuorumRequest.key,
   DescribeEventsRequest.key,
   DescribeCoordinationRequest.key,
@@ -75,7 +75,7 @@ export function dispatch(services: BrokerServices, frame: Uint8Array, arrival: A
       );
       return DROP;
     }
-    if (header.apiKey === SaslHandshakeRequest.key) logNeedlessLogin(header, arrival);
+    if (header.apiKey === SaslHandshakeRequest.key) logUnexpectedSasl(header, arrival);
     const handler = HANDLERS.get(header.apiKey);
     if (handler === undefined || !handler.speaks(header.apiVersion)) return unsupported(header, arrival);
     return handle(services, handler, header, frame, arrival);
@@ -102,7 +102,7 @@ function handle(
   const isReplica = connection.softwareName === REPLICA_SOFTWARE;
   if (tracing.recorder !== null && !isReplica)
     context.trace = tracing.recorder.begin(apiKey, frame, { clientId, host: connection.remoteHost });
-  const ofThisApi = times.of(apiKey, isReplica);
+  const latency = times.of(apiKey, isReplica);
   const beganMs = world.clock.nowMs();
   const dropped = (error: unknown, release: Reply["release"]): Reply => {
     if (!(error instanceof ProtocolError)) throw error;
@@ -113,7 +113,7 @@ function handle(
   let spentMs = 0;
   const encode = (result: HandlerResult<unknown>): Reply => {
     const readyMs = world.clock.nowMs();
-    ofThisApi.record(readyMs - beganMs);
+    latency.record(readyMs - beganMs);
     if (context.denied !== null || context.allowed !== null) authorizer.audit?.note(apiKey, context);
     if (quotas.inForce) {
       const producedBytes = apiKey === ProduceRequest.key || apiKey === AppendCopiedRequest.key ? bodyBytes : 0;
@@ -158,11 +158,11 @@ function handleWhenReady(
 function isAlwaysServed(apiKey: number, { parts: { authorizer, connection } }: RequestContext): boolean {
   if (apiKey === ApiVersionsRequest.key) return true;
   if (apiKey === DescribeEventsRequest.key && connection.principal === NODE) return true;
-  return DIAGNOSES.has(apiKey) && authorizer.allows(connection, "describe", "cluster", CLUSTER);
+  return DIAGNOSTIC_APIS.has(apiKey) && authorizer.allows(connection, "describe", "cluster", CLUSTER);
 }
 
 /** The response is ILLEGAL_SASL_STATE, which does not say what to change. So the log does. */
-function logNeedlessLogin(
+function logUnexpectedSasl(
   { apiKey: api, apiVersion: version }: RequestHeader,
   { connection, logRefusal }: Arrival,
 ): void {

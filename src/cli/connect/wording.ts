@@ -1,5 +1,5 @@
 /** Faults of connections for a person at the command line: which option or which line of their file may help. */
-import { faultText, type Wording } from "../../client/cluster/fault-text.js";
+import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
 import type { BrokerFault } from "../../client/cluster/faults.js";
 import type { ClientSecurity } from "../../client/cluster/kafka-client.js";
 import type { LoginRefusal } from "../../client/connection/sasl-login.js";
@@ -12,7 +12,7 @@ export interface OptionNames {
 
 export const USUAL_OPTIONS: OptionNames = { bootstrap: "--bootstrap", config: "--command-config" };
 
-export function commandWording(security: ClientSecurity | undefined, options = USUAL_OPTIONS): Wording {
+export function commandWording(security: ClientSecurity | undefined, options = USUAL_OPTIONS): FaultFormatter {
   const advised = (fault: BrokerFault) => withAdvice(fault, security, options.config);
   return (fault, aim) => {
     if (fault.code === "advertised") return faultText(fault, aim);

@@ -6,7 +6,7 @@
 import { environment, exit, terminalColumns } from "../../platform/host/process/process.js";
 import { hasScreen, openScreen, type Screen } from "../../platform/host/terminal/screen.js";
 import type { Timer } from "../../platform/world/clock.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { ConnectionPool, type Lease } from "../../client/cluster/pool.js";
 import { type ClusterOptions, show, withCluster } from "../run-command.js";
@@ -71,7 +71,7 @@ class Top {
   #fail: (bug: unknown) => void = () => undefined;
 
   constructor(
-    readonly reach: Reach,
+    readonly reach: ConnectOptions,
     brokers: readonly Address[],
     state: State,
   ) {

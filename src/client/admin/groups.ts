@@ -18,7 +18,7 @@ import {
   StreamsGroupDescribeRequest,
   StreamsGroupDescribeResponse,
 } from "../../protocol/wire/messages/89-streams-group-describe.js";
-import { UNKNOWN_RIGHTS } from "../cluster/authorized-operations.js";
+import { UNKNOWN_OPERATIONS } from "../cluster/authorized-operations.js";
 import type { KafkaClient } from "../cluster/kafka-client.js";
 import { errorOf, type Refusal, rightTo } from "../cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../cluster/topic-partition.js";
@@ -93,7 +93,7 @@ export async function describeGroupRights(coordinator: KafkaClient, group: strin
     (version) => ({ groups: [group], includeAuthorizedOperations: version >= RIGHTS_VERSIONS.first }),
     RIGHTS_VERSIONS.last,
   );
-  return groups[0]?.authorizedOperations ?? UNKNOWN_RIGHTS;
+  return groups[0]?.authorizedOperations ?? UNKNOWN_OPERATIONS;
 }
 
 /** Deletes a group with its offsets. A group that is gone already is no error. @throws UserError: NON_EMPTY_GROUP */

@@ -19,17 +19,17 @@ import type { MetadataResponse } from "../../protocol/wire/messages/03-metadata.
 import { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { type Bootstrap, Connections } from "./connections.js";
 import { answered, inCluster, Retriable, TopicGone } from "./errors.js";
-import { type Address, KafkaClient, type Reach, userOf } from "./kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions, userOf } from "./kafka-client.js";
 import { type ClusterDescription, coordinatorOf, describeCluster } from "./lookups.js";
-import { errorOf, rightTo } from "./refusals.js";
-import { LONG, type Patience, retryFor, SHORT } from "./retry.js";
+import { errorOf, permissionFor } from "./refusals.js";
+import { LONG, type RetryPolicy, retryFor, SHORT } from "./retry.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
-import { type Aim, asItIs } from "./fault-text.js";
+import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
 
 /** Longer than a failover takes: after that a request is retried, at this leader or the next. */
 export const LEADER_REQUEST_MS = 15_000;
 /** One broker may not know a new topic yet. */
-const GONE_AFTER_TRIES = 10;
+const TOPIC_MISSING_MAX_ATTEMPTS = 10;
 
 export interface ClusterOptions {
   /** Its errors begin with this, where a command has several clusters. */
@@ -55,7 +55,7 @@ type Requests<T> = (broker: KafkaClient) => Promise<T>;
 export class ClusterClient {
   /** As of the last lookup. */
   readonly metadata = new ClusterMetadata();
-  readonly reach: Reach;
+  readonly reach: ConnectOptions;
   readonly name: string | null;
   readonly #first: KafkaClient | null;
   readonly #timeoutMs: number;
@@ -89,8 +89,8 @@ export class ClusterClient {
     return userOf(this.reach);
   }
 
-  get aim(): Aim {
-    return this.reach.aim ?? asItIs;
+  get aim(): CommandFormatter {
+    return this.reach.aim ?? unchangedCommand;
   }
 
   // ---- What it knows
@@ -123,9 +123,9 @@ export class ClusterClient {
   async lookUp(
     names: readonly string[] | null,
     forMs?: number,
-    rights?: "with-rights",
+    include?: "with-rights",
   ): Promise<MetadataResponse["topics"]> {
-    return (await this.#lookUp(names, forMs, rights)).topics;
+    return (await this.#lookUp(names, forMs, include)).topics;
   }
 
   /** The same for topics that must exist. @throws Retriable if one is unknown: a broker may be behind */
@@ -133,7 +133,7 @@ export class ClusterClient {
     const failed = (await this.lookUp(names, forMs)).find((topic) => topic.errorCode !== 0);
     if (failed === undefined) return;
     const name = failed.name ?? "";
-    throw errorOf(`topic ${name}`, failed, rightTo(this, "Metadata", name)).inCluster(this.name);
+    throw errorOf(`topic ${name}`, failed, permissionFor(this, "Metadata", name)).inCluster(this.name);
   }
 
   /** Looks up the partitions of these topics. */
@@ -168,14 +168,14 @@ export class ClusterClient {
     this.#connections.avoid(address);
   }
 
-  /** It stays open until `close`. @param lane each has a connection of its own. @throws Retriable */
-  connection(broker: number, lane = 0): Promise<KafkaClient> {
-    return inCluster(this.name, () => this.#connections.toBroker(broker, lane, this.#requestMs));
+  /** It stays open until `close`. @param connectionIndex each has a connection of its own. @throws Retriable */
+  connection(broker: number, connectionIndex = 0): Promise<KafkaClient> {
+    return inCluster(this.name, () => this.#connections.toBroker(broker, connectionIndex, this.#requestMs));
   }
 
   /** The broker must be known from a lookup. */
-  atBroker<T>(broker: number, requests: Requests<T>, lane = 0): Promise<T> {
-    return inCluster(this.name, async () => requests(await this.connection(broker, lane)));
+  atBroker<T>(broker: number, requests: Requests<T>, connectionIndex = 0): Promise<T> {
+    return inCluster(this.name, async () => requests(await this.connection(broker, connectionIndex)));
   }
 
   /** The same, but null if the broker does not answer. */
@@ -189,10 +189,10 @@ export class ClusterClient {
   }
 
   /** The topic must be known from a lookup. */
-  async atLeader<T>(partition: TopicPartition, requests: Requests<T>, lane = 0): Promise<T> {
+  async atLeader<T>(partition: TopicPartition, requests: Requests<T>, connectionIndex = 0): Promise<T> {
     const leader = this.leaderOf(partition);
     if (leader < 0) throw new Retriable(`${partitionKey(partition)} has no leader`).inCluster(this.name);
-    return this.atBroker(leader, requests, lane);
+    return this.atBroker(leader, requests, connectionIndex);
   }
 
   /** Calls `requests` once for each leader, all at the same time, and fails if one fails. */
@@ -216,14 +216,14 @@ export class ClusterClient {
         const error = errorName(found?.errorCode ?? -1);
         const isAbsent = error === "UNKNOWN_TOPIC_OR_PARTITION" || (error === "NONE" && found?.topicId !== topicId);
         absent = isAbsent ? absent + 1 : 0;
-        if (absent >= GONE_AFTER_TRIES) throw new TopicGone(`topic ${topic} was deleted meanwhile`);
+        if (absent >= TOPIC_MISSING_MAX_ATTEMPTS) throw new TopicGone(`topic ${topic} was deleted meanwhile`);
         if (isAbsent) throw new Retriable(`topic ${topic} is unknown`);
       }
       return attempt();
     });
   }
 
-  atCoordinator<T>(group: string, requests: Requests<T>, patience: Patience = LONG): Promise<T> {
+  atCoordinator<T>(group: string, requests: Requests<T>, retryPolicy: RetryPolicy = LONG): Promise<T> {
     const attempt = async () => {
       const address = await coordinatorOf(await this.#connections.any(), group);
       const coordinator = await this.#connections.toAddress(address, this.#timeoutMs).catch((error: unknown) => {
@@ -231,7 +231,7 @@ export class ClusterClient {
       });
       return closing(coordinator, requests);
     };
-    return inCluster(this.name, () => retryFor(this.clock, patience, attempt));
+    return inCluster(this.name, () => retryFor(this.clock, retryPolicy, attempt));
   }
 
   /** A connection to the broker that the metadata names as the controller, or else to any. */
@@ -273,9 +273,9 @@ export class ClusterClient {
     this.#connections.close();
   }
 
-  #lookUp(names: readonly string[] | null, forMs?: number, rights?: "with-rights"): Promise<MetadataResponse> {
+  #lookUp(names: readonly string[] | null, forMs?: number, include?: "with-rights"): Promise<MetadataResponse> {
     return this.anyBroker(async (broker) => {
-      const response = await broker.metadata(names, rights);
+      const response = await broker.metadata(names, include);
       this.#clusterId = response.clusterId;
       this.metadata.update(response);
       return response;

@@ -3,10 +3,10 @@ import { Coalesced } from "../../platform/base/coalesced.js";
 import { addressText } from "../../platform/world/address.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
 import { Retriable, UserError } from "./errors.js";
-import { type Address, errorFor, KafkaClient, type Reach } from "./kafka-client.js";
+import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./kafka-client.js";
 
 export interface Bootstrap {
-  readonly reach: Reach;
+  readonly reach: ConnectOptions;
   readonly addresses: readonly Address[];
   /** Of a request to any broker. */
   readonly timeoutMs: number;
@@ -16,8 +16,8 @@ export class Connections {
   #any: KafkaClient | null;
   readonly #dialling = new Coalesced(() => this.#dialAny());
   /** When each address has last failed or was avoided. The one of longest ago is tried first. */
-  readonly #leftMs = new Map<string, number>();
-  readonly #lanes = new Map<string, Promise<KafkaClient>>();
+  readonly #failedAtMs = new Map<string, number>();
+  readonly #byBroker = new Map<string, Promise<KafkaClient>>();
   #isClosed = false;
 
   /** @param first is used while it lasts, and is its owner's to close */
@@ -37,18 +37,18 @@ export class Connections {
   /** Has `any` turn to another broker. @param address left out: that of its present one */
   avoid(address = this.#any?.address): void {
     if (address === undefined) return;
-    this.#leave(address);
+    this.#markFailed(address);
     const isPresent = this.#any !== null && addressText(this.#any.address) === addressText(address);
     if (isPresent && this.metadata.brokers.size > 1) this.#any?.broker.connection.close();
   }
 
-  /** @param lane each has a connection of its own, since a broker answers in order. @throws Retriable */
-  async toBroker(id: number, lane: number, timeoutMs: number): Promise<KafkaClient> {
-    const key = `${id} ${lane}`;
-    const known = this.#lanes.get(key);
+  /** @param connectionIndex each has a connection of its own, since a broker answers in order. @throws Retriable */
+  async toBroker(id: number, connectionIndex: number, timeoutMs: number): Promise<KafkaClient> {
+    const key = `${id} ${connectionIndex}`;
+    const known = this.#byBroker.get(key);
     const client = await known;
     if (client?.ended === false) return client;
-    if (this.#lanes.get(key) !== known) return this.toBroker(id, lane, timeoutMs); // another caller has connected meanwhile
+    if (this.#byBroker.get(key) !== known) return this.toBroker(id, connectionIndex, timeoutMs); // another caller has connected meanwhile
     const address = this.metadata.brokers.get(id);
     this.#requireOpen();
     if (address === undefined) throw new Retriable(`broker ${id} is not available`);
@@ -56,8 +56,8 @@ export class Connections {
       if (client !== undefined) next.broker.connection.replaces(client.broker.connection);
       return next;
     });
-    this.#lanes.set(key, connecting);
-    connecting.catch(() => this.#lanes.delete(key));
+    this.#byBroker.set(key, connecting);
+    connecting.catch(() => this.#byBroker.delete(key));
     return connecting;
   }
 
@@ -77,7 +77,7 @@ export class Connections {
   close(): void {
     this.#isClosed = true;
     if (this.#any !== this.first) this.#any?.close();
-    for (const connecting of this.#lanes.values())
+    for (const connecting of this.#byBroker.values())
       connecting.then(
         (client) => client.close(),
         () => undefined,
@@ -87,20 +87,20 @@ export class Connections {
   async #dialAny(): Promise<KafkaClient> {
     if (this.#any?.ended === false) return this.#any;
     this.#requireOpen();
-    if (this.#any !== null) this.#leave(this.#any.address);
+    if (this.#any !== null) this.#markFailed(this.#any.address);
     const { reach, addresses, timeoutMs } = this.bootstrap;
     const known = new Map(
       [...addresses, ...this.metadata.brokers.values()].map((address) => [addressText(address), address]),
     );
-    const leftMs = (where: string) => this.#leftMs.get(where) ?? -1;
-    const ordered = [...known].sort(([a], [b]) => leftMs(a) - leftMs(b)).map(([, address]) => address);
+    const failedAtMs = (where: string) => this.#failedAtMs.get(where) ?? -1;
+    const ordered = [...known].sort(([a], [b]) => failedAtMs(a) - failedAtMs(b)).map(([, address]) => address);
     this.#any = await KafkaClient.connect(reach, ordered, timeoutMs);
     if (this.#isClosed) this.#any.close();
     return this.#any;
   }
 
-  #leave(address: Address): void {
-    this.#leftMs.set(addressText(address), this.bootstrap.reach.clock.nowMs());
+  #markFailed(address: Address): void {
+    this.#failedAtMs.set(addressText(address), this.bootstrap.reach.clock.nowMs());
   }
 
   #requireOpen(): void {

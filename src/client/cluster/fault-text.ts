@@ -4,25 +4,26 @@ import { named } from "../../platform/format/lists.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
 /** Completes a command that is given as advice, such as with --bootstrap. */
-export type Aim = (command: string) => string;
-export const asItIs: Aim = (command) => command;
+export type CommandFormatter = (command: string) => string;
+export const unchangedCommand: CommandFormatter = (command) => command;
 
-export type Wording = (fault: ConnectionFault, aim: Aim) => string;
+export type FaultFormatter = (fault: ConnectionFault, formatCommand: CommandFormatter) => string;
 
 /** Advice where a broker does not answer. */
-const checkAdvice = (aim: Aim) => `"${aim("kontiki check")}" shows whether it is down or clients get a wrong address`;
-export const CHECK_ADVICE = checkAdvice(asItIs);
+const checkAdvice = (formatCommand: CommandFormatter) =>
+  `"${formatCommand("kontiki check")}" shows whether it is down or clients get a wrong address`;
+export const CHECK_ADVICE = checkAdvice(unchangedCommand);
 /** The same, short. */
 export const SEE_CHECK = 'see "kontiki check"';
 
-export function faultText(fault: ConnectionFault, aim = asItIs): string {
+export function faultText(fault: ConnectionFault, formatCommand = unchangedCommand): string {
   switch (fault.code) {
     case "no-broker":
       return `no broker answers: ${fault.attempts.map((attempt) => faultText(attempt)).join("; ")}`;
     case "advertised": {
       const { from, attempt } = fault;
       const where = attempt.where === from ? from : `${from} sends clients to ${attempt.where}`;
-      return `${where}: ${predicateOf(attempt)}; ${checkAdvice(aim)}`;
+      return `${where}: ${predicateOf(attempt)}; ${checkAdvice(formatCommand)}`;
     }
     default:
       return `${fault.where}${fault.code === "unreachable" ? ":" : ""} ${predicateOf(fault)}`;
@@ -78,11 +79,20 @@ interface Reached {
   readonly cluster: { readonly brokers: readonly { readonly brokerId: number; readonly isFenced: boolean }[] };
 }
 
-/** Names the brokers that are not fenced, and have not answered; null if all have. @param means what follows from it */
-export function silenceText({ clients, cluster }: Reached, means = ""): string | null {
+/** Names the brokers that are not fenced, and have not answered; null if all have. @param consequence what follows from it */
+export function silenceText({ clients, cluster }: Reached, consequence = ""): string | null {
   const silent = cluster.brokers.flatMap(({ brokerId, isFenced }) =>
     isFenced || clients.has(brokerId) ? [] : [brokerId],
   );
   if (silent.length === 0) return null;
-  return `${named("broker", silent)} ${silent.length === 1 ? "does" : "do"} not answer${means === "" ? "" : `, ${means}`}: ${SEE_CHECK}`;
+  return `${named("broker", silent)} ${silent.length === 1 ? "does" : "do"} not answer${consequence === "" ? "" : `, ${consequence}`}: ${SEE_CHECK}`;
 }
+
+/** @deprecated Use `CommandFormatter`. */
+export type Aim = CommandFormatter;
+
+/** @deprecated Use `unchangedCommand`. */
+export const asItIs = unchangedCommand;
+
+/** @deprecated Use `FaultFormatter`. */
+export type Wording = FaultFormatter;

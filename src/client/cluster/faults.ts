@@ -4,7 +4,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LoginRefusal } from "../connection/sasl-login.js";
 
 /** What an ACL has to allow. */
-export interface Right {
+export interface Permission {
   readonly resource: "topic" | "group" | "cluster";
   /** Empty for the cluster. */
   readonly name: string;
@@ -20,7 +20,7 @@ export interface RefusalFault {
   /** The broker's own message, if it has sent one. */
   readonly detail: string | null;
   /** The right that the user lacks, if that is the cause and it is known. */
-  readonly right: Right | null;
+  readonly right: Permission | null;
 }
 
 /** One broker cannot be used. */
@@ -44,3 +44,6 @@ export type ConnectionFault =
   | { readonly code: "advertised"; readonly from: string; readonly attempt: BrokerFault };
 
 export type Fault = RefusalFault | ConnectionFault;
+
+/** @deprecated Use `Permission`. */
+export type Right = Permission;

@@ -1,4 +1,7 @@
 /** What `work` finds for each at the same time, in the order of `ones`. */
-export async function gather<T, R>(ones: Iterable<T>, work: (one: T) => Promise<readonly R[]>): Promise<readonly R[]> {
-  return (await Promise.all(Array.from(ones, work))).flat();
+export async function gather<T, R>(
+  items: Iterable<T>,
+  work: (item: T) => Promise<readonly R[]>,
+): Promise<readonly R[]> {
+  return (await Promise.all(Array.from(items, work))).flat();
 }

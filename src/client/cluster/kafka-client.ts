@@ -14,13 +14,13 @@ import { VERSION } from "../connection/version.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import type { TlsClientOptions, TlsIdentity } from "../../platform/world/tls.js";
 import type { ConnectionFault } from "./faults.js";
-import { type Aim, asItIs, faultText, type Wording } from "./fault-text.js";
+import { type CommandFormatter, unchangedCommand, faultText, type FaultFormatter } from "./fault-text.js";
 import { classOf, faultOf } from "./connection-faults.js";
 
 export type { Address, ReportedState };
 
 /** For the handshake: a frozen broker still accepts connections. */
-const FIRST_ANSWER_MS = 5_000;
+const HANDSHAKE_TIMEOUT_MS = 5_000;
 /** After that, a note says that the command still tries. */
 const SLOW_MS = 2_000;
 /** How long one broker may take before the next is tried as well: enough for a healthy one far away. */
@@ -28,7 +28,7 @@ const HEAD_START_MS = 250;
 /** Pauses between handshakes with a broker that closes the connection at once. */
 const HANDSHAKE_RETRY_MS = [100, 400] as const;
 /** The first version of Metadata with authorized operations (KIP-430). */
-const RIGHTS_SINCE = 8;
+const AUTHORIZED_OPERATIONS_SINCE = 8;
 
 export interface ClientSecurity {
   /** Where this was read from, for messages. */
@@ -43,7 +43,7 @@ interface ClientTls extends TlsIdentity {
   readonly checksNames: boolean;
 }
 
-export function diallingOf({ tls }: ClientSecurity, host: string): TlsClientOptions | undefined {
+export function tlsOptionsFor({ tls }: ClientSecurity, host: string): TlsClientOptions | undefined {
   if (tls === null) return undefined;
   return {
     current: () => tls.current(),
@@ -53,7 +53,7 @@ export function diallingOf({ tls }: ClientSecurity, host: string): TlsClientOpti
   };
 }
 
-export interface Reach extends ClientReach {
+export interface ConnectOptions extends ClientReach {
   /** Left out: plaintext, without a login. */
   readonly security?: ClientSecurity;
   /** The name of the user, where the login does not have it. */
@@ -63,9 +63,9 @@ export interface Reach extends ClientReach {
   /** Left out: each client has a new connection, which ends with it. */
   readonly lease?: ConnectionLease;
   /** Puts failures into words. Left out: words without advice. */
-  readonly wording?: Wording;
+  readonly wording?: FaultFormatter;
   /** Adds to a command that is given as advice what it needs to reach this cluster. */
-  readonly aim?: Aim;
+  readonly aim?: CommandFormatter;
   /** Connects and logs in, for a program that has its own options and errors for that. */
   readonly open?: (address: Address, timeoutMs: number) => Promise<BrokerClient>;
   /** Sees each response before the caller does. */
@@ -81,7 +81,7 @@ export interface ConnectionLease {
 }
 
 /** The name of the user, for advice; null where it is not known. */
-export function userOf({ user, security }: Reach): string | null {
+export function userOf({ user, security }: ConnectOptions): string | null {
   return user ?? (security?.sasl != null && "user" in security.sasl ? security.sasl.user : null);
 }
 
@@ -89,12 +89,12 @@ export class KafkaClient {
   /** As last reported; null for a broker that does not report it. */
   #state: ReportedState | null;
   /** What its user may do with the cluster, as DescribeCluster reports it. */
-  #rights: Promise<number> | null = null;
+  #authorizedOperations: Promise<number> | null = null;
   /** Its connection has gone back to the pool. */
   #isReturned = false;
 
   private constructor(
-    readonly reach: Reach,
+    readonly reach: ConnectOptions,
     readonly address: Address,
     readonly broker: BrokerClient,
   ) {
@@ -109,12 +109,12 @@ export class KafkaClient {
     return userOf(this.reach);
   }
 
-  get aim(): Aim {
-    return this.reach.aim ?? asItIs;
+  get aim(): CommandFormatter {
+    return this.reach.aim ?? unchangedCommand;
   }
 
   /** The same connection, whose errors aim their advice, as do those of connections that are made from it. */
-  aiming(aim: Aim): KafkaClient {
+  aiming(aim: CommandFormatter): KafkaClient {
     return new KafkaClient({ ...this.reach, aim }, this.address, this.broker);
   }
 
@@ -129,7 +129,7 @@ export class KafkaClient {
    * @throws Retriable when none answers, with the reason of each
    */
   static async connect(
-    reach: Reach,
+    reach: ConnectOptions,
     addresses: readonly Address[],
     timeoutMs: number,
     note: (text: string) => void = () => undefined,
@@ -139,14 +139,14 @@ export class KafkaClient {
     const slow = clock.after(SLOW_MS, () =>
       note(`no broker has answered yet, still trying ${addresses.map(addressText).join(", ")}`),
     );
-    const untilMs = clock.nowMs() + Math.min(timeoutMs, FIRST_ANSWER_MS);
-    const headStartMs = Math.min(HEAD_START_MS, FIRST_ANSWER_MS / 2 / addresses.length);
+    const untilMs = clock.nowMs() + Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS);
+    const headStartMs = Math.min(HEAD_START_MS, HANDSHAKE_TIMEOUT_MS / 2 / addresses.length);
     const found: KafkaClient[] = [];
     const waiting: KafkaClient[] = []; // not in their cluster yet: only used if no other broker answers
     const failures: UserError[] = [];
     const attempts: Promise<void>[] = [];
     for (const [i, address] of addresses.entries()) {
-      const attempt = KafkaClient.#connectPatiently(reach, address, timeoutMs, untilMs).then(
+      const attempt = KafkaClient.#connectWithRetries(reach, address, timeoutMs, untilMs).then(
         (client) => {
           if (found.length > 0) client.close();
           else (client.#state?.isServing === false ? waiting : found).push(client);
@@ -166,7 +166,7 @@ export class KafkaClient {
     const [first, ...others] = [...found, ...waiting];
     for (const other of others) other.close();
     if (first !== undefined) return first;
-    const refusal = failures.find((one) => one instanceof AccessRefused);
+    const refusal = failures.find((failure) => failure instanceof AccessRefused);
     if (refusal !== undefined) throw refusal;
     if (failures.length === 1 && failures[0] instanceof Unanswered) throw failures[0];
     const faults = failures.flatMap(({ fault }) => (fault !== null && "where" in fault ? [fault] : []));
@@ -178,25 +178,30 @@ export class KafkaClient {
   }
 
   /** A broker that closes the connection at once may have reached its connection limit for a moment. */
-  static async #connectPatiently(
-    reach: Reach,
+  static async #connectWithRetries(
+    reach: ConnectOptions,
     address: Address,
     timeoutMs: number,
     untilMs: number,
   ): Promise<KafkaClient> {
     for (const pauseMs of HANDSHAKE_RETRY_MS) {
-      const client = await answered(KafkaClient.#greet(reach, address, timeoutMs, untilMs), Unanswered);
+      const client = await answered(KafkaClient.#handshake(reach, address, timeoutMs, untilMs), Unanswered);
       if (client !== null) return client;
       await reach.clock.sleep(pauseMs);
     }
-    return KafkaClient.#greet(reach, address, timeoutMs, untilMs);
+    return KafkaClient.#handshake(reach, address, timeoutMs, untilMs);
   }
 
-  static async #greet(reach: Reach, address: Address, timeoutMs: number, untilMs: number): Promise<KafkaClient> {
+  static async #handshake(
+    reach: ConnectOptions,
+    address: Address,
+    timeoutMs: number,
+    untilMs: number,
+  ): Promise<KafkaClient> {
     if (reach.open !== undefined) return new KafkaClient(reach, address, await reach.open(address, timeoutMs));
     const { security, lease, clientId = "kontiki-cli" } = reach;
     const leftMs = () => Math.max(1, untilMs - reach.clock.nowMs());
-    const tls = security === undefined ? undefined : diallingOf(security, address.host);
+    const tls = security === undefined ? undefined : tlsOptionsFor(security, address.host);
     const options = {
       clientId,
       software: { name: "kontiki-cli", version: VERSION, asksState: true },
@@ -210,10 +215,10 @@ export class KafkaClient {
       if (reused !== null) return new KafkaClient(reach, address, reused).#leased();
       client = new KafkaClient(reach, address, await BrokerClient.open(reach, address, options, leftMs()));
     } catch (error) {
-      throw explained(reach, addressText(address), error);
+      throw toUserError(reach, addressText(address), error);
     }
     try {
-      await client.#explained(() => client.broker.logIn());
+      await client.#withFaults(() => client.broker.logIn());
       if (client.speaks(MetadataRequest)) return client.#leased();
       throw errorFor(reach, { code: "is-controller", where: addressText(address) });
     } catch (error) {
@@ -228,7 +233,7 @@ export class KafkaClient {
   }
 
   /** Gives failures of the connection their fault. */
-  async #explained<T>(attempt: () => Promise<T>): Promise<T> {
+  async #withFaults<T>(attempt: () => Promise<T>): Promise<T> {
     if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
       const response = await attempt();
@@ -238,14 +243,14 @@ export class KafkaClient {
       const where = addressText(this.address);
       if (error instanceof ConnectionLost && error.isRemote && this.#state?.isServing === false)
         throw errorFor(this.reach, { code: "not-serving", where, troubles: this.#state.troubles });
-      throw explained(this.reach, where, error);
+      throw toUserError(this.reach, where, error);
     }
   }
 
   /** Its state now; null where the broker does not report it. */
   async reportedState(): Promise<ReportedState | null> {
     if (this.#state === null) return null;
-    return (this.#state = await this.#explained(() => this.broker.state()));
+    return (this.#state = await this.#withFaults(() => this.broker.state()));
   }
 
   /**
@@ -254,23 +259,23 @@ export class KafkaClient {
    */
   async may(operation: "describe" | "describe-configs" | "alter" | "alter-configs"): Promise<boolean> {
     if (this.#state?.isServing === false || !this.speaks(DescribeClusterRequest)) return true;
-    this.#rights ??= this.ask(DescribeClusterRequest, DescribeClusterResponse, {
+    this.#authorizedOperations ??= this.ask(DescribeClusterRequest, DescribeClusterResponse, {
       includeClusterAuthorizedOperations: true,
     }).then((cluster) => cluster.clusterAuthorizedOperations);
-    return isAuthorized(await this.#rights, operation);
+    return isAuthorized(await this.#authorizedOperations, operation);
   }
 
   /**
    * Brokers and topics, none of which is created by the request.
    *
    * @param names  of topics; null: all
-   * @param rights "with-rights": also what this user may do with each
+   * @param include "with-rights": also what this user may do with each
    */
-  metadata(names: readonly string[] | null, rights?: "with-rights"): Promise<MetadataResponse> {
+  metadata(names: readonly string[] | null, include?: "with-rights"): Promise<MetadataResponse> {
     return this.ask(MetadataRequest, MetadataResponse, (version) => ({
       topics: names?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation: false,
-      includeTopicAuthorizedOperations: rights === "with-rights" && version >= RIGHTS_SINCE,
+      includeTopicAuthorizedOperations: include === "with-rights" && version >= AUTHORIZED_OPERATIONS_SINCE,
     }));
   }
 
@@ -294,7 +299,7 @@ export class KafkaClient {
     value: QIn | ((version: number) => QIn),
     newest = request.versions[1],
   ): Promise<R> {
-    return this.#explained(() => this.broker.request(request, response, value, newest));
+    return this.#withFaults(() => this.broker.request(request, response, value, newest));
   }
 
   /**
@@ -308,7 +313,7 @@ export class KafkaClient {
     timeoutMs = this.timeoutMs,
   ): Promise<R | null> {
     const { connection } = this.broker;
-    return this.#explained(() =>
+    return this.#withFaults(() =>
       connection.request(request, response, request.versions[1], value, timeoutMs).catch((error: unknown) => {
         if (error instanceof ConnectionLost && error.isRemote) return null;
         throw error;
@@ -324,20 +329,26 @@ export class KafkaClient {
 }
 
 export function errorFor(
-  { wording = faultText, aim = asItIs }: Reach,
+  { wording = faultText, aim = unchangedCommand }: ConnectOptions,
   fault: ConnectionFault,
   cause?: unknown,
 ): UserError {
   return new (classOf(fault))(wording(fault, aim), fault, { cause });
 }
 
-function unreachable(reach: Reach, address: Address, cause: unknown): UserError {
+function unreachable(reach: ConnectOptions, address: Address, cause: unknown): UserError {
   return errorFor(reach, { code: "unreachable", where: addressText(address), why: errorMessage(cause) }, cause);
 }
 
 /** @returns any error that is no failure of the connection as it is */
-function explained(reach: Reach, where: string, error: unknown): unknown {
+function toUserError(reach: ConnectOptions, where: string, error: unknown): unknown {
   const { tls = null, sasl = null } = reach.security ?? {};
   const fault = faultOf(error, where, { hasTls: tls !== null, hasLogin: sasl !== null });
   return fault === null ? error : errorFor(reach, fault, error);
 }
+
+/** @deprecated Use `ConnectOptions`. */
+export type Reach = ConnectOptions;
+
+/** @deprecated Use `tlsOptionsFor`. */
+export const diallingOf = tlsOptionsFor;

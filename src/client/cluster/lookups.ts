@@ -4,7 +4,7 @@ import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
 import { Retriable } from "./errors.js";
 import type { KafkaClient } from "./kafka-client.js";
-import { errorOf, refusalOf, rightTo } from "./refusals.js";
+import { errorOf, refusalOf, permissionFor } from "./refusals.js";
 
 /** The first version of DescribeCluster that lists fenced brokers. */
 const FENCED_SINCE = 2;
@@ -36,7 +36,7 @@ export async function coordinatorOf(client: KafkaClient, group: string): Promise
   );
   const found = response.coordinators[0] ?? response;
   if (found.errorCode === 0) return found;
-  const error = errorOf(`the coordinator of ${group}`, found, rightTo(client, "FindCoordinator", group));
+  const error = errorOf(`the coordinator of ${group}`, found, permissionFor(client, "FindCoordinator", group));
   if (error.fault?.code !== "refused" || error.fault.error !== "COORDINATOR_NOT_AVAILABLE") throw error;
   const detail = error.fault.detail === null ? "" : ` (${error.fault.detail})`;
   throw new Retriable(

@@ -10,7 +10,7 @@ import { type BrokerConnection, ConnectionLost } from "../connection/connection.
 import { addressText } from "../../platform/world/address.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import { UserError } from "./errors.js";
-import type { Address, ConnectionLease, KafkaClient, Reach } from "./kafka-client.js";
+import type { Address, ConnectionLease, KafkaClient, ConnectOptions } from "./kafka-client.js";
 
 /** Older connections are not used again: brokers check a password only at the login, and this is how long a revoked one goes on working. */
 export const CONNECTION_MAX_AGE_MS = 30_000;
@@ -24,7 +24,7 @@ export class ConnectionPool {
   constructor(readonly clock: Clock) {}
 
   /** @param reach with the same login each time */
-  lease(reach: Reach): Lease {
+  lease(reach: ConnectOptions): Lease {
     return new Lease(this, reach);
   }
 
@@ -75,7 +75,7 @@ export class ConnectionPool {
 
 /** The connections of one piece of work. Only `reach`, `transferMs` and `end` are for its owner; KafkaClient calls the rest. */
 export class Lease implements ConnectionLease {
-  readonly reach: Reach;
+  readonly reach: ConnectOptions;
   readonly #held = new Set<KafkaClient>();
   #hasEnded = false;
   /** `transferMs` of the connections that were given back. */
@@ -83,7 +83,7 @@ export class Lease implements ConnectionLease {
 
   constructor(
     readonly pool: ConnectionPool,
-    reach: Reach,
+    reach: ConnectOptions,
   ) {
     this.reach = { ...reach, lease: this };
   }

@@ -5,11 +5,11 @@ import type { ApiName } from "../../protocol/wire/apis.js";
 import { type ErrorName, errorName } from "../../protocol/wire/errors.js";
 import { isRetriable } from "../connection/retriable.js";
 import { Retriable, UserError } from "./errors.js";
-import type { RefusalFault, Right } from "./faults.js";
-import { type Aim, asItIs } from "./fault-text.js";
+import type { RefusalFault, Permission } from "./faults.js";
+import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
 
 /** The first right that each request of our commands needs. A test compares it with the brokers' own table. */
-export const FIRST_RIGHTS = {
+export const API_PERMISSIONS = {
   Metadata: "describe topic",
   Produce: "write topic",
   Fetch: "read topic",
@@ -36,36 +36,39 @@ export const FIRST_RIGHTS = {
 } as const satisfies { readonly [api in ApiName]?: `${AclOperation} ${"topic" | "group" | "cluster"}` };
 
 /** DescribeConfigs needs its right on whatever it describes. */
-export const RIGHTS = {
-  ...FIRST_RIGHTS,
+export const PERMISSIONS = {
+  ...API_PERMISSIONS,
   DescribeTopicConfigs: "describe-configs topic",
   DescribeClusterConfigs: "describe-configs cluster",
 } as const;
 
 /** A KafkaClient or a ClusterClient. */
-interface Login {
+interface ClientIdentity {
   /** Null where it does not know its user's name. */
   readonly user: string | null;
-  readonly aim?: Aim;
+  readonly aim?: CommandFormatter;
 }
 
 /** The right that a request needs. @param name of the topic or group */
-export function rightTo(client: Login, api: keyof typeof RIGHTS, name = ""): Right {
-  const [operation, resource] = RIGHTS[api].split(" ") as [AclOperation, Right["resource"]]; // as the table's type says
-  return granted(client, { resource, name, operations: [operation] });
+export function permissionFor(client: ClientIdentity, api: keyof typeof PERMISSIONS, name = ""): Permission {
+  const [operation, resource] = PERMISSIONS[api].split(" ") as [AclOperation, Permission["resource"]]; // as the table's type says
+  return withGrantCommand(client, { resource, name, operations: [operation] });
 }
 
-export function rightOn(
-  client: Login,
+export function permissionOn(
+  client: ClientIdentity,
   on: "cluster" | { readonly topic: string } | { readonly group: string },
   ...operations: readonly AclOperation[]
-): Right {
+): Permission {
   const [resource, name] =
     on === "cluster" ? [on, ""] : "topic" in on ? (["topic", on.topic] as const) : (["group", on.group] as const);
-  return granted(client, { resource, name, operations });
+  return withGrantCommand(client, { resource, name, operations });
 }
 
-function granted({ user, aim = asItIs }: Login, right: Omit<Right, "command">): Right {
+function withGrantCommand(
+  { user, aim = unchangedCommand }: ClientIdentity,
+  right: Omit<Permission, "command">,
+): Permission {
   const on = right.resource === "cluster" ? "--cluster" : `--${right.resource} ${quoted(right.name)}`;
   const allowed = right.operations.map((operation) => `--operation ${operation}`).join(" ");
   return {
@@ -75,7 +78,7 @@ function granted({ user, aim = asItIs }: Login, right: Omit<Right, "command">): 
 }
 
 /** Follows the sentence that says what the user may not do. */
-export const grantAdvice = (right: Right): string => `; an administrator can allow it with "${right.command}"`;
+export const grantAdvice = (right: Permission): string => `; an administrator can allow it with "${right.command}"`;
 
 /** The part of a response that says why a request was refused. */
 export interface Refusal {
@@ -86,27 +89,39 @@ export interface Refusal {
 /** The same of a response, or of a result of client/admin. */
 type AnyRefusal = Refusal | { readonly error: ErrorName; readonly message?: string | null };
 
-/** An error that is not retried. @param rights that the request needs: the one that the error names is advised */
-export function refusalOf(what: string, refusal: AnyRefusal, ...rights: readonly Right[]): UserError {
-  const fault = faultOf(refusal, rights);
+/** An error that is not retried. @param permissions that the request needs: the one that the error names is advised */
+export function refusalOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
+  const fault = faultOf(refusal, permissions);
   return new UserError(textOf(what, fault), fault);
 }
 
 /** The same, but Retriable if a retry may help. */
-export function errorOf(what: string, refusal: AnyRefusal, ...rights: readonly Right[]): UserError {
-  const fault = faultOf(refusal, rights);
+export function errorOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
+  const fault = faultOf(refusal, permissions);
   // Kafka's producers send a corrupt batch again, but a reader would wait for ever.
-  const mayPass = isRetriable(fault.error) && fault.error !== "CORRUPT_MESSAGE";
-  return new (mayPass ? Retriable : UserError)(textOf(what, fault), fault);
+  const isTransient = isRetriable(fault.error) && fault.error !== "CORRUPT_MESSAGE";
+  return new (isTransient ? Retriable : UserError)(textOf(what, fault), fault);
 }
 
-function faultOf(refusal: AnyRefusal, rights: readonly Right[]): RefusalFault {
+function faultOf(refusal: AnyRefusal, permissions: readonly Permission[]): RefusalFault {
   const [error, detail] =
     "errorCode" in refusal ? [errorName(refusal.errorCode), refusal.errorMessage] : [refusal.error, refusal.message];
-  const right = rights.find(({ resource }) => error === `${resource.toUpperCase()}_AUTHORIZATION_FAILED`) ?? null;
+  const right = permissions.find(({ resource }) => error === `${resource.toUpperCase()}_AUTHORIZATION_FAILED`) ?? null;
   return { code: "refused", error, detail: detail || null, right };
 }
 
 function textOf(what: string, { error, detail, right }: RefusalFault): string {
   return `${what}: ${error}${detail === null ? "" : `: ${detail}`}${right === null ? "" : grantAdvice(right)}`;
 }
+
+/** @deprecated Use `API_PERMISSIONS`. */
+export const FIRST_RIGHTS = API_PERMISSIONS;
+
+/** @deprecated Use `PERMISSIONS`. */
+export const RIGHTS = PERMISSIONS;
+
+/** @deprecated Use `permissionFor`. */
+export const rightTo = permissionFor;
+
+/** @deprecated Use `permissionOn`. */
+export const rightOn = permissionOn;

@@ -2,7 +2,7 @@
 import type { Clock } from "../../platform/world/clock.js";
 import { Retriable } from "./errors.js";
 
-export interface Patience {
+export interface RetryPolicy {
   readonly forMs: number;
   readonly everyMs: number;
   /** `forMs` counts from the first failure: a transfer that was interrupted late is retried like any other. */
@@ -10,16 +10,16 @@ export interface Patience {
 }
 
 /** For work that runs for hours: longer than a node takes to restart, or a quorum to elect a leader. */
-export const LONG: Patience = { forMs: 120_000, everyMs: 200 };
+export const LONG: RetryPolicy = { forMs: 120_000, everyMs: 200 };
 /** For a person who waits: a coordinator moves in that time, and the first one of a cluster gets its topic. */
-export const SHORT: Patience = { forMs: 5_000, everyMs: 100 };
+export const SHORT: RetryPolicy = { forMs: 5_000, everyMs: 100 };
 
 /** @throws the error of the last attempt once the time is over, or at once if it is not Retriable */
 export async function retryFor<T>(
   clock: Clock,
-  { forMs, everyMs, isTransfer = false }: Patience,
+  { forMs, everyMs, isTransfer = false }: RetryPolicy,
   attempt: () => Promise<T>,
-  isHopeless: () => boolean = () => false,
+  shouldStop: () => boolean = () => false,
 ): Promise<T> {
   let untilMs = isTransfer ? null : clock.nowMs() + forMs;
   for (;;) {
@@ -27,8 +27,11 @@ export async function retryFor<T>(
       return await attempt();
     } catch (error) {
       untilMs ??= clock.nowMs() + forMs;
-      if (!(error instanceof Retriable) || isHopeless() || clock.nowMs() >= untilMs) throw error;
+      if (!(error instanceof Retriable) || shouldStop() || clock.nowMs() >= untilMs) throw error;
       await clock.sleep(everyMs);
     }
   }
 }
+
+/** @deprecated Use `RetryPolicy`. */
+export type Patience = RetryPolicy;

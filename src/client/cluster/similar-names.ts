@@ -4,10 +4,10 @@ import type { KafkaClient } from "./kafka-client.js";
 
 /** To be appended to "X does not exist": one of the topics that this user may describe. */
 export async function didYouMeanTopic(client: KafkaClient, name: string): Promise<string> {
-  const others = (await visibleTopics(client)).filter((one) => one !== name);
+  const others = (await visibleTopics(client)).filter((topic) => topic !== name);
   return didYouMean(name, others);
 }
 
 export async function visibleTopics(client: KafkaClient): Promise<readonly string[]> {
-  return (await client.metadata(null)).topics.map((one) => one.name ?? "");
+  return (await client.metadata(null)).topics.map((topic) => topic.name ?? "");
 }

@@ -9,7 +9,7 @@ import { addressText } from "../../platform/world/address.js";
 import type { Remote } from "../../platform/world/network.js";
 import { within } from "../../platform/world/within.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../cluster/cluster-client.js";
-import type { KafkaClient, Reach } from "../cluster/kafka-client.js";
+import type { KafkaClient, ConnectOptions } from "../cluster/kafka-client.js";
 import { Retriable } from "../cluster/errors.js";
 import { errorMessage } from "../../platform/base/realm.js";
 import { brokerError, connectionError, isPassing } from "./advice.js";
@@ -32,8 +32,8 @@ export class Brokers {
   constructor(private readonly context: ClientContext) {
     const { network, clock, random } = context.world;
     const { bootstrap: addresses, login } = context.settings;
-    const open: Reach["open"] = (address, timeoutMs) => this.open(address, timeoutMs);
-    const reach: Reach = {
+    const open: ConnectOptions["open"] = (address, timeoutMs) => this.open(address, timeoutMs);
+    const reach: ConnectOptions = {
       network,
       clock,
       random,

@@ -1,7 +1,7 @@
 /** One login at the cluster, or none in a cluster without logins: its connections, and the calls that run with them. All sessions with the same login share it. */
 import type { ClusterAccess } from "../../node/console/api-call.js";
 import { BadCredentials, UserError, Retriable } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { ConnectionPool } from "../../client/cluster/pool.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
@@ -117,7 +117,7 @@ export class Account {
     return this.#kept.get(kind) as T; // made by that class
   }
 
-  async #connect(reach: Reach, bootstrap: readonly Address[]): Promise<KafkaClient> {
+  async #connect(reach: ConnectOptions, bootstrap: readonly Address[]): Promise<KafkaClient> {
     const isLast = (address: Address) => Number(addressText(address) === this.#last);
     const ordered = [...bootstrap].sort((a, b) => isLast(b) - isLast(a));
     const client = await KafkaClient.connect(reach, ordered, REQUEST_MS).catch((error: unknown) => {

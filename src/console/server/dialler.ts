@@ -1,6 +1,6 @@
 /** How the console connects to brokers: with the browser's login, and never with a certificate. */
 import type { ClusterAccess } from "../../node/console/api-call.js";
-import type { Reach } from "../../client/cluster/kafka-client.js";
+import type { ConnectOptions } from "../../client/cluster/kafka-client.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { addressText } from "../../platform/world/address.js";
 import type { Network } from "../../platform/world/network.js";
@@ -15,7 +15,7 @@ export class Dialler {
 
   constructor(readonly world: ClientWorld) {}
 
-  reach({ own, tls }: ClusterAccess, sasl: SaslLogin | null): Reach {
+  reach({ own, tls }: ClusterAccess, sasl: SaslLogin | null): ConnectOptions {
     const { clock, network, random } = this.world;
     if (tls !== undefined && tls.authorities !== this.#material.authorities)
       this.#material = { own: null, authorities: tls.authorities, allowsPartialChains: tls.allowsPartialChains };

@@ -26,7 +26,7 @@ export interface QuorumConfig {
   readonly controllerAt?: (id: NodeId) => { readonly host: string; readonly port: number } | null;
   /** Whether this node may bootstrap a cluster, or waits for an existing one. Default true. */
   readonly mayBootstrap?: boolean;
-  /** An election starts after a silence of half to twice as long: core/patience.ts. Default 1000. */
+  /** An election starts after a silence of half to twice as long: core/timeouts.ts. Default 1000. */
   readonly electionMs?: number;
   /** Default: a quarter of `electionMs` at most. */
   readonly heartbeatMs?: number;

@@ -80,7 +80,7 @@ function memberStatus(raft: Raft, member: Member, { nowMs, wallMs, config, heard
     matchIndex: own ? raft.writing.durable : (progress?.match ?? 0),
     reportedIndex: own ? raft.writing.durable : (progress?.reported ?? 0),
     lastContactMs: wall(progress?.heardMs),
-    lastSignMs: wall(progress?.signMs),
+    lastSignMs: wall(progress?.lastContactMs),
     lastCaughtUpMs: wall(progress?.caughtUpMs),
     ...(reads === undefined || reads === 0 ? {} : { reads }),
     ...(gone.has(memberKey(member)) ? { gone: true } : {}),

@@ -20,46 +20,46 @@ export interface Pass {
 }
 
 interface Step {
-  isAsked: boolean;
+  isScheduled: boolean;
   readonly run: () => void;
 }
 
 export class TurnPass implements Pass {
   /** By stage, in the order of asking. */
-  readonly #asked: Step[][] = STAGES.map(() => []);
+  readonly #scheduled: Step[][] = STAGES.map(() => []);
   #count = 0;
-  #isPlanned = false;
+  #isPassScheduled = false;
 
   /** @param soon as `Clock.soon` */
   constructor(private readonly soon: (fn: () => void) => void) {}
 
   step(stage: Stage, run: () => void): () => void {
-    const step: Step = { isAsked: false, run };
+    const step: Step = { isScheduled: false, run };
     const at = STAGES.indexOf(stage);
     return () => {
-      if (step.isAsked) return;
-      step.isAsked = true;
-      this.#asked[at]?.push(step);
+      if (step.isScheduled) return;
+      step.isScheduled = true;
+      this.#scheduled[at]?.push(step);
       this.#count++;
-      if (this.#isPlanned) return;
-      this.#isPlanned = true;
+      if (this.#isPassScheduled) return;
+      this.#isPassScheduled = true;
       this.soon(this.#run);
     };
   }
 
   readonly #run = (): void => {
-    const asked = this.#asked;
-    for (let at = 0; at < asked.length; at++) {
-      const steps = asked[at];
+    const scheduled = this.#scheduled;
+    for (let at = 0; at < scheduled.length; at++) {
+      const steps = scheduled[at];
       if (steps === undefined || steps.length === 0) continue;
-      asked[at] = [];
+      scheduled[at] = [];
       this.#count -= steps.length;
       for (const step of steps) {
-        step.isAsked = false;
+        step.isScheduled = false;
         step.run();
       }
     }
-    this.#isPlanned = this.#count > 0;
-    if (this.#isPlanned) this.soon(this.#run);
+    this.#isPassScheduled = this.#count > 0;
+    if (this.#isPassScheduled) this.soon(this.#run);
   };
 }

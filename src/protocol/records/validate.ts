@@ -85,14 +85,14 @@ export type ProduceCheck = Accepted | Refused;
 
 /** Decompressed records may take so many times max.message.bytes, within these limits. */
 const EXPANSION_MAX = 64;
-const DECOMPRESSED_LEAST_BYTES = 1024 * 1024;
+const DECOMPRESSED_MIN_BYTES = 1024 * 1024;
 /** Renumbering shortens padded varints, but never shrinks a record by this factor. */
 const RENUMBER_SHRINK_MAX = 4;
 const RECORD_ERRORS_MAX = 100;
 /** Larger compressed batches are checked in a worker thread. */
 export const OFFLOAD_FROM_BYTES = 64 * 1024;
 /** Least value of the length field that Kafka accepts for a batch or message of any format. */
-const LENGTH_LEAST = 14;
+const LENGTH_MIN = 14;
 const UP_TO_MAGIC_BYTES = 17;
 /** Clients set the codec and the transactional bit; the broker sets the others. */
 const CLIENT_ATTRIBUTES = 0b10111;
@@ -126,34 +126,34 @@ export function applyVerdict(bytes: Uint8Array, verdict: ProduceCheck): Validate
 export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
   const b = asBuffer(bytes);
   const first = nextSize(b, 0);
-  if (typeof first !== "number") return first ?? refuse("INVALID_RECORD", "no complete record batch");
+  if (typeof first !== "number") return first ?? reject("INVALID_RECORD", "no complete record batch");
   if ((b[16] as number) < MAGIC)
-    return refuse(
+    return reject(
       "INVALID_RECORD",
       "message formats 0 and 1 are not supported since Kafka 4.0: use a client that writes format 2",
     );
   const second = nextSize(b, first);
-  if (typeof second === "number") return refuse("INVALID_RECORD", "more than one batch for a partition");
+  if (typeof second === "number") return reject("INVALID_RECORD", "more than one batch for a partition");
   if (second !== null) return second;
-  if (first < HEADER_BYTES) return refuse("CORRUPT_MESSAGE", "a batch smaller than its header");
+  if (first < HEADER_BYTES) return reject("CORRUPT_MESSAGE", "a batch smaller than its header");
 
   const batch = b.subarray(0, first);
   const header = readBatchHeader(batch);
   if (header.transactional && !rules.transactional)
-    return refuse(
+    return reject(
       "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
       "a transactional batch in a request without a transactional id",
     );
   if (CODECS[header.codec] === "zstd" && !rules.zstd)
-    return refuse("UNSUPPORTED_COMPRESSION_TYPE", "zstd needs Produce version 7");
-  if (header.baseOffset !== 0) return refuse("INVALID_RECORD", "the base offset must be 0: the broker assigns offsets");
+    return reject("UNSUPPORTED_COMPRESSION_TYPE", "zstd needs Produce version 7");
+  if (header.baseOffset !== 0) return reject("INVALID_RECORD", "the base offset must be 0: the broker assigns offsets");
   if (first > rules.maxMessageBytes)
-    return refuse(
+    return reject(
       "MESSAGE_TOO_LARGE",
       `the batch has ${first} bytes, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
-  if (!isIntact(batch, 0, first)) return refuse("CORRUPT_MESSAGE", "the batch has a wrong checksum");
-  return checkHeader(header, rules) ?? judgeRecords(batch, header, rules, zstd);
+  if (!isIntact(batch, 0, first)) return reject("CORRUPT_MESSAGE", "the batch has a wrong checksum");
+  return checkHeader(header, rules) ?? checkRecords(batch, header, rules, zstd);
 }
 
 /**
@@ -164,29 +164,29 @@ function nextSize(b: Buffer, at: number): number | null | Refused {
   const left = b.length - at;
   if (left < LOG_OVERHEAD_BYTES) return null;
   const size = sizeAt(b, at);
-  if (size < LOG_OVERHEAD_BYTES + LENGTH_LEAST)
-    return refuse("CORRUPT_MESSAGE", `a batch length of ${size - LOG_OVERHEAD_BYTES}`);
+  if (size < LOG_OVERHEAD_BYTES + LENGTH_MIN)
+    return reject("CORRUPT_MESSAGE", `a batch length of ${size - LOG_OVERHEAD_BYTES}`);
   if (left < UP_TO_MAGIC_BYTES) return null;
   const magic = b.readInt8(at + UP_TO_MAGIC_BYTES - 1);
-  if (magic < 0 || magic > MAGIC) return refuse("CORRUPT_MESSAGE", `there is no message format ${magic}`);
+  if (magic < 0 || magic > MAGIC) return reject("CORRUPT_MESSAGE", `there is no message format ${magic}`);
   return left < size ? null : size;
 }
 
 function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
   if (header.recordCount <= 0 || header.recordCount !== header.lastOffsetDelta + 1)
-    return refuse("INVALID_RECORD", "record count and last offset do not match");
-  if (header.control) return refuse("INVALID_RECORD", "clients must not send control batches");
+    return reject("INVALID_RECORD", "record count and last offset do not match");
+  if (header.control) return reject("INVALID_RECORD", "clients must not send control batches");
   if (header.producerId < -1n || (header.producerId >= 0n && (header.producerEpoch < 0 || header.baseSequence < 0)))
-    return refuse("INVALID_RECORD", "a producer needs an id, an epoch and a sequence");
+    return reject("INVALID_RECORD", "a producer needs an id, an epoch and a sequence");
   if (header.transactional && header.producerId < 0n)
-    return refuse("INVALID_RECORD", "a transactional batch without a producer id");
-  if (header.codec >= CODECS.length) return refuse("UNKNOWN_SERVER_ERROR", `codec ${header.codec} does not exist`);
+    return reject("INVALID_RECORD", "a transactional batch without a producer id");
+  if (header.codec >= CODECS.length) return reject("UNKNOWN_SERVER_ERROR", `codec ${header.codec} does not exist`);
   if (header.logAppendTime && (rules.logAppendTime || header.maxTimestamp === -1))
-    return refuse("INVALID_TIMESTAMP", "clients must not set the log append time");
+    return reject("INVALID_TIMESTAMP", "clients must not set the log append time");
   return null;
 }
 
-function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
+function checkRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules, zstd?: ZstdDecoder): ProduceCheck {
   const maxBytes = decompressedMaxBytes(rules);
   try {
     if (zstd !== undefined && CODECS[header.codec] === "zstd") {
@@ -196,30 +196,30 @@ function judgeRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules, z
     return withRecordsSection(batch, header, maxBytes, (section) => checkSection(section, header, rules));
   } catch (error) {
     if (error instanceof RecordFault)
-      return refuse("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
+      return reject("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
     if (!(error instanceof CodecError)) throw error;
     // Kafka returns error -1 for bytes that do not decompress. It has no limit for decompressed data; here more is a
     // batch that is too large.
-    return refuse(error.code === "too-large" ? "MESSAGE_TOO_LARGE" : "UNKNOWN_SERVER_ERROR", error.message);
+    return reject(error.code === "too-large" ? "MESSAGE_TOO_LARGE" : "UNKNOWN_SERVER_ERROR", error.message);
   }
 }
 
 /** @throws RecordFault */
 function checkSection(section: Uint8Array, header: BatchHeader, rules: ProduceRules): ProduceCheck {
   const walk = walkRecords(section, header, rules);
-  if (walk.refused !== null) return walk.refused;
+  if (walk.rejection !== null) return walk.rejection;
   const parts = partsWithSchema(rules);
   const schemas = parts === null ? undefined : schemaUses(section, header.recordCount, parts);
   const codec = rules.compression === "producer" ? header.codec : CODECS.indexOf(rules.compression);
   const attributes = (header.attributes & CLIENT_ATTRIBUTES & ~7) | codec | (rules.logAppendTime ? 8 : 0);
   const maxTimestamp = rules.logAppendTime ? rules.nowMs : walk.maxTimestamp;
   if (codec === header.codec && walk.gapless) {
-    const right = attributes === header.attributes && maxTimestamp === header.maxTimestamp;
-    const stamp = right ? null : { attributes, maxTimestamp };
+    const isCorrect = attributes === header.attributes && maxTimestamp === header.maxTimestamp;
+    const stamp = isCorrect ? null : { attributes, maxTimestamp };
     return { ok: true, bytes: header.bytes, stamp, rebuilt: null, schemas };
   }
   if (codec === 0 && section.length > RENUMBER_SHRINK_MAX * rules.maxMessageBytes)
-    return refuse(
+    return reject(
       "MESSAGE_TOO_LARGE",
       `the batch has ${section.length} bytes uncompressed, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
@@ -230,7 +230,7 @@ function checkSection(section: Uint8Array, header: BatchHeader, rules: ProduceRu
     maxTimestamp,
   });
   if (rebuilt.length > rules.maxMessageBytes)
-    return refuse(
+    return reject(
       "MESSAGE_TOO_LARGE",
       `the batch has ${rebuilt.length} bytes in the topic's compression, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
@@ -243,7 +243,7 @@ function partsWithSchema({ keyNeedsSchema, valueNeedsSchema }: ProduceRules): re
 }
 
 export function decompressedMaxBytes(rules: Pick<ProduceRules, "maxMessageBytes" | "memoryBytes">): number {
-  const allowed = Math.max(DECOMPRESSED_LEAST_BYTES, rules.maxMessageBytes * EXPANSION_MAX);
+  const allowed = Math.max(DECOMPRESSED_MIN_BYTES, rules.maxMessageBytes * EXPANSION_MAX);
   return Math.min(allowed, DECOMPRESSED_MAX_BYTES, rules.memoryBytes ?? Infinity);
 }
 
@@ -253,7 +253,7 @@ export function decompressionMemoryBytes({ processBytes }: MemoryLimits): number
 }
 
 interface Walk {
-  readonly refused: Refused | null;
+  readonly rejection: Refused | null;
   readonly maxTimestamp: number;
   /** Offsets within the batch are 0, 1, 2 … */
   readonly gapless: boolean;
@@ -299,12 +299,12 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
     if (timestamp > maxTimestamp) maxTimestamp = timestamp;
   }
   const first = errors[0];
-  const refused =
-    first === undefined ? null : refuse(wrongTime ? "INVALID_TIMESTAMP" : "INVALID_RECORD", first.message, errors);
-  return { refused, maxTimestamp, gapless };
+  const rejection =
+    first === undefined ? null : reject(wrongTime ? "INVALID_TIMESTAMP" : "INVALID_RECORD", first.message, errors);
+  return { rejection, maxTimestamp, gapless };
 }
 
-function refuse(error: ErrorName, message: string, recordErrors: readonly RecordError[] = []): Refused {
+function reject(error: ErrorName, message: string, recordErrors: readonly RecordError[] = []): Refused {
   return { ok: false, error, message, recordErrors };
 }
 

@@ -5,7 +5,7 @@ import { type Acl, type AclFilter, ANY } from "../../protocol/security/acl/acl.j
 import { createAcls, deleteAcls as deleteMatching, describeAcls } from "../../client/admin/acls.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { UserError } from "../../client/cluster/errors.js";
-import type { Right } from "../../client/cluster/faults.js";
+import type { Permission } from "../../client/cluster/faults.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import type { Ask } from "../common/operator.js";
@@ -94,7 +94,7 @@ export function resourceWords({ type, pattern, name }: Acl): string {
   return name === ANY ? `all ${type}s` : `${type} ${name}`;
 }
 
-function aclRefusal(what: string, result: Result, right: Right): UserError {
+function aclRefusal(what: string, result: Result, right: Permission): UserError {
   const refusal = refusalOf(what, result, right);
   if (result.error !== "SECURITY_DISABLED") return refusal;
   return new UserError(

@@ -7,7 +7,7 @@ import { hasFailed, type Result, resultOf } from "../../client/admin/results.js"
 import { describeTopics } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { Retriable, UserError } from "../../client/cluster/errors.js";
-import { type FIRST_RIGHTS, grantAdvice, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
+import { type API_PERMISSIONS, grantAdvice, refusalOf, rightOn, rightTo } from "../../client/cluster/refusals.js";
 import type { ClusterFile, ClusterState, Problem } from "../cluster-file/cluster-file.js";
 import { type Change, sameButForCase } from "../cluster-file/plan.js";
 import { clusterState, possibleMoves } from "../reassign/cluster-state.js";
@@ -26,7 +26,7 @@ const METADATA_MS = 10_000;
 /** unknown: the request was sent, and no answer came. */
 export type Status = "planned" | "done" | "moving" | "failed" | "unknown" | "skipped";
 
-const APIS: { readonly [kind in Change["kind"]]?: keyof typeof FIRST_RIGHTS } = {
+const APIS: { readonly [kind in Change["kind"]]?: keyof typeof API_PERMISSIONS } = {
   "create-topic": "CreateTopics",
   "configure-topic": "IncrementalAlterConfigs",
   "add-partitions": "CreatePartitions",

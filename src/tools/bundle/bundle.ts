@@ -3,7 +3,7 @@ import { thousands } from "../../platform/base/counted.js";
 import type { EventsView } from "../../platform/base/events.js";
 import { describeEvents } from "../../client/admin/brokers.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { faultText, type Wording } from "../../client/cluster/fault-text.js";
+import { faultText, type FaultFormatter } from "../../client/cluster/fault-text.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { noteDuring, type ProgressLine } from "../common/operator.js";
 import type { CommandResult } from "../common/result.js";
@@ -79,7 +79,7 @@ export async function collect(
 
 /** Another broker has answered, so the address that was given is not the cause. */
 const withoutBootstrapAdvice =
-  (wording: Wording = faultText): Wording =>
+  (wording: FaultFormatter = faultText): FaultFormatter =>
   (fault, aim) =>
     (fault.code === "no-broker" ? fault.attempts : [fault]).map((attempt) => wording(attempt, aim)).join("; ");
 

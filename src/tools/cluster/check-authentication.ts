@@ -1,7 +1,7 @@
 /** The part of `kontiki check` that reads each broker's settings and reports listeners that bypass authentication. */
 import { canDescribeConfigs, type ConfigValues, describeConfigs, valuesOf } from "../../client/admin/configs.js";
 import { answered } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import {
   authenticatesClients,
   type UnauthenticatedListener,
@@ -21,7 +21,10 @@ export interface AuthenticationReport {
 
 type Broker = Address & { readonly id: number; readonly isReachable: boolean };
 
-export async function checkAuthentication(reach: Reach, brokers: readonly Broker[]): Promise<AuthenticationReport> {
+export async function checkAuthentication(
+  reach: ConnectOptions,
+  brokers: readonly Broker[],
+): Promise<AuthenticationReport> {
   const all = await Promise.all(
     brokers.map(async (broker) => ({
       id: broker.id,
@@ -45,7 +48,7 @@ export async function checkAuthentication(reach: Reach, brokers: readonly Broker
  * Null without permission, for other implementations of Kafka, whose nodes authenticate differently, and for Kontiki
  * before 0.4.0, which does not describe a listener's own `ssl.client.auth`.
  */
-async function readSettings(reach: Reach, { id, host, port }: Broker): Promise<ConfigValues | null> {
+async function readSettings(reach: ConnectOptions, { id, host, port }: Broker): Promise<ConfigValues | null> {
   const client = await KafkaClient.connect(reach, [{ host, port }], CONNECT_MS);
   try {
     if (!canDescribeConfigs(client) || !(await client.may("describe-configs"))) return null;

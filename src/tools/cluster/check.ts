@@ -4,7 +4,12 @@ import { table } from "../../platform/base/table.js";
 import { addressText } from "../../platform/world/address.js";
 import { canDescribeConfigs, configValues } from "../../client/admin/configs.js";
 import { UserError } from "../../client/cluster/errors.js";
-import { type Address, diallingOf, type KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import {
+  type Address,
+  tlsOptionsFor,
+  type KafkaClient,
+  type ConnectOptions,
+} from "../../client/cluster/kafka-client.js";
 import { isLoopback } from "../../node/addresses.js";
 import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/probe-listener.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
@@ -120,9 +125,9 @@ function summary(
 }
 
 /** With the TLS settings and login of this command. */
-function approachOf({ security }: Reach, host: string): ListenerRequirements {
+function approachOf({ security }: ConnectOptions, host: string): ListenerRequirements {
   if (security === undefined) return {};
-  const tls = diallingOf(security, host);
+  const tls = tlsOptionsFor(security, host);
   return { ...(tls === undefined ? {} : { tls: () => tls }), wantsLogin: security.sasl !== null };
 }
 

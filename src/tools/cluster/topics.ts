@@ -21,7 +21,7 @@ import { type ClusterClient, withClusterClient } from "../../client/cluster/clus
 import { answered, refusalIn, UserError } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
-import { FIRST_RIGHTS, type Refusal, refusalOf, rightTo } from "../../client/cluster/refusals.js";
+import { API_PERMISSIONS, type Refusal, refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import { didYouMeanTopic } from "../../client/cluster/similar-names.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { isSameValue } from "../cluster-file/settings.js";
@@ -251,7 +251,7 @@ export async function accepted<T extends Result | Refusal>(
   name: string,
   what: string,
   result: T | undefined,
-  api: keyof typeof FIRST_RIGHTS,
+  api: keyof typeof API_PERMISSIONS,
 ): Promise<T> {
   if (result === undefined) throw new UserError(`${what}: no answer`);
   const refusal = refusalOf(what, result, rightTo(client, api, name));

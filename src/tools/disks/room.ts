@@ -9,7 +9,7 @@ import { type Settings, UNDER_PRESSURE } from "../cluster/settings.js";
 import { someNames } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
-import { type Aim, asItIs } from "../../client/cluster/fault-text.js";
+import { type CommandFormatter, unchangedCommand } from "../../client/cluster/fault-text.js";
 
 /** Brokers take a retention of ten years to mean for ever. */
 const FOR_EVER_MS = 3_650 * 86_400_000;
@@ -76,7 +76,7 @@ export function roomFor(
   survey: Survey,
   incoming: readonly Incoming[],
   replaced: readonly string[] = [],
-  aim = asItIs,
+  aim = unchangedCommand,
 ): RoomVerdict {
   const wanted = incoming.filter(({ bytes }) => bytes > 0);
   if (wanted.length === 0) return { is: "enough" };
@@ -95,7 +95,11 @@ export function roomFor(
   return unplaced.length === 0 ? { is: "enough" } : roomForUnplaced(left, unplaced, aim);
 }
 
-function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incoming[], aim: Aim): RoomVerdict {
+function roomForUnplaced(
+  found: readonly TargetDisk[],
+  unplaced: readonly Incoming[],
+  aim: CommandFormatter,
+): RoomVerdict {
   // Which disks get the topics that are deleted under pressure is only known if all are such, or there is one disk.
   const disks =
     unplaced.every((one) => one.isAtRisk) || found.length === 1
@@ -124,7 +128,7 @@ function roomForUnplaced(found: readonly TargetDisk[], unplaced: readonly Incomi
 }
 
 /** Names the disk, what limits it, and what makes room. */
-export function shortText(disk: TargetDisk, bytes: number, aim = asItIs): string {
+export function shortText(disk: TargetDisk, bytes: number, aim = unchangedCommand): string {
   return `not enough room for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
 }
 
@@ -133,7 +137,7 @@ function roomText(disk: TargetDisk): string {
   return `${sizeText(Math.max(0, roomOf(disk)))} left before ${limit}`;
 }
 
-function remedy(disks: readonly TargetDisk[], aim: Aim): string {
+function remedy(disks: readonly TargetDisk[], aim: CommandFormatter): string {
   const atRisk = [...new Set(disks.flatMap((disk) => disk.atRisk ?? []))].sort();
   const risk = atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, by ${UNDER_PRESSURE}=delete)`;
   return `${risk}; enlarge the disk, or make room: "${aim("kontiki topics list --size")}" shows what takes it`;

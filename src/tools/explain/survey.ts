@@ -6,7 +6,7 @@ import { NetworkFault } from "../../platform/world/network.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { canDescribeCluster, describeCluster } from "../../client/cluster/lookups.js";
 import { waitForElection } from "../voters/election.js";
 import type { BrokerFacts, ExplainOptions } from "./facts.js";
@@ -111,7 +111,7 @@ async function brokersOf(client: KafkaClient): Promise<readonly ListedBroker[]> 
   return brokers.map(({ nodeId: id, host, port }) => ({ id, address: { host, port }, isFenced: false }));
 }
 
-async function probe(reach: Reach, { id, address }: ListedBroker): Promise<Pick<Probe, "reach" | "state">> {
+async function probe(reach: ConnectOptions, { id, address }: ListedBroker): Promise<Pick<Probe, "reach" | "state">> {
   const begunMs = reach.clock.nowMs();
   const client = await answered(KafkaClient.connect(reach, [address], PROBE_MS));
   client?.close();
@@ -125,7 +125,7 @@ async function probe(reach: Reach, { id, address }: ListedBroker): Promise<Pick<
 }
 
 /** What it means if no broker answers at this port. */
-async function knock({ network }: Reach, address: Address): Promise<Exclude<Probe["reach"], "answered">> {
+async function knock({ network }: ConnectOptions, address: Address): Promise<Exclude<Probe["reach"], "answered">> {
   try {
     (await network.connect({ ...address, timeoutMs: KNOCK_MS })).destroy();
     return "silent";

@@ -1,6 +1,6 @@
 /** What the console's forms share: their fields are read as the options of commands are, and their refusals. */
 import { UsageError, UserError } from "../../client/cluster/errors.js";
-import type { Right } from "../../client/cluster/faults.js";
+import type { Permission } from "../../client/cluster/faults.js";
 import { grantAdvice } from "../../client/cluster/refusals.js";
 
 /** @returns null for an empty field. @throws UsageError that names the field */
@@ -13,7 +13,7 @@ export function typed<T>(field: string, text: string, read: (text: string) => T)
 }
 
 /** @param sentence says what the user may not do */
-export function denial(sentence: string, right: Right): UserError {
+export function denial(sentence: string, right: Permission): UserError {
   const error = DENIALS[right.resource];
   return new UserError(`${sentence} (${error})${grantAdvice(right)}`, { code: "refused", error, detail: null, right });
 }

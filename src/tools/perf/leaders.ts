@@ -1,7 +1,7 @@
 /** Who leads the partitions of the measured topic. It is looked up again beside the load, which never waits for it. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
-import { type Address, KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { type Address, KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import { retryFor } from "../../client/cluster/retry.js";
 import { errorOf, rightTo } from "../../client/cluster/refusals.js";
@@ -42,7 +42,7 @@ export class Leaders {
     this.cluster = new ClusterClient(bootstrap, { requestMs: OFFSETS_MS });
   }
 
-  get reach(): Reach {
+  get reach(): ConnectOptions {
     return this.first.reach;
   }
 

@@ -2,7 +2,7 @@
 import { isRetriable } from "../../client/connection/retriable.js";
 import { errorName } from "../../protocol/wire/errors.js";
 import { errorOf, type Refusal, rightTo } from "../../client/cluster/refusals.js";
-import { KafkaClient, type Reach } from "../../client/cluster/kafka-client.js";
+import { KafkaClient, type ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { answered, UserError, Retriable } from "../../client/cluster/errors.js";
 import type { Leaders } from "./leaders.js";
 import type { Tally } from "./tally.js";
@@ -30,7 +30,7 @@ export class Links {
   constructor(
     readonly leaders: Leaders,
     readonly limits: { readonly connections: number; readonly inFlight: number },
-    readonly reach: Reach = leaders.reach,
+    readonly reach: ConnectOptions = leaders.reach,
   ) {}
 
   /** Before a test, so that no handshake is measured. */

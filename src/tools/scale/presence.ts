@@ -1,6 +1,6 @@
 /** Is there a cluster? One that is only silent must not be taken for none: its nodes would be removed with their data. */
 import { type DialEnd, dialOnce, isAbsent, majorityMayRun } from "../../platform/world/dial-once.js";
-import type { Address, Reach } from "../../client/cluster/kafka-client.js";
+import type { Address, ConnectOptions } from "../../client/cluster/kafka-client.js";
 
 /** absent: the name does not resolve, as before the first start. down: no port is open. there: one is, or that is unknown. */
 type Presence = "absent" | "down" | "there";
@@ -16,7 +16,10 @@ export function presenceOf(ends: readonly DialEnd[]): Presence {
 }
 
 /** Looks again for a while before it reports that no broker is there. */
-export async function lastingPresence({ network, clock }: Reach, addresses: readonly Address[]): Promise<Presence> {
+export async function lastingPresence(
+  { network, clock }: ConnectOptions,
+  addresses: readonly Address[],
+): Promise<Presence> {
   for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(LOOK_MS)) {
     const presence = presenceOf(await Promise.all(addresses.map((address) => dialOnce(network, address, DIAL_MS))));
     if (presence === "there" || clock.nowMs() >= untilMs) return presence;
@@ -24,7 +27,7 @@ export async function lastingPresence({ network, clock }: Reach, addresses: read
 }
 
 /** True if for a while too few of these voters run for a quorum. */
-export async function isQuorumDown({ network, clock }: Reach, voters: readonly Address[]): Promise<boolean> {
+export async function isQuorumDown({ network, clock }: ConnectOptions, voters: readonly Address[]): Promise<boolean> {
   if (voters.length === 0) return false;
   for (const untilMs = clock.nowMs() + LASTS_MS; ; await clock.sleep(LOOK_MS)) {
     const ends = await Promise.all(voters.map((address) => dialOnce(network, address, DIAL_MS)));

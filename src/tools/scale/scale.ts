@@ -8,7 +8,7 @@ import { named } from "../../platform/format/lists.js";
 import { NO_CLUSTER_YET } from "../../protocol/wire/phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
-import type { Address, KafkaClient, Reach } from "../../client/cluster/kafka-client.js";
+import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/kafka-client.js";
 import { listBrokers, type ListedBroker, unregisterBroker } from "../cluster/brokers.js";
 import { status } from "../cluster/status.js";
 import type { CommandResult } from "../common/result.js";
@@ -49,7 +49,7 @@ const STEP_MS = 20_000;
 
 /** @param at addresses of its brokers, or one name for all of them */
 export async function scale(
-  reach: Reach,
+  reach: ConnectOptions,
   connect: () => Promise<KafkaClient>,
   at: readonly Address[],
   when: "before" | "after",
@@ -231,7 +231,7 @@ class Deadline {
   readonly #untilMs: number;
 
   constructor(
-    readonly reach: Reach,
+    readonly reach: ConnectOptions,
     readonly options: Pick<ScaleOptions, "waitMs" | "note">,
   ) {
     this.#untilMs = reach.clock.nowMs() + options.waitMs;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import * as format from "../../../src/broker/log/journal/journal-format.js";
 
-const [OLD, NEW] = [format.lapId(33, Buffer.alloc(16, 1)), format.lapId(35, Buffer.alloc(16, 2))];
+const [OLD, NEW] = [format.generationId(33, Buffer.alloc(16, 1)), format.generationId(35, Buffer.alloc(16, 2))];
 
 /** One frame under the old header, of which the new one has overwritten the first bytes. */
 function overwritten(bytes: number): Buffer {
@@ -16,14 +16,16 @@ function overwritten(bytes: number): Buffer {
 
 test("a journal header that is torn at any byte reads as the old one or the new one", () => {
   for (let bytes = 0; bytes <= format.HEAD_BYTES; bytes++) {
-    const { isDamaged, lapNumber, redos } = format.decodeJournal(overwritten(bytes));
-    expect([isDamaged, lapNumber, redos.length], `${bytes}`).toEqual(bytes <= 16 ? [false, 33, 1] : [false, 35, 0]);
+    const { isCorrupt, generationNumber, redos } = format.decodeJournal(overwritten(bytes));
+    expect([isCorrupt, generationNumber, redos.length], `${bytes}`).toEqual(
+      bytes <= 16 ? [false, 33, 1] : [false, 35, 0],
+    );
   }
 });
 
 test("corruption of a complete header does not bring back the frames before it", () => {
   expect(format.decodeJournal(overwritten(format.HEAD_BYTES).fill(9, 8, 12))).toMatchObject({
-    isDamaged: true,
+    isCorrupt: true,
     redos: [],
   });
 });

@@ -490,8 +490,8 @@ describe("the file", () => {
   test("is damaged if its header is zeros and there is more, and was never in use if all of it is", async () => {
     const { open, journalFile } = stage();
     await warmUp((await open(2)).logs);
-    expect(decodeJournal(journalFile().fill(0, 0, HEAD_BYTES)).isDamaged).toBe(true);
-    expect(decodeJournal(journalFile().fill(0)).isDamaged).toBe(false);
+    expect(decodeJournal(journalFile().fill(0, 0, HEAD_BYTES)).isCorrupt).toBe(true);
+    expect(decodeJournal(journalFile().fill(0)).isCorrupt).toBe(false);
   });
 
   test("has nothing of a sealed segment once compaction may take that", async () => {
@@ -525,7 +525,7 @@ describe("the file", () => {
       const flipped = journalFile();
       flipped.writeUInt8(flipped.readUInt8(at) ^ (at % 3 === 0 ? 0xff : 1 << (at % 8)), at);
       const found = decodeJournal(flipped);
-      expect([text(found) === text(whole), found.corrected, found.isDamaged], `at ${at}`).toEqual([true, [at], false]);
+      expect([text(found) === text(whole), found.corrected, found.isCorrupt], `at ${at}`).toEqual([true, [at], false]);
     }
   });
 
@@ -539,7 +539,7 @@ describe("the file", () => {
     for (let at = before.end; at < end - 8; at += 7)
       for (const old of [0, 0x5a]) {
         const found = decodeJournal(journalFile().fill(old, at, Math.min(end, at + 512)));
-        expect([found.end, found.corrected, found.isDamaged], `at ${at}`).toEqual([before.end, [], false]);
+        expect([found.end, found.corrected, found.isCorrupt], `at ${at}`).toEqual([before.end, [], false]);
       }
   });
 

@@ -118,7 +118,7 @@ test.for(CASES)("$kind: writes wait, and a start $ballast ballast makes room", a
   await first.directory.checkpoint();
   await fill(path);
   for (let i = 0; i < 20; i++) append(first.log, { valueBytes: 100_000 });
-  await until("the disk refuses", () => first.log.parts.services.room.isFull);
+  await until("the disk refuses", () => first.log.parts.services.diskSpace.isFull);
   for (let i = 0; i < 20; i++) await first.commit(`full ${i}`.padEnd(5000));
   await sleep(300);
   expect(first.log.writtenEnd).toBeLessThan(270);
@@ -128,7 +128,7 @@ test.for(CASES)("$kind: writes wait, and a start $ballast ballast makes room", a
 
   await fill(path);
   append(first.log, { valueBytes: 900_000 });
-  await until("the disk refuses again", () => first.log.parts.services.room.isFull);
+  await until("the disk refuses again", () => first.log.parts.services.diskSpace.isFull);
   first.world.halt("killed");
   await sleep(100);
   if (ballast === "without") for (const name of [".ballast", "quorum/.ballast"]) fs.rmSync(join(path, name));

@@ -20,7 +20,12 @@ test("a request looks once a turn, when the high watermark is at its offset or t
   const looks = new Map([ANY_MOVE, 5, 9].map((end) => [end, 0]));
   for (const end of looks.keys()) {
     const look = () => (looks.set(end, (looks.get(end) ?? 0) + 1), null);
-    void purgatory.until({ look, expired: () => true, awaited: [{ replica, end }], timeoutMs: 60_000 });
+    void purgatory.until({
+      tryComplete: look,
+      onExpiration: () => true,
+      awaited: [{ replica, end }],
+      timeoutMs: 60_000,
+    });
   }
   const after = async (...moves: Parameters<typeof move>[0][]) => {
     moves.forEach(move);
@@ -42,7 +47,13 @@ test.each([1, 2, 3, 4, 5])("each request ends once, at its deadline or when it i
     const dueMs = clock.nowMs() + Math.min(timeoutMs, cancelMs);
     const onCancel = (cancel: () => void) => void (cancelMs < Infinity && clock.after(cancelMs, cancel));
     ends.push(
-      purgatory.until({ look: () => null, expired: () => clock.nowMs() - dueMs, awaited: [], timeoutMs, onCancel }),
+      purgatory.until({
+        tryComplete: () => null,
+        onExpiration: () => clock.nowMs() - dueMs,
+        awaited: [],
+        timeoutMs,
+        onCancel,
+      }),
     );
     await clock.sleep(draw(10));
   }

@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeEach, expect, test } from "vitest";
 import { commandWording } from "../../../src/cli/connect/wording.js";
 import { ClusterClient } from "../../../src/client/cluster/cluster-client.js";
 import { Retriable, TopicGone, UserError } from "../../../src/client/cluster/errors.js";
-import { KafkaClient, type Reach } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { MetadataRequest, MetadataResponse } from "../../../src/protocol/wire/messages/03-metadata.js";
 import {
@@ -60,7 +60,7 @@ async function set(id: number, to: "up" | "frozen" | "dead"): Promise<void> {
   if (to !== "dead") brokers.set(id, await fakeBroker(world, to === "up" ? handlers : null, addressOf(id).port));
 }
 
-function open(name?: string, more: Partial<Reach> = {}): ClusterClient {
+function open(name?: string, more: Partial<ConnectOptions> = {}): ClusterClient {
   const reach = { network: world.network, clock: world.clock, random: world.random, ...more };
   const cluster = new ClusterClient({ reach, addresses: [addressOf(1)], timeoutMs: 5_000 }, name ? { name } : {});
   clusters.push(cluster);
@@ -168,7 +168,7 @@ test("a refusal has the code, the missing right and its cluster, which the messa
 
 test("one fault is put into the words of whoever shows it", async () => {
   await set(1, "dead");
-  const errorOf = (more: Partial<Reach>) =>
+  const errorOf = (more: Partial<ConnectOptions>) =>
     open(undefined, more)
       .lookUp([], 0)
       .catch((error: UserError) => error);

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/cluster.js";
 import { check, diagnose } from "../../../src/tools/cluster/check.js";
-import { KafkaClient, type Reach } from "../../../src/client/cluster/kafka-client.js";
+import { KafkaClient, type ConnectOptions } from "../../../src/client/cluster/kafka-client.js";
 import { isLeftBehind, testCluster } from "../../../src/tools/cluster/test-cluster.js";
 import { createTopic, deleteTopic, listTopics } from "../../../src/tools/cluster/topics.js";
 import { errorCode } from "../../../src/protocol/wire/errors.js";
@@ -25,7 +25,7 @@ const opened: FakeBroker[] = [];
 afterEach(async () => void (await Promise.all(opened.splice(0).map((one) => one.close()))));
 
 const at = (address: string) => ({ host: address.split(":")[0] ?? "", port: Number(address.split(":")[1]) });
-const connect = (reach: Reach = world, address = cluster.bootstrap[0] ?? "") =>
+const connect = (reach: ConnectOptions = world, address = cluster.bootstrap[0] ?? "") =>
   KafkaClient.connect(reach, [at(address)], 10_000);
 
 test("a cluster whose brokers are all reachable at their advertised addresses", async () => {
@@ -89,7 +89,7 @@ test("each broker that is not at its advertised address is named, with the liste
     ["one.example", 9_094],
   ]);
   /** Names are known here, so that no name server is asked. */
-  const reach: Reach = {
+  const reach: ConnectOptions = {
     clock: world.clock,
     random: world.random,
     network: {

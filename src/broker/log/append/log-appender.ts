@@ -35,8 +35,8 @@ export class LogAppender {
 
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
     this.#checkAppendable();
-    const sent = options.header ?? readBatchHeader(batch);
-    assert(sent.bytes === batch.length, "the leader appends one whole batch at a time");
+    const clientHeader = options.header ?? readBatchHeader(batch);
+    assert(clientHeader.bytes === batch.length, "the leader appends one whole batch at a time");
     assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
     if (options.origin === "client" && batch.length > this.state.settings.segmentBytes) {
       return {
@@ -45,45 +45,45 @@ export class LogAppender {
         message: `a batch of ${batch.length} bytes does not fit into a segment of ${this.state.settings.segmentBytes} (segment.bytes)`,
       };
     }
-    const verdict = this.state.producers.judge(sent, options);
-    if (verdict.kind === "refused") return { ok: false, error: verdict.error, message: verdict.message };
-    if (verdict.kind === "duplicate")
+    const check = this.state.producers.judge(clientHeader, options);
+    if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
+    if (check.kind === "duplicate")
       return {
         ok: true,
         duplicate: true,
-        base: offset(verdict.base),
-        last: offset(verdict.last),
-        appendTimeMs: verdict.timestampMs,
+        base: offset(check.base),
+        last: offset(check.last),
+        appendTimeMs: check.timestampMs,
       };
 
-    return this.#append(batch, sent, options);
+    return this.#append(batch, clientHeader, options);
   }
 
   appendEnd(end: TransactionEnd, options: Pick<LeaderAppend, "epoch" | "nowMs">): AppendResult {
     this.#checkAppendable();
-    const verdict = this.state.producers.judgeEnd(end);
-    if (verdict.kind === "refused") return { ok: false, error: verdict.error, message: verdict.message };
+    const check = this.state.producers.judgeEnd(end);
+    if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
     const batch = buildMarker(end, end.decidedMs ?? options.nowMs);
     return this.#append(batch, readBatchHeader(batch), options, end);
   }
 
   #append(
     batch: Uint8Array,
-    sent: BatchHeader,
+    clientHeader: BatchHeader,
     options: Pick<LeaderAppend, "epoch" | "nowMs" | "awaitsSync">,
     marker: Marker | null = null,
   ): AppendResult {
     const base = this.state.end;
     stampBase(batch, 0, { offset: base, epoch: options.epoch });
     const header: BatchHeader = {
-      ...sent,
+      ...clientHeader,
       baseOffset: base,
-      lastOffset: base + sent.lastOffsetDelta,
+      lastOffset: base + clientHeader.lastOffsetDelta,
       leaderEpoch: options.epoch,
     };
     this.#accept(header, batch, options.nowMs, marker);
     this.services.pacer.onAppend(batch.length, options.awaitsSync === true);
-    if (options.awaitsSync !== true) this.writer.holdNothing();
+    if (options.awaitsSync !== true) this.writer.writeThrough();
     this.#afterAccept();
     return {
       ok: true,
@@ -102,9 +102,9 @@ export class LogAppender {
     const last = headers.at(-1);
     if (last === undefined) return offset(this.state.end);
     this.state.noteCompacted(markFor(headers, this.state.end, options.highWatermark), this.files.compacted);
-    const atOnce = this.writer.canWriteNow;
+    const canWriteNow = this.writer.canWriteNow;
     // The fetcher reuses its buffer once this returns.
-    const bytes = atOnce ? batches : this.writer.copies.copy(this.services.buffers, batches, last.lastOffset + 1);
+    const bytes = canWriteNow ? batches : this.writer.copies.copy(this.services.buffers, batches, last.lastOffset + 1);
     let at = 0;
     for (const header of headers) {
       const isHistory = header.lastOffset < (options.highWatermark ?? 0);
@@ -115,8 +115,8 @@ export class LogAppender {
     this.writer.bulkEnd = this.state.end;
     if (isCatchingUp) this.services.syncs.markBulk(this.writer);
     else this.services.pacer.onAppend(at, options.awaitsSync === true);
-    if (options.awaitsSync !== true || isCatchingUp) this.writer.holdNothing();
-    if (atOnce) this.writer.writeNow();
+    if (options.awaitsSync !== true || isCatchingUp) this.writer.writeThrough();
+    if (canWriteNow) this.writer.writeNow();
     this.#afterAccept();
     return offset(this.state.end);
   }

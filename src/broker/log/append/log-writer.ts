@@ -50,7 +50,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   #tickSoon: () => void;
   readonly copies = new QueuedCopies();
   readonly #queue = new WriteQueue();
-  readonly #behind: WriteBehind;
+  readonly #writeBehind: WriteBehind;
   /** The latest I/O of each kind. These promises are only awaited: `#machine` says what is running. */
   readonly #latest = { sync: DONE, fileSync: DONE, roll: DONE };
   readonly #settleWaiters: ((isSettled: boolean) => void)[] = [];
@@ -63,7 +63,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     hasLostMarker: boolean,
   ) {
     this.#tickSoon = services.world.pass.step("write", () => this.#tick());
-    this.#behind = new WriteBehind(services, this);
+    this.#writeBehind = new WriteBehind(services, this);
     this.#writing = state.active;
     this.#machine = initialState(state.durableEnd, state.active.written, hasLostMarker);
   }
@@ -96,7 +96,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   push(item: QueuedBatch | QueuedRoll): void {
     this.#queue.push(item);
-    if (item.kind === "batch") this.services.room.take(item.bytes.length);
+    if (item.kind === "batch") this.services.diskSpace.take(item.bytes.length);
   }
 
   /** Writes the queue immediately, and copies batches that have to wait, because the caller reuses its buffer. */
@@ -106,7 +106,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   /** The batches accepted so far may be acknowledged without a sync, so they must survive a crash of the process. */
-  holdNothing(): void {
+  writeThrough(): void {
     this.#writeThroughEnd = this.state.end;
   }
 
@@ -132,7 +132,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     const facts = this.#facts();
     const sync = nextSync(this.#machine, facts);
     const bytes = this.#writing.written - this.#machine.syncPosition;
-    if (sync === "segment" || (sync === "journal" && !this.services.journal.request(this, bytes))) this.syncAlone();
+    if (sync === "segment" || (sync === "journal" && !this.services.journal.request(this, bytes))) this.syncDirectly();
     if (canWriteMore(this.#machine, facts)) this.wake();
     if (this.#hasProgress) {
       this.#hasProgress = false;
@@ -155,7 +155,7 @@ export class LogWriter implements SyncTarget, JournalMember {
       isSyncRequested: durableEnd < this.#requestedEnd,
       isSettling: this.#settleWaiters.length > 0,
       isFetched: writtenEnd < this.bulkEnd,
-      reliesOnJournal: this.#behind.isOwing,
+      reliesOnJournal: this.#writeBehind.isDirty,
       isMarkUnsynced: !this.files.compacted.isDurable,
     };
   }
@@ -175,26 +175,26 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   /** Moves the next batches to the write-behind buffer or to the file. @returns false if they have to wait */
   #tryWrite(maxBytes: number): boolean {
-    const { room, indexes } = this.services;
+    const { diskSpace, indexes } = this.services;
     const { compacted } = this.files;
     const { file } = this.#writing;
-    if (room.isFull) return this.#waitForDiskSpace();
+    if (diskSpace.isFull) return this.#waitForDiskSpace();
     const mayBuffer =
       this.state.writtenEnd >= this.#writeThroughEnd && compacted.isWritten && mayJournal(this.#machine, this.#facts());
-    const isBuffered = mayBuffer && this.#behind.makeRoom(file, this.#queue.bytes);
+    const isBuffered = mayBuffer && this.#writeBehind.ensureCapacity(file, this.#queue.bytes);
     if (!isBuffered && isFileBusy(this.#machine)) return false;
-    if (!isBuffered && !this.#behind.writeHeld(file)) return this.#waitForDiskSpace();
+    if (!isBuffered && !this.#writeBehind.writeHeld(file)) return this.#waitForDiskSpace();
     const write = this.#queue.takeWrite(Math.min(maxBytes, WRITE_MAX_BYTES));
     assert(write?.segment === this.#writing, "the queue writes to one segment at a time");
     this.#attempt(write, () => {
       indexes.spill(write.segment);
-      if (isBuffered) return this.#behind.hold(write);
+      if (isBuffered) return this.#writeBehind.hold(write);
       compacted.write(); // the mark precedes batches that were copied from a compacted log
       file.writeAt(write.position, write.parts);
     });
     this.#on({ kind: "wrote", bytes: write.bytes });
-    room.written(write.bytes);
-    room.measureIfStale();
+    diskSpace.written(write.bytes);
+    diskSpace.measureIfStale();
     if (write.next === null) return true;
     write.segment.written = write.end;
     this.state.writtenEnd = write.next;
@@ -254,12 +254,12 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   beginJournaledSync(sync: Promise<void>): void {
     this.#on({ kind: "journal-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
-    this.#behind.owed++;
+    this.#writeBehind.dirtyVersion++;
     this.#latest.sync = sync.then(() => this.#onSynced());
     if (isFlushDue(this.#machine)) this.services.world.own(this.syncSegment(), "syncing a segment behind the journal");
   }
 
-  syncAlone(): void {
+  syncDirectly(): void {
     this.#on({ kind: "queued" });
     this.services.syncs.request(this);
   }
@@ -269,14 +269,14 @@ export class LogWriter implements SyncTarget, JournalMember {
     const before = this.#machine;
     if (!this.#hasSyncToStart(this.#facts()) || isFileBusy(before)) return null;
     this.#on({ kind: "segment-sync-started", end: this.state.writtenEnd, position: this.#writing.written });
-    const sync = syncSegmentFiles(this, this.#behind, before).then(() => this.#onSynced());
+    const sync = syncSegmentFiles(this, this.#writeBehind, before).then(() => this.#onSynced());
     return (this.#latest.sync = this.#latest.fileSync = sync);
   }
 
   /** This works after the log is closed too, because its directory may be kept. */
   async syncSegment(): Promise<void> {
-    const { owed } = this.#behind;
-    while (this.#behind.paid < owed) {
+    const { dirtyVersion } = this.#writeBehind;
+    while (this.#writeBehind.syncedVersion < dirtyVersion) {
       if (!isFileBusy(this.#machine)) this.#latest.fileSync = this.#flush();
       await this.#latest.fileSync;
     }
@@ -284,7 +284,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   async #flush(): Promise<void> {
     this.#on({ kind: "flush-started" });
-    await syncSegmentFiles(this, this.#behind);
+    await syncSegmentFiles(this, this.#writeBehind);
     this.#on({ kind: "flush-finished" });
     this.wake();
   }
@@ -333,7 +333,7 @@ export class LogWriter implements SyncTarget, JournalMember {
   /** Continues with this segment after a truncation. */
   restart(segment: Segment): void {
     assert(this.#queue.isEmpty, "a truncation waits until everything is written");
-    assert(!this.#behind.isOwing, "a log leaves the journal before it is truncated");
+    assert(!this.#writeBehind.isDirty, "a log leaves the journal before it is truncated");
     this.#writing = segment;
     this.#on({ kind: "truncated", position: segment.written });
     this.#writeThroughEnd = this.bulkEnd = 0;
@@ -360,7 +360,7 @@ export class LogWriter implements SyncTarget, JournalMember {
 
   /** Discards queued batches and waits for running I/O. The files stay as a crash would leave them. */
   async abandon(): Promise<void> {
-    this.services.room.written(this.#queue.bytes);
+    this.services.diskSpace.written(this.#queue.bytes);
     this.#queue.clear();
     this.copies.release(Infinity);
     this.#cancelRetry();

@@ -12,33 +12,33 @@ import type { JournalMember } from "../journal/journal.js";
 import type { NextWrite } from "./write-queue.js";
 
 /** Held bytes are written in pieces of this size. While the file is synced, so that a write might have to wait, they may grow to the second. */
-const HELD_MAX_BYTES = { idle: 256 * 1024, syncing: 1024 * 1024 } as const;
+const BUFFER_MAX_BYTES = { idle: 256 * 1024, syncing: 1024 * 1024 } as const;
 
 export class WriteBehind {
   /** The file's own sync is in flight, or waits for room. */
   isSyncing = false;
   /** Counts up whenever the log relies on the journal. */
-  owed = 0;
+  dirtyVersion = 0;
   /** What `owed` was when the last complete sync of the file began. */
-  paid = 0;
+  syncedVersion = 0;
 
   constructor(
     readonly services: DirectoryServices,
     readonly log: JournalMember,
   ) {}
 
-  get isOwing(): boolean {
-    return this.paid < this.owed;
+  get isDirty(): boolean {
+    return this.syncedVersion < this.dirtyVersion;
   }
 
   /** Writes what is held if so many more bytes would not fit. @returns whether they can be held now. @throws DiskFault */
-  makeRoom(file: PooledFile, bytes: number): boolean {
-    const room = this.services.journal.roomToHold(this.log, bytes);
-    if (room === null) return false;
+  ensureCapacity(file: PooledFile, bytes: number): boolean {
+    const reservation = this.services.journal.reservationFor(this.log, bytes);
+    if (reservation === null) return false;
     const { heldBytes } = file;
-    const most = HELD_MAX_BYTES[this.isSyncing ? "syncing" : "idle"];
-    if (heldBytes + bytes <= most && room.fits(heldBytes, heldBytes + bytes)) return true;
-    return !this.isSyncing && this.writeHeld(file) && room.fits(0, bytes);
+    const maxBytes = BUFFER_MAX_BYTES[this.isSyncing ? "syncing" : "idle"];
+    if (heldBytes + bytes <= maxBytes && reservation.fits(heldBytes, heldBytes + bytes)) return true;
+    return !this.isSyncing && this.writeHeld(file) && reservation.fits(0, bytes);
   }
 
   /** After `makeRoom`. */
@@ -47,7 +47,7 @@ export class WriteBehind {
     file.hold(position, parts, this.services.buffers);
     this.services.journal.onHeld(this.log, heldBytes, heldBytes + bytes);
     this.services.world.memoryBudget.shares["record-cache"].add(bytes);
-    this.owed++;
+    this.dirtyVersion++;
   }
 
   /** @returns false if the disk has no room. Any other failure halts the directory's World. */
@@ -64,7 +64,7 @@ export class WriteBehind {
           world.halt(`${file.path} could not be written`, error);
           throw error;
         }
-        if (!journal.giveRoom()) return false;
+        if (!journal.releaseReservedSpace()) return false;
       }
     }
     return true;
@@ -74,9 +74,9 @@ export class WriteBehind {
   async sync(file: PooledFile): Promise<void> {
     this.isSyncing = true;
     while (!this.writeHeld(file)) await this.services.world.clock.sleep(FULL_RETRY_MS);
-    const { owed } = this;
+    const { dirtyVersion } = this;
     await file.sync();
-    this.paid = owed;
+    this.syncedVersion = dirtyVersion;
     this.isSyncing = false;
   }
 }

@@ -71,12 +71,12 @@ export class CleanedSegment {
     const end = this.segment.bytes;
     for (let at = 0; at < batches.length; at += WRITE_BYTES) {
       const piece = batches.subarray(at, at + WRITE_BYTES);
-      const { room } = this.services;
+      const { diskSpace } = this.services;
       const position = end - batches.length + at;
-      await checkRoom(room, position);
+      await checkRoom(diskSpace, position);
       this.#file.writeAt(position, [piece]);
-      room.take(piece.length);
-      room.written(piece.length);
+      diskSpace.take(piece.length);
+      diskSpace.written(piece.length);
       await this.services.world.clock.yield();
     }
     this.#unsynced += batches.length;

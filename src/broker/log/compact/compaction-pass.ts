@@ -145,7 +145,7 @@ export class CompactionPass {
       await files.compacted.sync();
     });
     const touched = this.plan.segments.filter(({ base }) => base < indexedTo);
-    const segmentBytes = segmentLimitBytes(state.settings, services.room);
+    const segmentBytes = segmentLimitBytes(state.settings, services.diskSpace);
     for (const group of groupSegments(touched, { ...state.settings, segmentBytes }))
       await this.#replace(group.map(({ segment }) => segment));
   }
@@ -154,8 +154,8 @@ export class CompactionPass {
   async #replace(old: readonly Segment[]): Promise<void> {
     const { services, files, state } = this.parts;
     const before = old.reduce((sum, one) => sum + one.written, 0);
-    await services.room.measure();
-    await checkRoom(services.room, 0);
+    await services.diskSpace.measure();
+    await checkRoom(services.diskSpace, 0);
     const cleaned = new CleanedSegment(services, files, old[0]?.base ?? 0, state.indexIntervalBytes);
     const open = { retire: () => cleaned.close() };
     state.leaving.add(open);

@@ -74,7 +74,7 @@ export async function swapIn(
       if (!state.abandoned) await reclaimer.remove(file.path); // else the folder may belong to another log by now
     }
   };
-  if (services.room.level === "ample") services.removeLater(() => remove(true), state.settings.fileDeleteDelayMs);
+  if (services.diskSpace.level === "ample") services.removeLater(() => remove(true), state.settings.fileDeleteDelayMs);
   else await remove(false); // the next new segment needs their room
 }
 

@@ -54,7 +54,7 @@ export interface DirectoryServices {
   readonly reclaimer: Reclaimer;
   readonly journal: Journal;
   readonly checkpoints: Checkpoints;
-  readonly room: RoomWatch;
+  readonly diskSpace: RoomWatch;
   /** Writes a small file and awaits its sync. Only some run at a time: each keeps a file open, and a stopping node writes one for every log. */
   inTurn(write: () => Promise<void>): Promise<void>;
   /** Removes files after a delay, or when the directory closes. */

@@ -98,7 +98,7 @@ export class LogDirectory {
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
     const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
-    const base = { world, disk, files, syncs, pacer, room: state.room, syncFailed: this.#syncFailed.bind(this) };
+    const base = { world, disk, files, syncs, pacer, diskSpace: state.room, syncFailed: this.#syncFailed.bind(this) };
     const grownMaxBytes = options.journalGrownMaxBytes ?? (() => 0);
     this.services = {
       ...base,
@@ -220,7 +220,7 @@ export class LogDirectory {
         await this.moveAside(key, "stray");
       }
     }
-    if (this.services.room.isFull) throw new DiskFault("full", folder, "no room for a new log");
+    if (this.services.diskSpace.isFull) throw new DiskFault("full", folder, "no room for a new log");
     await this.#checkpoints.saveOwed();
     await createPartitionFolder(disk, folder, topicId);
     return true;
@@ -321,7 +321,7 @@ export class LogDirectory {
 
   /** Left out on a full disk: older marks do no harm. */
   async writeHighWatermarks(marks: ReadonlyMap<string, number>): Promise<void> {
-    if (this.services.room.isFull) return;
+    if (this.services.diskSpace.isFull) return;
     await ifRoom(() => writeFileAtomically(this.disk, `${this.path}/${HIGH_WATERMARKS}`, encodeCheckpoint(marks)));
   }
 
@@ -374,7 +374,7 @@ export class LogDirectory {
       await this.#checkpoints.saveRecoveryPoints();
       if (isClean) await writeCleanShutdown(this.disk, this.path, brokerEpoch);
     });
-    await this.services.room.stop();
+    await this.services.diskSpace.stop();
     await this.#lock.release();
   }
 

@@ -40,13 +40,13 @@ export class LogSaver {
    * @throws DiskFault "full"
    */
   async saveAll(): Promise<void> {
-    const { indexes, room } = this.services;
+    const { indexes, diskSpace } = this.services;
     const { active, end, segments } = this.state;
     await this.files.saveAborted(this.state);
     await this.files.saveEpochs(this.state);
     const slice = this.services.world.slices.task("closing logs"); // a broker closes all of its logs concurrently
     if (slice.isOver(100)) await slice.next();
-    if (room.isFull) return; // the next start needs the ballast more
+    if (diskSpace.isFull) return; // the next start needs the ballast more
     active.noteMaxTimestamp();
     await ifRoom(() => {
       indexes.write(active);
@@ -66,7 +66,7 @@ export class LogSaver {
     const { producers } = state;
     const slice = services.world.slices.task("producer expiry");
     await producers.expireInSlices(slice, nowMs, state.settings.producerExpirationMs);
-    if (producers.expiredCount <= producers.size + EXPIRED_MIN || state.closed || services.room.isFull) return;
+    if (producers.expiredCount <= producers.size + EXPIRED_MIN || state.closed || services.diskSpace.isFull) return;
     // The snapshot at the first segment cannot be rebuilt, so it is never overwritten.
     if (state.end > (state.segments[0]?.base ?? 0)) await ifRoom(() => this.#writeSnapshot());
   }

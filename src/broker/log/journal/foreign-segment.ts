@@ -16,18 +16,18 @@ export interface SegmentWrite {
 
 /**
  * @param writes in the order of their positions
- * @param isDamaged the journal lacks frames, so a write may lie beyond the file's end
+ * @param isCorrupt the journal lacks frames, so a write may lie beyond the file's end
  * @returns how it differs, for people; null if they may be repeated
  */
 export async function whyForeign(
   file: DiskFile,
   writes: readonly SegmentWrite[],
-  { isDamaged }: Pick<FoundJournal, "isDamaged">,
+  { isCorrupt }: Pick<FoundJournal, "isCorrupt">,
 ): Promise<string | null> {
   const size = file.size();
   const cursor = { position: 0 };
   for (const write of writes) {
-    if (size < write.position && !isDamaged) return `it has ${size} bytes, and ${write.position} were synced`;
+    if (size < write.position && !isCorrupt) return `it has ${size} bytes, and ${write.position} were synced`;
     const found = await bytesAt(file, write.position, write.bytes.length);
     if (found.every((byte, i) => byte === 0 || byte === write.bytes[i])) continue;
     const at = await findOtherBatch(file, cursor, write);
@@ -42,13 +42,15 @@ async function findOtherBatch(
   cursor: { position: number },
   { position, bytes }: SegmentWrite,
 ): Promise<number | null> {
-  const ours = new Map(splitBatches(bytes).spans.map((one) => [position + one.position, crcAt(bytes, one.position)]));
+  const journaledCrcs = new Map(
+    splitBatches(bytes).spans.map((span) => [position + span.position, crcAt(bytes, span.position)]),
+  );
   while (cursor.position < position + bytes.length) {
     const at = cursor.position;
     const header = await bytesAt(file, at, HEADER_BYTES);
     const size = header.length < HEADER_BYTES ? 0 : sizeAt(header);
     if (size < HEADER_BYTES || at + size > file.size()) return null;
-    const isOther = at + size > position && ours.get(at) !== crcAt(header, 0);
+    const isOther = at + size > position && journaledCrcs.get(at) !== crcAt(header, 0);
     if (isOther && isIntact(await bytesAt(file, at, size), 0, size)) return at;
     cursor.position += size;
   }

@@ -3,17 +3,25 @@ import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RoomWatch } from "../directory/room-watch.js";
-import { beginEntry, encodeHeader, entryBytes, HEAD_BYTES, LAP_ID_BYTES, lapId, sealFrame } from "./journal-format.js";
+import {
+  beginEntry,
+  encodeHeader,
+  entryBytes,
+  HEAD_BYTES,
+  GENERATION_ID_BYTES,
+  generationId,
+  sealFrame,
+} from "./journal-format.js";
 import type { JournalVersion, SegmentRange } from "./journal-format.js";
 
 const FRAME_MAX_BYTES = 1024 * 1024;
 /** The file grows by zeros, at most so many at a time. */
 const GROWTH_MAX_BYTES = 256 * 1024;
 
-export interface JournalPlace {
+export interface JournalServices {
   readonly world: World;
   readonly disk: Disk;
-  readonly room: RoomWatch;
+  readonly diskSpace: RoomWatch;
 }
 
 export interface UnsyncedRange extends SegmentRange {
@@ -25,18 +33,18 @@ export class JournalFile {
   readonly #file: DiskFile;
   readonly #frame: Buffer;
   #frameBytes = HEAD_BYTES;
-  #lap: Uint8Array = new Uint8Array(0);
+  #generationId: Uint8Array = new Uint8Array(0);
   #position = 0;
   #size = 0;
 
   /** @throws DiskFault "full", "crowded" */
   constructor(
-    readonly services: JournalPlace,
+    readonly services: JournalServices,
     name: string,
     public maxBytes: number,
     readonly version: JournalVersion,
   ) {
-    this.path = `${services.room.path}/${name}`;
+    this.path = `${services.diskSpace.path}/${name}`;
     this.#file = services.disk.open(this.path, { create: true });
     this.#frame = Buffer.allocUnsafeSlow(Math.min(FRAME_MAX_BYTES, maxBytes));
   }
@@ -46,13 +54,13 @@ export class JournalFile {
   }
 
   /** When it resolves, no earlier frame counts any more. @throws DiskFault "full" */
-  async beginLap(number: number): Promise<void> {
+  async beginGeneration(number: number): Promise<void> {
     const isNew = this.#size === 0;
-    this.#lap = lapId(number, this.services.world.random.bytes(LAP_ID_BYTES));
+    this.#generationId = generationId(number, this.services.world.random.bytes(GENERATION_ID_BYTES));
     this.#position = 0;
-    this.#write(encodeHeader(this.#lap, this.version));
+    this.#write(encodeHeader(this.#generationId, this.version));
     await this.#file.sync();
-    if (isNew) await this.services.disk.syncDirectory(this.services.room.path);
+    if (isNew) await this.services.disk.syncDirectory(this.services.diskSpace.path);
   }
 
   /** Copies the range into the next frame. @returns false if that frame, or the lap, has no room for it */
@@ -70,7 +78,7 @@ export class JournalFile {
   writeFrame(): void {
     const frame = this.#frame.subarray(0, this.#frameBytes);
     this.#frameBytes = HEAD_BYTES;
-    sealFrame(frame, this.#lap);
+    sealFrame(frame, this.#generationId);
     this.#write(frame);
   }
 
@@ -91,11 +99,14 @@ export class JournalFile {
       const aheadBytes = bytes.length > GROWTH_MAX_BYTES ? 0 : Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end);
       const zeros = Buffer.alloc(Math.max(0, aheadBytes));
       this.#file.writeAt(this.#position, [bytes, zeros]);
-      const more = end + zeros.length - this.#size;
-      this.services.room.take(more);
-      this.services.room.written(more);
-      this.#size += more;
+      const addedBytes = end + zeros.length - this.#size;
+      this.services.diskSpace.take(addedBytes);
+      this.services.diskSpace.written(addedBytes);
+      this.#size += addedBytes;
     }
     this.#position = end;
   }
 }
+
+/** @deprecated Use `JournalServices`. */
+export type JournalPlace = JournalServices;

@@ -14,7 +14,7 @@ import { crc32c, wrongBytes } from "../../../platform/base/crc32c.js";
 import { isIntact as isBatchIntact, splitBatches } from "../../../protocol/records/batch.js";
 import { parseFolderName, segmentName } from "../files/file-names.js";
 
-export const LAP_ID_BYTES = 16;
+export const GENERATION_ID_BYTES = 16;
 /** Of the header, and of a frame without its entries. */
 export const HEAD_BYTES = 24;
 const NUMBER_BYTES = 6;
@@ -47,30 +47,30 @@ export interface FoundJournal {
   /** Position after the last intact frame. */
   readonly end: number;
   /** The header, or a frame before the last, is unreadable. A power loss does not do that: each was synced before the next was written. */
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
   /** An unreadable frame follows `end`: torn, or damaged. */
   readonly isTorn: boolean;
   /** Greater in the half that was begun later. */
-  readonly lapNumber: number;
+  readonly generationNumber: number;
 }
 
 /** @param random LAP_ID_BYTES of them */
-export function lapId(number: number, random: Uint8Array): Buffer {
+export function generationId(number: number, random: Uint8Array): Buffer {
   const id = Buffer.from(random);
   id.writeUIntBE(number, 0, NUMBER_BYTES);
   return id;
 }
 
-/** The same as `isDamaged`, for all halves: the last frame of one was synced before the first of the next was written. */
-export function isAnyDamaged(halves: readonly FoundJournal[]): boolean {
-  const isFollowed = ({ lapNumber }: FoundJournal) =>
-    halves.some((other) => other.lapNumber > lapNumber && (other.redos.length > 0 || other.isTorn));
-  return halves.some((half) => half.isDamaged || (half.isTorn && isFollowed(half)));
+/** The same as `isCorrupt`, for all halves: the last frame of one was synced before the first of the next was written. */
+export function isAnyCorrupt(halves: readonly FoundJournal[]): boolean {
+  const isFollowed = ({ generationNumber }: FoundJournal) =>
+    halves.some((other) => other.generationNumber > generationNumber && (other.redos.length > 0 || other.isTorn));
+  return halves.some((half) => half.isCorrupt || (half.isTorn && isFollowed(half)));
 }
 
-export function encodeHeader(lap: Uint8Array, version: JournalVersion): Buffer {
+export function encodeHeader(generation: Uint8Array, version: JournalVersion): Buffer {
   const header = Buffer.alloc(HEAD_BYTES);
-  seal(header, lap, version);
+  seal(header, generation, version);
   return header;
 }
 
@@ -88,12 +88,12 @@ export function beginEntry(frame: Buffer, at: number, { folder, base, position, 
 }
 
 /** @param frame has its entries, from HEAD_BYTES to its end */
-export function sealFrame(frame: Buffer, lap: Uint8Array): void {
-  seal(frame, lap, frame.length - HEAD_BYTES);
+export function sealFrame(frame: Buffer, generation: Uint8Array): void {
+  seal(frame, generation, frame.length - HEAD_BYTES);
 }
 
-function seal(bytes: Buffer, lap: Uint8Array, length: number): void {
-  bytes.set(lap, 0);
+function seal(bytes: Buffer, generation: Uint8Array, length: number): void {
+  bytes.set(generation, 0);
   bytes.writeUInt32BE(length, LENGTH_AT);
   bytes.writeUInt32BE(checksumOf(bytes), CRC_AT);
 }
@@ -102,36 +102,36 @@ function seal(bytes: Buffer, lap: Uint8Array, length: number): void {
 export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const redos: Redo[] = [];
   const corrected: number[] = [];
-  let isDamaged = false;
+  let isCorrupt = false;
   const orCorrected = (at: number, found: Buffer, guesses: () => readonly Buffer[]): Buffer | null => {
     if (isIntact(found)) return found;
     const [right, other] = guesses();
-    isDamaged ||= other !== undefined;
+    isCorrupt ||= other !== undefined;
     if (right === undefined || other !== undefined) return null;
     corrected.push(at + right.findIndex((byte, i) => byte !== file[at + i]));
     return right;
   };
-  const empty = { redos, corrected, end: from, isTorn: false, lapNumber: -1 };
-  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isDamaged: false }; // its creation was interrupted
+  const empty = { redos, corrected, end: from, isTorn: false, generationNumber: -1 };
+  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isCorrupt: false }; // its creation was interrupted
   const head = file.subarray(0, HEAD_BYTES);
-  const header = orCorrected(0, head, () => oneByteAway(head).filter(isKnown)) ?? untornHeader(file);
-  if (header === null) return { ...empty, isDamaged: true };
+  const header = orCorrected(0, head, () => singleByteCorrections(head).filter(isKnown)) ?? untornHeader(file);
+  if (header === null) return { ...empty, isCorrupt: true };
   assert(isKnown(header), "the journal was written by a newer build: run that one");
-  const lap = header.subarray(0, LAP_ID_BYTES);
+  const generation = header.subarray(0, GENERATION_ID_BYTES);
   let [end, isTorn] = [from, false];
   for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {
     const rest = file.subarray(at);
-    const isOfLap = lap.filter((byte, i) => byte !== rest[i]).length <= 1;
-    const frame = isOfLap ? orCorrected(at, frameAt(rest), () => guessFrames(rest)) : null;
-    if (isOfLap) isTorn = frame === null;
+    const isOfGeneration = generation.filter((byte, i) => byte !== rest[i]).length <= 1;
+    const frame = isOfGeneration ? orCorrected(at, frameAt(rest), () => guessFrames(rest)) : null;
+    if (isOfGeneration) isTorn = frame === null;
     if (frame !== null) {
-      isDamaged ||= at > end;
+      isCorrupt ||= at > end;
       end = at + frame.length;
       readEntries(frame, redos);
     }
-    at = frame === null ? file.indexOf(lap, at + 1) : end;
+    at = frame === null ? file.indexOf(generation, at + 1) : end;
   }
-  return { redos, corrected, end, isDamaged, isTorn, lapNumber: lap.readUIntBE(0, NUMBER_BYTES) };
+  return { redos, corrected, end, isCorrupt, isTorn, generationNumber: generation.readUIntBE(0, NUMBER_BYTES) };
 }
 
 /**
@@ -141,18 +141,18 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
 function untornHeader(file: Buffer): Buffer | null {
   if (file.length < 2 * HEAD_BYTES) return null;
   const [head, first] = [file.subarray(0, HEAD_BYTES), frameAt(file.subarray(HEAD_BYTES))];
-  const version = VERSIONS.find((one) => one === head.readUInt32BE(LENGTH_AT));
-  const lapsLater = head.readUIntBE(0, NUMBER_BYTES) - first.readUIntBE(0, NUMBER_BYTES);
-  if (version === undefined || !isIntact(first) || lapsLater < 1 || lapsLater > 2) return null;
-  const before = encodeHeader(first.subarray(0, LAP_ID_BYTES), version);
-  const after = encodeHeader(head.subarray(0, LAP_ID_BYTES), version);
+  const version = VERSIONS.find((known) => known === head.readUInt32BE(LENGTH_AT));
+  const generationsLater = head.readUIntBE(0, NUMBER_BYTES) - first.readUIntBE(0, NUMBER_BYTES);
+  if (version === undefined || !isIntact(first) || generationsLater < 1 || generationsLater > 2) return null;
+  const before = encodeHeader(first.subarray(0, GENERATION_ID_BYTES), version);
+  const after = encodeHeader(head.subarray(0, GENERATION_ID_BYTES), version);
   for (let tear = CRC_AT; tear < LENGTH_AT; tear++)
     if (head.equals(Buffer.concat([after.subarray(0, tear), before.subarray(tear)])))
       return tear === CRC_AT ? before : after;
   return null;
 }
 
-const isKnown = (header: Buffer): boolean => VERSIONS.some((one) => one === header.readUInt32BE(LENGTH_AT));
+const isKnown = (header: Buffer): boolean => VERSIONS.some((known) => known === header.readUInt32BE(LENGTH_AT));
 
 const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.readUInt32BE(LENGTH_AT));
 
@@ -162,7 +162,7 @@ const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.rea
  */
 function guessFrames(rest: Buffer): readonly Buffer[] {
   const stated = rest.subarray(LENGTH_AT, HEAD_BYTES);
-  const guesses = [...oneByteAway(frameAt(rest))];
+  const guesses = [...singleByteCorrections(frameAt(rest))];
   for (const { end } of entriesOf(rest)) {
     const length = Buffer.alloc(stated.length);
     length.writeUInt32BE(end - HEAD_BYTES);
@@ -173,7 +173,7 @@ function guessFrames(rest: Buffer): readonly Buffer[] {
 }
 
 /** Copies of a header or frame that have the right checksum, each with one byte changed. */
-function oneByteAway(bytes: Buffer): readonly Buffer[] {
+function singleByteCorrections(bytes: Buffer): readonly Buffer[] {
   const difference = Buffer.alloc(LENGTH_AT - CRC_AT);
   difference.writeInt32BE(bytes.readUInt32BE(CRC_AT) ^ checksumOf(bytes));
   const changes = wrongBytes(difference.readUInt32BE(), bytes.length - difference.length).map(({ position, mask }) => ({
@@ -203,7 +203,7 @@ function isIntact(bytes: Buffer): boolean {
 }
 
 function checksumOf(bytes: Buffer): number {
-  return crc32c(bytes.subarray(LENGTH_AT), crc32c(bytes.subarray(0, LAP_ID_BYTES)));
+  return crc32c(bytes.subarray(LENGTH_AT), crc32c(bytes.subarray(0, GENERATION_ID_BYTES)));
 }
 
 function readEntries(frame: Buffer, into: Redo[]): void {
@@ -228,3 +228,12 @@ function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end
     yield { redo, end: at };
   }
 }
+
+/** @deprecated Use `GENERATION_ID_BYTES`. */
+export const LAP_ID_BYTES = GENERATION_ID_BYTES;
+
+/** @deprecated Use `generationId`. */
+export const lapId = generationId;
+
+/** @deprecated Use `isAnyCorrupt`. */
+export const isAnyDamaged = isAnyCorrupt;

@@ -19,15 +19,15 @@ import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Pacer } from "../pace/pacer.js";
-import { HeldRoom } from "./held-room.js";
-import { JournalFile, type JournalPlace, type UnsyncedRange } from "./journal-file.js";
+import { SpaceReservation } from "./space-reservation.js";
+import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";
 import { growthBytes } from "./sizing.js";
 
 /** More is cheaper to sync in place than to write twice. */
 const RANGE_MAX_BYTES = 128 * 1024;
 /** So much may be held back from the segments at first: a share of the journal's size, and no more than takes a few milliseconds to keep room for. */
-const HELD_MAX = { share: 1 / 4, bytes: 4 * 1024 * 1024 } as const;
+const BUFFERED_MAX = { share: 1 / 4, bytes: 4 * 1024 * 1024 } as const;
 /** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
 const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
 /** It is removed after one to two such periods without a frame. */
@@ -45,10 +45,10 @@ export interface JournalMember {
   /** Resolves when all that it has held or journaled by now is synced in its segment. */
   syncSegment(): Promise<void>;
   /** The journal does not take the sync that it has asked for. */
-  syncAlone(): void;
+  syncDirectly(): void;
 }
 
-interface Services extends JournalPlace {
+interface Services extends JournalServices {
   readonly files: Pick<FilePool, "limit">;
   readonly pacer: Pick<Pacer, "onSync">;
   syncFailed(path: string, cause: unknown): void;
@@ -63,16 +63,16 @@ export interface JournalSettings {
   hasHalves(): boolean;
 }
 
-interface Lap {
+interface Generation {
   readonly file: JournalFile;
   /** Logs with bytes in its frames, or that hold bytes for them. */
   readonly members: Set<JournalMember>;
   /** Called once its frames count no more. */
-  readonly waits: (() => void)[];
+  readonly checkpointWaiters: (() => void)[];
   /** Resolves once it is over and has no sync in flight. */
   readonly ended: Promise<void>;
   readonly end: () => void;
-  isOver: boolean;
+  isClosed: boolean;
   deadline: Timer | null;
 }
 
@@ -82,22 +82,22 @@ export class Journal {
   readonly #waiting = new Set<JournalMember>(); // in order of arrival
   readonly #slow: SlowSyncs;
   /** Laps whose frames count, the oldest first. */
-  #laps: readonly Lap[] = [];
+  #generations: readonly Generation[] = [];
   /** The first of them that is not over. */
-  #serving: Lap | null = null;
+  #active: Generation | null = null;
   /** Laps that are over, and have not been told yet. */
-  readonly #ending: Lap[] = [];
+  readonly #ending: Generation[] = [];
   /** Laps begin one at a time, so they serve in the order of their numbers. */
   readonly #beginning = new Semaphore(1);
-  #lapCount = 0;
-  #heldRoom: HeldRoom | null = null;
+  #generationCount = 0;
+  #reservation: SpaceReservation | null = null;
   #state: "absent" | "running" | "removing" = "absent";
   /** From the creation of the files to their removal. */
   #running = Promise.resolve();
   #isSyncing = false;
   readonly #commitSoon: () => void;
   #idle: Timer | null = null;
-  #without = { sinceMs: -Infinity, syncs: 0 };
+  #unjournaled = { sinceMs: -Infinity, syncs: 0 };
   #isClosed = false;
 
   constructor(
@@ -114,13 +114,13 @@ export class Journal {
 
   /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
   request(log: JournalMember, bytes: number): boolean {
-    const { room } = this.services;
+    const { diskSpace } = this.services;
     const maxBytes = this.settings.bytes();
     // It must not be what brings a disk near its reserve.
-    const spareBytes = room.freeBytes - room.nearBytes;
+    const spareBytes = diskSpace.freeBytes - diskSpace.nearBytes;
     if (maxBytes === 0 || spareBytes < maxBytes) this.#remove();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
-    if (this.#state === "absent" && spareBytes >= (2 + HELD_MAX.share) * maxBytes && this.#isBusy())
+    if (this.#state === "absent" && spareBytes >= (2 + BUFFERED_MAX.share) * maxBytes && this.#isBusy())
       this.#begin(maxBytes);
     if (!this.#admits(log)) return false;
     this.#waiting.add(log);
@@ -129,31 +129,31 @@ export class Journal {
   }
 
   /** Null if the log has to write so many bytes at once. */
-  roomToHold(log: JournalMember, bytes: number): Pick<HeldRoom, "fits"> | null {
-    return bytes <= RANGE_MAX_BYTES && this.#admits(log) ? this.#heldRoom : null;
+  reservationFor(log: JournalMember, bytes: number): Pick<SpaceReservation, "fits"> | null {
+    return bytes <= RANGE_MAX_BYTES && this.#admits(log) ? this.#reservation : null;
   }
 
   /** What the log holds has grown. It is a member now, so it writes that before the journal is removed. */
   onHeld(log: JournalMember, fromBytes: number, toBytes: number): void {
-    assert(this.#serving !== null, "bytes are held for a lap");
-    this.#serving.members.add(log);
-    this.#heldRoom?.count(fromBytes, toBytes);
+    assert(this.#active !== null, "bytes are held for a lap");
+    this.#active.members.add(log);
+    this.#reservation?.count(fromBytes, toBytes);
   }
 
   onHeldWritten(bytes: number): void {
-    this.#heldRoom?.count(bytes, 0);
+    this.#reservation?.count(bytes, 0);
   }
 
   /** Held bytes have found no room on the disk. @returns whether there is more now */
-  giveRoom(): boolean {
+  releaseReservedSpace(): boolean {
     this.#remove();
-    return this.#heldRoom?.givePiece() ?? false;
+    return this.#reservation?.releaseChunk() ?? false;
   }
 
   /** Ends the laps that this log is in at once. Resolves when recovery needs none of its present frames any more. */
   async leave(log: JournalMember): Promise<void> {
-    if (this.#waiting.delete(log)) log.syncAlone();
-    if (this.#laps.some(({ members }) => members.has(log))) this.#remove();
+    if (this.#waiting.delete(log)) log.syncDirectly();
+    if (this.#generations.some(({ members }) => members.has(log))) this.#remove();
     await this.waitForCheckpoint(log);
   }
 
@@ -163,9 +163,12 @@ export class Journal {
    */
   async waitForCheckpoint(log: JournalMember): Promise<void> {
     const { clock } = this.services.world;
-    const laps = this.#laps.filter(({ members }) => members.has(log));
-    for (const lap of laps) if (!lap.isOver) lap.deadline ??= clock.after(SEALED_MS, () => this.#endLap(lap));
-    await Promise.all(laps.map(({ waits }) => new Promise<void>((resolve) => waits.push(resolve))));
+    const generations = this.#generations.filter(({ members }) => members.has(log));
+    for (const generation of generations)
+      if (!generation.isClosed) generation.deadline ??= clock.after(SEALED_MS, () => this.#endGeneration(generation));
+    await Promise.all(
+      generations.map(({ checkpointWaiters }) => new Promise<void>((resolve) => checkpointWaiters.push(resolve))),
+    );
   }
 
   /** Resolves when there is no file. */
@@ -177,42 +180,42 @@ export class Journal {
 
   /** The files of members stay open. */
   #admits(log: JournalMember): boolean {
-    if (this.#serving === null) return false;
-    if (this.#serving.members.has(log) || this.#laps.some(({ members }) => members.has(log))) return true;
-    const count = this.#laps.reduce((sum, { members }) => sum + members.size, this.#waiting.size);
+    if (this.#active === null) return false;
+    if (this.#active.members.has(log) || this.#generations.some(({ members }) => members.has(log))) return true;
+    const count = this.#generations.reduce((sum, { members }) => sum + members.size, this.#waiting.size);
     return count < this.services.files.limit / 2;
   }
 
   #remove(): void {
     if (this.#state !== "running") return;
     this.#state = "removing";
-    for (const lap of this.#laps) this.#endLap(lap);
+    for (const generation of this.#generations) this.#endGeneration(generation);
   }
 
-  #endLap(lap: Lap): void {
-    if (lap.isOver) return;
-    lap.isOver = true;
-    lap.deadline?.cancel();
-    this.#ending.push(lap);
-    this.#setLaps(this.#laps);
+  #endGeneration(generation: Generation): void {
+    if (generation.isClosed) return;
+    generation.isClosed = true;
+    generation.deadline?.cancel();
+    this.#ending.push(generation);
+    this.#setGenerations(this.#generations);
     this.#commitSoon();
   }
 
-  #setLaps(laps: readonly Lap[]): void {
-    this.#laps = laps;
-    this.#serving = laps.find(({ isOver }) => !isOver) ?? null;
+  #setGenerations(generations: readonly Generation[]): void {
+    this.#generations = generations;
+    this.#active = generations.find(({ isClosed }) => !isClosed) ?? null;
   }
 
   /** Counts a small sync that has found no journal. */
   #isBusy(): boolean {
     const nowMs = this.services.world.clock.nowMs();
-    if (nowMs - this.#without.sinceMs > BEGIN_AFTER.withinMs) this.#without = { sinceMs: nowMs, syncs: 0 };
-    return ++this.#without.syncs >= BEGIN_AFTER.syncs;
+    if (nowMs - this.#unjournaled.sinceMs > BEGIN_AFTER.withinMs) this.#unjournaled = { sinceMs: nowMs, syncs: 0 };
+    return ++this.#unjournaled.syncs >= BEGIN_AFTER.syncs;
   }
 
   #begin(maxBytes: number): void {
     if (this.#isClosed) return;
-    this.#without.syncs = 0;
+    this.#unjournaled.syncs = 0;
     this.#state = "running";
     this.#running = this.#run(maxBytes, this.settings.hasHalves());
     this.services.world.own(this.#running, "the journal");
@@ -220,28 +223,28 @@ export class Journal {
 
   async #run(maxBytes: number, hasHalves: boolean): Promise<void> {
     const files: JournalFile[] = [];
-    const laps: Lap[] = [];
+    const generations: Generation[] = [];
     this.#watchIdle();
     for (const name of JOURNAL_HALVES.slice(0, hasHalves ? 2 : 1)) {
       const file = this.#create(name, hasHalves ? Math.floor(maxBytes / 2) : maxBytes, hasHalves ? 2 : 1);
       if (file !== null) files.push(file);
-      const lap = file === null ? null : await this.#beginLap(file);
-      if (lap === null) this.#remove();
-      else laps.push(lap);
+      const generation = file === null ? null : await this.#beginGeneration(file);
+      if (generation === null) this.#remove();
+      else generations.push(generation);
       if (this.#isRemoving) break;
     }
-    const heldBytes = Math.min(Math.floor(maxBytes * HELD_MAX.share), HELD_MAX.bytes);
-    if (hasHalves && !this.#isRemoving) this.#heldRoom = new HeldRoom(this.services, heldBytes);
+    const heldBytes = Math.min(Math.floor(maxBytes * BUFFERED_MAX.share), BUFFERED_MAX.bytes);
+    if (hasHalves && !this.#isRemoving) this.#reservation = new SpaceReservation(this.services, heldBytes);
     const { settings } = this;
     const grownMaxBytes = settings.grownMaxBytes();
     const isCurrent = () =>
       settings.bytes() === maxBytes && settings.grownMaxBytes() === grownMaxBytes && settings.hasHalves() === hasHalves;
-    await Promise.all(laps.map((lap) => this.#goRound(lap, isCurrent)));
+    await Promise.all(generations.map((generation) => this.#runGenerations(generation, isCurrent)));
     this.#idle?.cancel();
-    await this.#heldRoom?.remove();
+    await this.#reservation?.remove();
     for (const file of files.toReversed()) await file.remove();
-    for (const lap of this.#laps) this.#forget(lap);
-    this.#heldRoom = null;
+    for (const generation of this.#generations) this.#discard(generation);
+    this.#reservation = null;
     this.#state = "absent";
   }
 
@@ -255,30 +258,42 @@ export class Journal {
   }
 
   /** The laps of one file, until the journal is to be removed. */
-  async #goRound(first: Lap, isCurrent: () => boolean): Promise<void> {
-    for (let lap: Lap | null = first; lap !== null; lap = await this.#beginning.run(() => this.#beginLap(first.file))) {
-      await lap.ended;
+  async #runGenerations(first: Generation, isCurrent: () => boolean): Promise<void> {
+    for (
+      let generation: Generation | null = first;
+      generation !== null;
+      generation = await this.#beginning.run(() => this.#beginGeneration(first.file))
+    ) {
+      await generation.ended;
       const flushes = new Semaphore(FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
-      await Promise.all([...lap.members].map((log) => flushes.run(() => log.syncSegment())));
+      await Promise.all([...generation.members].map((log) => flushes.run(() => log.syncSegment())));
       if (!isCurrent()) this.#remove();
     }
   }
 
   /** Gives up the frames that the file has. @returns null if the journal is to be removed */
-  async #beginLap(file: JournalFile): Promise<Lap | null> {
-    if (this.#isRemoving || !(await ifRoom(() => file.beginLap(this.#lapCount++)))) this.#remove();
+  async #beginGeneration(file: JournalFile): Promise<Generation | null> {
+    if (this.#isRemoving || !(await ifRoom(() => file.beginGeneration(this.#generationCount++)))) this.#remove();
     if (this.#isRemoving) return null;
-    for (const before of this.#laps) if (before.file === file) this.#forget(before);
+    for (const before of this.#generations) if (before.file === file) this.#discard(before);
     let end: () => void = () => undefined;
     const ended = new Promise<void>((resolve) => (end = resolve));
-    const lap: Lap = { file, members: new Set(), waits: [], ended, end, isOver: false, deadline: null };
-    this.#setLaps([...this.#laps, lap]);
-    return lap;
+    const generation: Generation = {
+      file,
+      members: new Set(),
+      checkpointWaiters: [],
+      ended,
+      end,
+      isClosed: false,
+      deadline: null,
+    };
+    this.#setGenerations([...this.#generations, generation]);
+    return generation;
   }
 
-  #forget(lap: Lap): void {
-    this.#setLaps(this.#laps.filter((one) => one !== lap));
-    for (const resolve of lap.waits) resolve();
+  #discard(generation: Generation): void {
+    this.#setGenerations(this.#generations.filter((other) => other !== generation));
+    for (const resolve of generation.checkpointWaiters) resolve();
   }
 
   /** One frame at a time, each at the end of a pass, with all logs that wait by then. */
@@ -286,11 +301,11 @@ export class Journal {
     if (this.#isSyncing) return;
     while (this.#ending.length > 0) this.#ending.shift()?.end();
     if (this.#waiting.size === 0) return;
-    const lap = this.#serving;
-    if (lap === null) return this.#takeWaiting().forEach((log) => log.syncAlone());
-    const logs = this.#writeFrame(lap);
+    const generation = this.#active;
+    if (generation === null) return this.#takeWaiting().forEach((log) => log.syncDirectly());
+    const logs = this.#writeFrame(generation);
     if (logs.length === 0) return;
-    const sync = this.#sync(lap.file);
+    const sync = this.#sync(generation.file);
     for (const log of logs) log.beginJournaledSync(sync);
   }
 
@@ -301,13 +316,13 @@ export class Journal {
   }
 
   /** A log that is alone gains from it too: overwriting costs half as much as appending. @returns the logs in it */
-  #writeFrame(lap: Lap): readonly JournalMember[] {
-    const { file } = lap;
+  #writeFrame(generation: Generation): readonly JournalMember[] {
+    const { file } = generation;
     const maxBytes = Math.min(RANGE_MAX_BYTES, file.frameMaxBytes / 2); // or it might fit into no frame
     const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
     for (const log of this.#takeWaiting()) {
       const range = log.unsynced();
-      if (range === null || range.bytes > maxBytes) log.syncAlone();
+      if (range === null || range.bytes > maxBytes) log.syncDirectly();
       else wanted.push({ log, range });
     }
     if (wanted.length === 0) return [];
@@ -315,32 +330,33 @@ export class Journal {
     const taken = left < 0 ? wanted : wanted.slice(0, left);
     for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
     if (taken.length === 0) {
-      if (this.#grow(lap)) this.#commitSoon();
-      else this.#endLap(lap);
+      if (this.#grow(generation)) this.#commitSoon();
+      else this.#endGeneration(generation);
       return [];
     }
-    for (const { log } of taken) lap.members.add(log); // also if the write fails: the frame may be whole all the same
+    for (const { log } of taken) generation.members.add(log); // also if the write fails: the frame may be whole all the same
     try {
       file.writeFrame();
     } catch (error) {
       if (!isFull(error)) throw error;
       this.#remove();
-      for (const { log } of taken) log.syncAlone();
+      for (const { log } of taken) log.syncDirectly();
       return [];
     }
     return taken.map(({ log }) => log);
   }
 
   /** Extends a full half if its logs would otherwise sync their segments for few bytes each. */
-  #grow({ file, members }: Lap): boolean {
-    const { room } = this.services;
+  #grow({ file, members }: Generation): boolean {
+    const { diskSpace } = this.services;
     const maxBytes = this.settings.grownMaxBytes();
-    if (this.#heldRoom === null || room.freeBytes - room.nearBytes < (2 + HELD_MAX.share) * maxBytes) return false;
+    if (this.#reservation === null || diskSpace.freeBytes - diskSpace.nearBytes < (2 + BUFFERED_MAX.share) * maxBytes)
+      return false;
     const half = { bytes: file.maxBytes, logs: members.size };
     const bytes = growthBytes(half, { initialBytes: this.settings.bytes(), maxBytes });
     if (bytes === 0) return false;
     file.maxBytes += bytes;
-    this.#heldRoom.grow(Math.floor(bytes * HELD_MAX.share));
+    this.#reservation.grow(Math.floor(bytes * BUFFERED_MAX.share));
     return true;
   }
 

@@ -12,9 +12,9 @@ import { JOURNAL_HALVES, JOURNAL_ROOM, LOST } from "../files/file-names.js";
 import { markFolder } from "../files/small-files.js";
 import { unusedName } from "../recover/quarantine.js";
 import { whyForeign, type SegmentWrite } from "./foreign-segment.js";
-import { decodeJournal, isAnyDamaged, type FoundJournal, type Redo } from "./journal-format.js";
+import { decodeJournal, isAnyCorrupt, type FoundJournal, type Redo } from "./journal-format.js";
 
-const FILES_AT_ONCE = 8;
+const CONCURRENT_FILES = 8;
 
 /** By its path below the log directory. */
 type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
@@ -26,22 +26,22 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   if (path === undefined) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
   await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
   const redos = halves.flatMap((half) => half.redos);
-  const isDamaged = isAnyDamaged(halves);
+  const isCorrupt = isAnyCorrupt(halves);
   const all = [...groupBy(redos, (redo) => redo.path)].map(([segment, own]): Segment => [segment, joined(own)]);
-  const replaced = await findReplaced(disk, directory, all, { isDamaged });
+  const replaced = await findReplaced(disk, directory, all, { isCorrupt });
   const segments = all.filter(([segment]) => !replaced.has(parentFolder(segment)));
-  for (const some of inGroups(segments)) await redoSegments(disk, directory, some);
-  if (!isDamaged && replaced.size === 0) {
+  for (const group of inGroups(segments)) await redoSegments(disk, directory, group);
+  if (!isCorrupt && replaced.size === 0) {
     logger.info({ path, segments: segments.length }, "journal replayed");
     for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
     return;
   }
   // Of a damaged journal, nothing says whose bytes are missing.
   for (const folder of await logFolders(disk, directory))
-    if (isDamaged || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
-  const keptName = (one: string) => unusedName(disk, `${one}.${isDamaged ? "damaged" : "unreplayed"}`);
+    if (isCorrupt || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
+  const keptName = (halfPath: string) => unusedName(disk, `${halfPath}.${isCorrupt ? "damaged" : "unreplayed"}`);
   const kept = await keptName(path);
-  if (isDamaged)
+  if (isCorrupt)
     logger.error(
       { path: kept },
       "journal is damaged: the logs of this folder may lack their newest records, and fetch them from other replicas",
@@ -74,7 +74,7 @@ async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, dire
 /** Joins the adjacent writes of one segment. All are appends, so their positions say which half is the older. */
 function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
   const writes: { readonly position: number; readonly parts: Buffer[]; end: number }[] = [];
-  for (const { position, bytes } of redos.toSorted((one, other) => one.position - other.position)) {
+  for (const { position, bytes } of redos.toSorted((a, b) => a.position - b.position)) {
     let last = writes.at(-1);
     if (last?.end !== position) writes.push((last = { position, parts: [], end: position }));
     last.parts.push(bytes);
@@ -84,7 +84,7 @@ function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
 }
 
 function* inGroups(segments: readonly Segment[]): Iterable<readonly Segment[]> {
-  for (let i = 0; i < segments.length; i += FILES_AT_ONCE) yield segments.slice(i, i + FILES_AT_ONCE);
+  for (let i = 0; i < segments.length; i += CONCURRENT_FILES) yield segments.slice(i, i + CONCURRENT_FILES);
 }
 
 /** A segment's name is durable before it is in a journal, and it leaves the journal before it is removed. @returns what is wrong, by folder */
@@ -92,15 +92,15 @@ async function findReplaced(
   disk: Disk,
   directory: string,
   segments: readonly Segment[],
-  journal: Pick<FoundJournal, "isDamaged">,
+  journal: Pick<FoundJournal, "isCorrupt">,
 ): Promise<ReadonlyMap<string, string>> {
-  const look = async ([segment, writes]: Segment) => {
+  const check = async ([segment, writes]: Segment) => {
     const file = openUnlessMissing(disk, `${directory}/${segment}`);
     const why = file === null ? "it is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
     return why === null ? [] : [[parentFolder(segment), `${segment}: ${why}`] as const];
   };
   const found: (readonly [string, string])[] = [];
-  for (const some of inGroups(segments)) found.push(...(await Promise.all(some.map(look))).flat());
+  for (const group of inGroups(segments)) found.push(...(await Promise.all(group.map(check))).flat());
   return new Map(found);
 }
 

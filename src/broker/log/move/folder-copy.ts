@@ -130,13 +130,13 @@ export class FolderCopy {
   }
 
   async #write(copy: DiskFile, position: number, chunk: Buffer): Promise<void> {
-    const { room, world } = this.target.services;
+    const { diskSpace, world } = this.target.services;
     for (let at = 0; at < chunk.length; at += WRITE_BYTES) {
       if (at > 0) await this.target.wait(world.clock.yield());
       const piece = chunk.subarray(at, at + WRITE_BYTES);
       copy.writeAt(position + at, [piece]);
-      room.take(piece.length);
-      room.written(piece.length);
+      diskSpace.take(piece.length);
+      diskSpace.written(piece.length);
     }
     this.#unsyncedBytes += chunk.length;
   }

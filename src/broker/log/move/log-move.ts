@@ -154,10 +154,10 @@ export class LogMove {
   }
 
   async #remove(side: Side, name: string): Promise<void> {
-    const { disk, room, reclaimer } = side.services;
+    const { disk, diskSpace, reclaimer } = side.services;
     await side.wait(isDeleted(name) ? reclaimer.removeDeleted(side.path(name)) : disk.removeTree(side.path(name)));
     await side.wait(disk.syncDirectory(side.directory.path));
-    await side.wait(room.measure());
+    await side.wait(diskSpace.measure());
   }
 
   /** On a disk that ignores letter case, that folder may even be another log's. */
@@ -226,8 +226,8 @@ export class LogMove {
       segment.file.relocate(target.services.files, files.path(segmentName(segment.base, "log")));
     state.leaving.clear();
     appender.stop();
-    source.services.room.written(writer.queuedBytes);
-    target.services.room.take(writer.queuedBytes);
+    source.services.diskSpace.written(writer.queuedBytes);
+    target.services.diskSpace.take(writer.queuedBytes);
     source.directory.letGo(log);
     Object.assign(services, target.services);
     target.directory.adopt(log);

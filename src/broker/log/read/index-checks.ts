@@ -79,7 +79,7 @@ export class IndexChecks {
     const rebuilt = new Segment(segment.base, segment.file, { next: segment.base, bytes: 0 });
     const intervalBytes = Math.max(
       indexIntervalBytes,
-      services.room.isFull ? segment.written / ENTRIES_IN_MEMORY_MAX : 0,
+      services.diskSpace.isFull ? segment.written / ENTRIES_IN_MEMORY_MAX : 0,
     );
     const walk = new OrderedWalk(services.indexes, asWritten(segment));
     const isWhole =
@@ -99,7 +99,7 @@ export class IndexChecks {
     const keepsOffsets = !isWhole && !segment.offsets.needsRebuild;
     await this.lane.unlessWaiting(async () => {
       if (!isCurrent()) return;
-      const { indexes, room, world } = services;
+      const { indexes, diskSpace, world } = services;
       const { max = null, offsets } = segment;
       if (keepsOffsets) rebuilt.offsets = offsets.prefix(offsets.count);
       indexes.releaseSparse(segment);
@@ -108,7 +108,7 @@ export class IndexChecks {
       segment.noteMaxTimestamp();
       segment.wasReindexed = true;
       world.logger.info({ log: key, segment: segment.base }, "rebuilt the missing or corrupt indexes of a segment");
-      if (!room.isFull && indexes.writeIfRoom(segment)) await indexes.sync(segment);
+      if (!diskSpace.isFull && indexes.writeIfRoom(segment)) await indexes.sync(segment);
       else indexes.account(segment);
     });
   }

@@ -118,14 +118,14 @@ export class LogScan {
 
   /** Reads one segment's batches, past damaged ranges. @returns whether all of it stays, or what kind of tail is truncated */
   async #scan(segment: Segment, size: number, following: NextSegment | null): Promise<"whole" | "tail" | "doubtful"> {
-    const { buffers, indexes, room } = this.services;
+    const { buffers, indexes, diskSpace } = this.services;
     const { from, limit, durable, compactedTo } = this.range;
     const contiguousFrom = Math.max(durable, compactedTo);
     const visit = (header: BatchHeader, _position: number, bytes: Buffer, at: number): boolean => {
       if (header.baseOffset >= limit) return false;
       this.#before = { base: header.baseOffset, epoch: header.leaderEpoch };
       segment.accept(header, this.options.settings.indexIntervalBytes);
-      if (!room.isFull) indexes.spill(segment, "recovery");
+      if (!diskSpace.isFull) indexes.spill(segment, "recovery");
       if (header.baseOffset >= from) this.#take(segment, header, bytes, at);
       return true;
     };

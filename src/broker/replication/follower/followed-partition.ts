@@ -19,7 +19,7 @@ const REJECTIONS_PER_WARNING = 20;
 /** Its place in the tail (tail.ts). */
 export interface TailSlot {
   readonly id: number;
-  readonly one: FollowedPartition;
+  readonly followed: FollowedPartition;
   /** Another leader epoch has another one. */
   readonly role: Role & { readonly name: "follower" };
   /** As the leader knows it. */

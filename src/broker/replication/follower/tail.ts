@@ -52,7 +52,7 @@ export class Tail {
     readonly parts: TailParts,
     readonly leader: NodeId,
     send: (parts: readonly Uint8Array[]) => void,
-    readonly onDetached: (one: FollowedPartition) => void,
+    readonly onDetached: (followed: FollowedPartition) => void,
     readonly windowBytes: (unsyncedBytes: number) => number = () => 0,
   ) {
     this.#reportSoon = parts.world.pass.step("feed", () => {
@@ -68,35 +68,35 @@ export class Tail {
   }
 
   /** Takes the partition over if it is in sync. No Fetch of it may be in flight. @param at its synced end */
-  attach(one: FollowedPartition, at: FetchPosition, maxBytes: number): boolean {
+  attach(followed: FollowedPartition, at: FetchPosition, maxBytes: number): boolean {
     const { world, coordination, nodeId } = this.parts;
     const { brokerEpoch } = coordination;
-    const { role, topicId, partition } = one.replica;
+    const { role, topicId, partition } = followed.replica;
     if (role.name !== "follower" || brokerEpoch === null || this.#nextSlot === SLOTS_MAX) return false;
-    if (one.isRejected || world.clock.nowMs() < one.detachedMs + DETACHED_MS) return false;
-    if (buildLevel(this.parts, this.leader) < TAIL_LEVEL || !isInSync(this.parts, one.replica, at)) return false;
+    if (followed.isRejected || world.clock.nowMs() < followed.detachedMs + DETACHED_MS) return false;
+    if (buildLevel(this.parts, this.leader) < TAIL_LEVEL || !isInSync(this.parts, followed.replica, at)) return false;
     const slot: TailSlot = {
       id: this.#nextSlot++,
-      one,
+      followed,
       role,
       logStart: at.logStart,
       unsynced: new InFlight(this.#window),
       appended: at.offset,
       reported: at.offset,
     };
-    one.slot = slot;
+    followed.slot = slot;
     this.#slots.set(slot.id, slot);
-    const who = { slot: slot.id, replicaId: nodeId, replicaEpoch: brokerEpoch, topicId, partition };
-    const where = { leaderEpoch: at.epoch, end: at.offset, lastEpoch: at.lastEpoch, logStart: at.logStart };
-    this.#report.attached.push({ ...who, ...where, maxBytes });
+    const identity = { slot: slot.id, replicaId: nodeId, replicaEpoch: brokerEpoch, topicId, partition };
+    const position = { leaderEpoch: at.epoch, end: at.offset, lastEpoch: at.lastEpoch, logStart: at.logStart };
+    this.#report.attached.push({ ...identity, ...position, maxBytes });
     this.#reportSoon();
     return true;
   }
 
   /** Called each time that its replica moves. */
   onMove(slot: TailSlot): void {
-    const { replica } = slot.one;
-    if (!holds(slot)) return this.#giveBack(slot);
+    const { replica } = slot.followed;
+    if (!isSlotValid(slot)) return this.#fallBackToFetch(slot);
     const end = replica.countedEnd;
     if (end <= slot.reported) return;
     if (end < slot.appended && !this.#hasWindow) return; // an older leader expects one report per delivery
@@ -112,13 +112,13 @@ export class Tail {
       const slot = this.#slots.get(id);
       if (slot === undefined) continue; // its detachment is on the way
       const hasRecords = records !== null && records.length > 0;
-      const isTaken = holds(slot) && (!hasRecords || this.#append(slot, records, highWatermark));
-      if (isTaken) slot.one.replica.onLeaderHighWatermark(highWatermark);
-      else this.#giveBack(slot);
+      const isAccepted = isSlotValid(slot) && (!hasRecords || this.#append(slot, records, highWatermark));
+      if (isAccepted) slot.followed.replica.onLeaderHighWatermark(highWatermark);
+      else this.#fallBackToFetch(slot);
     }
     for (const id of detached) {
       const slot = this.#slots.get(id);
-      if (slot !== undefined) this.#giveBack(slot);
+      if (slot !== undefined) this.#fallBackToFetch(slot);
     }
     // A long sync delays the next report. Records that the leader held back until then would miss the next sync.
     const { usedBytes, grantedBytes } = this.#window;
@@ -129,10 +129,10 @@ export class Tail {
   /** The partition is no longer followed from this leader. */
   detach(slot: TailSlot): void {
     this.#slots.delete(slot.id);
-    slot.one.slot = null;
+    slot.followed.slot = null;
     slot.unsynced.release(Infinity);
     const { attached, detached } = this.#report;
-    const unsent = attached.findIndex((one) => one.slot === slot.id);
+    const unsent = attached.findIndex((attachment) => attachment.slot === slot.id);
     if (unsent < 0) detached.push(slot.id);
     else attached.splice(unsent, 1);
     this.#reportSoon();
@@ -140,15 +140,15 @@ export class Tail {
 
   /** The connection has ended. */
   close(): void {
-    for (const { one } of this.#slots.values()) one.slot = null;
+    for (const { followed } of this.#slots.values()) followed.slot = null;
     this.#slots.clear();
   }
 
   /** @returns false if nothing was appended: a Fetch gets the same records, and finds out why */
   #append(slot: TailSlot, records: Uint8Array, highWatermark: number): boolean {
-    const { one, role } = slot;
+    const { followed, role } = slot;
     const { world, coordination, nodeId, directories } = this.parts;
-    const { log, rules } = one.replica;
+    const { log, rules } = followed.replica;
     if (log.end !== slot.appended || !takesRecords(coordination, nodeId, log)) return false;
     try {
       slot.appended = log.appendAsFollower(records, {
@@ -164,15 +164,15 @@ export class Tail {
     }
     if (rules.durable) log.requestSync();
     slot.unsynced.add(slot.appended, records.length);
-    one.backlog.update(log);
+    followed.backlog.update(log);
     return true;
   }
 
-  #giveBack(slot: TailSlot): void {
-    if (slot.one.slot !== slot) return; // its disk has failed meanwhile
+  #fallBackToFetch(slot: TailSlot): void {
+    if (slot.followed.slot !== slot) return; // its disk has failed meanwhile
     this.detach(slot);
-    slot.one.detachedMs = this.parts.world.clock.nowMs();
-    this.onDetached(slot.one);
+    slot.followed.detachedMs = this.parts.world.clock.nowMs();
+    this.onDetached(slot.followed);
   }
 }
 
@@ -189,7 +189,7 @@ function isInSync({ coordination, nodeId }: TailParts, replica: Replica, at: Fet
 }
 
 /** The leader has to learn of a new log start, since it sends consumers here for offsets from that on. */
-function holds({ one: { replica }, role, logStart }: TailSlot): boolean {
+function isSlotValid({ followed: { replica }, role, logStart }: TailSlot): boolean {
   return replica.role === role && !replica.busy && !replica.isCorrupt && replica.log.start <= logStart;
 }
 

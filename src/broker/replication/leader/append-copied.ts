@@ -77,7 +77,10 @@ export async function appendCopied(
     return verdict === "NONE" ? { error: verdict, message: null, start: log.start, end } : copyRefused(verdict);
   };
   const expired = () => copyRefused("REQUEST_TIMED_OUT");
-  return look() ?? (await waiting.until({ look, expired, awaited: [{ replica, end }], timeoutMs }));
+  return (
+    look() ??
+    (await waiting.until({ tryComplete: look, onExpiration: expired, awaited: [{ replica, end }], timeoutMs }))
+  );
 }
 
 /**

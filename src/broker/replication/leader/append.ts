@@ -29,8 +29,8 @@ import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transact
 /** The least timeout: even the leader's own write takes some time, and Kafka accepts requests whose timeout is zero or negative. */
 const WRITE_MIN_MS = 100;
 /** If a disk does not catch up within this time, each connection may send one more request. */
-const ROOM_WAIT_MS = 60_000;
-const CUT_OFF = "this broker hears neither a controller nor a follower: another one may lead by now";
+const BACKPRESSURE_TIMEOUT_MS = 60_000;
+const ISOLATED_MESSAGE = "this broker hears neither a controller nor a follower: another one may lead by now";
 
 export interface Appended {
   /**
@@ -54,7 +54,7 @@ type Pending = {
   readonly outcome: ProduceOutcome;
   readonly wait: { readonly replica: Replica; readonly epoch: number; readonly end: number } | null;
   /** Set if the batch was out of order for the log that this replica has led in this role. */
-  readonly doubted?: { readonly replica: Replica; readonly role: Role };
+  readonly outOfOrder?: { readonly replica: Replica; readonly role: Role };
 };
 
 type Admissions = readonly Admission[];
@@ -62,7 +62,7 @@ type Admissions = readonly Admission[];
 const NOT_TRANSACTIONAL: Admissions = [];
 
 export class Appender {
-  readonly #refused: RefusedSequences;
+  readonly #rejectedSequences: RefusedSequences;
   readonly #producers: ProducerAdmission;
   readonly #confirmed: Coalesced<boolean>;
   readonly #isolation: Isolation;
@@ -76,7 +76,7 @@ export class Appender {
     readonly signal: ReplicaSignal,
     readonly parts: Pick<ReplicaManagerParts, "directories" | "coordination" | "schemas">,
   ) {
-    this.#refused = new RefusedSequences(world.clock);
+    this.#rejectedSequences = new RefusedSequences(world.clock);
     this.#producers = new ProducerAdmission(world, replicas, parts.coordination);
     this.#confirmed = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
     this.#isolation = new Isolation(world, parts.coordination, waiting);
@@ -95,7 +95,7 @@ export class Appender {
     if (!heavy && !isPromise(admissions)) {
       const pending = batches.map((batch, i) => this.#append(batch, options, null, admissions[i]));
       return {
-        admitted: this.#room(pending),
+        admitted: this.#waitForQueueCapacity(pending),
         done: this.#outcomes(pending, options),
         written: () => pending.every(isWritten),
       };
@@ -106,22 +106,22 @@ export class Appender {
         (appended = batches.map((batch, i) => this.#append(batch, options, checked[i] ?? null, admitted[i]))),
     );
     return {
-      admitted: appending.then((pending) => this.#room(pending) ?? undefined),
+      admitted: appending.then((pending) => this.#waitForQueueCapacity(pending) ?? undefined),
       done: appending.then((pending) => this.#outcomes(pending, options)),
       written: () => appended?.every(isWritten) ?? false,
     };
   }
 
   /** Back-pressure: resolves when the write queues of these logs have room, whatever `acks` is. Null if they have room now. */
-  #room(pending: readonly Pending[]): Later<void> | null {
-    const isCrowded = () =>
-      pending.some((one) => one.wait !== null && one.wait.replica.log.isWriteQueueFull && !isWritten(one));
-    if (!isCrowded()) return null;
+  #waitForQueueCapacity(pending: readonly Pending[]): Later<void> | null {
+    const isQueueFull = () =>
+      pending.some((batch) => batch.wait !== null && batch.wait.replica.log.isWriteQueueFull && !isWritten(batch));
+    if (!isQueueFull()) return null;
     return this.waiting.until<void>({
-      look: () => (isCrowded() ? null : undefined),
-      expired: () => undefined,
+      tryComplete: () => (isQueueFull() ? null : undefined),
+      onExpiration: () => undefined,
       awaited: pending.flatMap(({ wait }) => (wait === null ? [] : { replica: wait.replica, end: ANY_MOVE })),
-      timeoutMs: ROOM_WAIT_MS,
+      timeoutMs: BACKPRESSURE_TIMEOUT_MS,
     });
   }
 
@@ -145,24 +145,24 @@ export class Appender {
 
   /** Returns a promise only if a coordinator has to be asked, which is for the first batch of a transaction in a partition. */
   #admitAll(batches: readonly Batch[], options: ProduceOptions): Admissions | Promise<Admissions> {
-    const each = batches.map(({ item, leader }): Admission | Promise<Admission> => {
+    const admissions = batches.map(({ item, leader }): Admission | Promise<Admission> => {
       const { records } = item;
-      if (!leader.ok || records === null || refusedOutright(leader.replica, options) !== null) return NEEDS_NO_GUARD;
+      if (!leader.ok || records === null || checkWritable(leader.replica, options) !== null) return NEEDS_NO_GUARD;
       // Verification can add the partition to the transaction, whose marker would then create the state anyway.
       const message = this.#lacksMemory(leader.replica, item, idempotentHeader(records), options);
       if (message !== null) return { ok: false, error: "NOT_ENOUGH_REPLICAS", message };
       return this.gate.admit(leader.replica, records, options);
     });
-    return each.some((one) => isPromise(one))
-      ? Promise.all(each.map((one) => Promise.resolve(one)))
-      : (each as Admissions);
+    return admissions.some((admission) => isPromise(admission))
+      ? Promise.all(admissions.map((admission) => Promise.resolve(admission)))
+      : (admissions as Admissions);
   }
 
   /** The reason goes with NOT_ENOUGH_REPLICAS, after which all clients retry the same batch at the same leader. */
   #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, { sender }: ProduceOptions) {
     if (sender === undefined || header === null || header.producerId < 0n) return null;
     if (replica.log.parts.state.producers.has(header.producerId)) return null;
-    const isRetry = this.#refused.before(item, replica.topicId) !== null;
+    const isRetry = this.#rejectedSequences.before(item, replica.topicId) !== null;
     return this.#producers.check(replica, header, sender.memoryClient, isRetry);
   }
 
@@ -192,8 +192,8 @@ export class Appender {
     // Another broker may have become leader while the batch was validated. The response then names it.
     const current = leader.ok && leader.replica.role.name === "leader" ? leader : this.replicas.findLeader(item.ref);
     if (!current.ok) {
-      this.#refused.settle(item, current.topicId, current.error);
-      return refused(current.error, null, [], current.currentLeader);
+      this.#rejectedSequences.settle(item, current.topicId, current.error);
+      return rejected(current.error, null, [], current.currentLeader);
     }
     const { traffic, topicId } = current.replica;
     let pending: Pending;
@@ -201,9 +201,9 @@ export class Appender {
       pending = this.#appendTo(current.replica, item, options, { checked, admission });
     } catch (error) {
       if (!this.parts.directories.absorbs(current.replica.log, error)) throw error;
-      pending = refused("KAFKA_STORAGE_ERROR", "the disk of this partition has failed");
+      pending = rejected("KAFKA_STORAGE_ERROR", "the disk of this partition has failed");
     }
-    this.#refused.settle(item, topicId, pending.outcome.error);
+    this.#rejectedSequences.settle(item, topicId, pending.outcome.error);
     traffic.produceRequests++;
     if (isFailure(pending.outcome.error)) traffic.failedProduceRequests++;
     return pending;
@@ -216,22 +216,22 @@ export class Appender {
     { checked, admission }: { readonly checked: Validated | null; readonly admission: Admission },
   ): Pending {
     const { role, traffic } = replica;
-    if (role.name !== "leader") return refused("NOT_LEADER_OR_FOLLOWER", null, [], null);
-    if (this.#isolation.isCutOff(replica, "new")) return refused("NOT_LEADER_OR_FOLLOWER", CUT_OFF);
-    const refusal = refusedOutright(replica, options);
-    if (refusal !== null) return explained(refusal, replica, this.parts.coordination.image);
-    if (!admission.ok) return refused(admission.error, admission.message);
-    if (item.records === null) return refused("INVALID_RECORD", "the request has no records");
+    if (role.name !== "leader") return rejected("NOT_LEADER_OR_FOLLOWER", null, [], null);
+    if (this.#isolation.isCutOff(replica, "new")) return rejected("NOT_LEADER_OR_FOLLOWER", ISOLATED_MESSAGE);
+    const rejection = checkWritable(replica, options);
+    if (rejection !== null) return withDiskCause(rejection, replica, this.parts.coordination.image);
+    if (!admission.ok) return rejected(admission.error, admission.message);
+    if (item.records === null) return rejected("INVALID_RECORD", "the request has no records");
 
     // This broker has become the leader, or the setting has changed, while the request waited.
     const isUnchecked = needsSchemas(replica.rules) && (checked === null || (checked.ok && !checked.schemas));
     const validated = isUnchecked
       ? schemasUnchecked("the batch's schemas have not been looked up yet")
       : (checked ?? validateProduce(item.records, this.#rules(replica, options)));
-    if (!validated.ok) return refused(validated.error, validated.message, validated.recordErrors);
+    if (!validated.ok) return rejected(validated.error, validated.message, validated.recordErrors);
     const { batch, header } = validated;
-    const lack = this.#lacksMemory(replica, item, header, options);
-    if (lack !== null) return refused("NOT_ENOUGH_REPLICAS", lack);
+    const memoryError = this.#lacksMemory(replica, item, header, options);
+    if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
     const { producers } = replica.log.parts.state;
     const countBefore = producers.size;
     const nowMs = this.world.clock.wallMs();
@@ -241,12 +241,12 @@ export class Appender {
       origin: "client",
       header,
       guard: admission.guard,
-      refused: this.#refused.before(item, replica.topicId),
+      refused: this.#rejectedSequences.before(item, replica.topicId),
       awaitsSync: replica.rules.durable && options.acks === -1,
     });
     if (!result.ok && result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER")
-      return { ...refused(result.error, result.message), doubted: { replica, role } };
-    if (!result.ok) return refused(result.error, result.message);
+      return { ...rejected(result.error, result.message), outOfOrder: { replica, role } };
+    if (!result.ok) return rejected(result.error, result.message);
     if (producers.size > countBefore && options.sender) this.#producers.charge(replica, options.sender.memoryClient);
     this.#isolation.onAppend(replica);
     traffic.messagesIn += result.last - result.base + 1;
@@ -271,12 +271,12 @@ export class Appender {
    */
   #outcomes(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
     const outcomes = this.#await(pending, options);
-    if (!pending.some(isDoubted)) return outcomes;
+    if (!pending.some(isOutOfOrder)) return outcomes;
     return Promise.all([outcomes, this.#confirmed.run()]).then(([all, isConfirmed]) =>
       all.map((outcome, i) => {
-        const doubted = pending[i]?.doubted;
-        const stands = doubted === undefined || (isConfirmed && doubted.replica.role === doubted.role);
-        return stands ? outcome : failed("NOT_LEADER_OR_FOLLOWER");
+        const outOfOrder = pending[i]?.outOfOrder;
+        const isFinal = outOfOrder === undefined || (isConfirmed && outOfOrder.replica.role === outOfOrder.role);
+        return isFinal ? outcome : failed("NOT_LEADER_OR_FOLLOWER");
       }),
     );
   }
@@ -288,32 +288,37 @@ export class Appender {
       options,
       this.signal,
     );
-    const outcomes = pending.map((one) => one.outcome);
-    const open = pending.map((one) => one.wait); // null once it is settled
-    const look = () => {
-      let isOver = true;
+    const outcomes = pending.map((batch) => batch.outcome);
+    const open = pending.map((batch) => batch.wait); // null once it is settled
+    const tryComplete = () => {
+      let isComplete = true;
       for (let i = 0; i < open.length; i++) {
         const wait = open[i];
         if (wait == null) continue;
-        let verdict = acknowledgement(wait, options.acks);
-        if (verdict === "waits" && options.acks === -1 && this.#isolation.isCutOff(wait.replica, "appended"))
-          verdict = "NOT_LEADER_OR_FOLLOWER";
-        if (verdict === "waits") isOver = false;
+        let status = acknowledgement(wait, options.acks);
+        if (status === "waits" && options.acks === -1 && this.#isolation.isCutOff(wait.replica, "appended"))
+          status = "NOT_LEADER_OR_FOLLOWER";
+        if (status === "waits") isComplete = false;
         else open[i] = null;
-        if (verdict !== "waits" && verdict !== "NONE") outcomes[i] = failed(verdict);
+        if (status !== "waits" && status !== "NONE") outcomes[i] = failed(status);
       }
-      return isOver ? outcomes : null;
+      return isComplete ? outcomes : null;
     };
-    if (look() !== null) return outcomes;
-    const expired = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
+    if (tryComplete() !== null) return outcomes;
+    const onExpiration = () => outcomes.map((outcome, i) => (open[i] === null ? outcome : failed("REQUEST_TIMED_OUT")));
     const awaited: Awaited[] = [];
     for (const wait of open)
       if (wait !== null) awaited.push(options.acks === -1 ? wait : { replica: wait.replica, end: ANY_MOVE });
-    return this.waiting.until({ look, expired, awaited, timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs) });
+    return this.waiting.until({
+      tryComplete,
+      onExpiration,
+      awaited,
+      timeoutMs: Math.max(WRITE_MIN_MS, options.timeoutMs),
+    });
   }
 }
 
-const isDoubted = ({ doubted }: Pending) => doubted !== undefined;
+const isOutOfOrder = ({ outOfOrder }: Pending) => outOfOrder !== undefined;
 
 const needsSchemas = (rules: TopicRules) => rules.keyNeedsSchema || rules.valueNeedsSchema;
 
@@ -324,14 +329,14 @@ function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
 }
 
 /** Refusals that do not depend on the batch. */
-function refusedOutright(replica: Replica, options: ProduceOptions): Pending | null {
+function checkWritable(replica: Replica, options: ProduceOptions): Pending | null {
   const { role, topic } = replica;
   if (!options.internalTopics && isInternalTopic(topic))
-    return refused("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
+    return rejected("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
   const full = fullBroker(replica);
-  if (full !== null) return refused("KAFKA_STORAGE_ERROR", noRoom(full));
+  if (full !== null) return rejected("KAFKA_STORAGE_ERROR", noRoom(full));
   if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
-    return refused(
+    return rejected(
       "NOT_ENOUGH_REPLICAS",
       `${role.view.isr.length} replicas are in sync, min.insync.replicas is ${role.view.minIsr}`,
     );
@@ -339,12 +344,12 @@ function refusedOutright(replica: Replica, options: ProduceOptions): Pending | n
 }
 
 /** Adds the reason to NOT_ENOUGH_REPLICAS, if that is a follower's disk. */
-function explained(refusal: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
-  const { error, message } = refusal.outcome;
+function withDiskCause(rejection: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
+  const { error, message } = rejection.outcome;
   const p = error === "NOT_ENOUGH_REPLICAS" ? image.topicById(topicId)?.partition(partition) : null;
-  const id = p?.replicas.find((one) => conditionOf(p, one) !== "online");
-  if (p === null || p === undefined || id === undefined) return refusal;
-  return refused(
+  const id = p?.replicas.find((broker) => conditionOf(p, broker) !== "online");
+  if (p === null || p === undefined || id === undefined) return rejection;
+  return rejected(
     error,
     `${message}: ${conditionOf(p, id) === "full" ? noRoom(id) : `a disk of broker ${id} has failed`}`,
   );
@@ -382,7 +387,7 @@ export function failed(error: ErrorName): ProduceOutcome {
   };
 }
 
-function refused(
+function rejected(
   error: ErrorName,
   message: string | null,
   recordErrors: ProduceOutcome["recordErrors"] = [],

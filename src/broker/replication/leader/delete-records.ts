@@ -54,7 +54,12 @@ export async function deleteRecords(
   const expired = () => refuse("REQUEST_TIMED_OUT");
   return (
     look() ??
-    (await waiting.until({ look, expired, awaited: [{ replica, end: ANY_MOVE }], timeoutMs: options.timeoutMs }))
+    (await waiting.until({
+      tryComplete: look,
+      onExpiration: expired,
+      awaited: [{ replica, end: ANY_MOVE }],
+      timeoutMs: options.timeoutMs,
+    }))
   );
 }
 

@@ -27,7 +27,7 @@ export class Isolation {
   constructor(
     readonly world: World,
     readonly coordination: Pick<Coordination, "quorum" | "leased" | "undisputed" | "isQuorumDown">,
-    readonly waiting: Pick<Purgatory, "lookAgain">,
+    readonly waiting: Pick<Purgatory, "recheck">,
   ) {}
 
   onAppend(replica: Replica): void {
@@ -72,7 +72,7 @@ export class Isolation {
       else if (isVouchedFor) this.#watched.set(replica, null);
       else if (silence?.sinceMs !== sinceMs) this.#watched.set(replica, { sinceMs, looks: 0 });
       else if (++silence.looks === LOOKS.new) partitions++;
-      else if (silence.looks === LOOKS.appended) this.waiting.lookAgain(replica);
+      else if (silence.looks === LOOKS.appended) this.waiting.recheck(replica);
     }
     if (partitions > 0)
       this.world.logger.warn({ partitions }, "neither a controller nor a follower responds: producers are sent away");

@@ -168,7 +168,12 @@ export class LedPartitionLog {
     const now = look();
     if (now !== null) return Promise.resolve(now);
     const awaited = [{ replica: this.replica, end }];
-    const later = this.waiting.until({ look, expired: () => false, awaited, timeoutMs: COMMIT_WAIT_MS });
+    const later = this.waiting.until({
+      tryComplete: look,
+      onExpiration: () => false,
+      awaited,
+      timeoutMs: COMMIT_WAIT_MS,
+    });
     return new Promise((resolve) => later.take(resolve));
   }
 }

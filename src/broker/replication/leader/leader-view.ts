@@ -8,7 +8,7 @@ import type { IsrOutcome } from "../../../controller/coordination/coordination.j
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
 import { joinDeadlineMs, type CatchUpRound } from "./join-wait.js";
 
-const SILENT = -Infinity;
+const NOT_FETCHED = -Infinity;
 
 /** How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay consumers after the death of a leader whose ISR is at its minimum. */
 export const HIGH_WATERMARK_WAIT_MS = 10;
@@ -108,7 +108,7 @@ export function maximalIsr(view: LeaderView): readonly NodeId[] {
 
 /** Whether commits wait for this follower. */
 export function isAwaited(view: LeaderView, id: NodeId): boolean {
-  return maximalIsr(view).includes(id) || view.joining.some((one) => one.id === id);
+  return maximalIsr(view).includes(id) || view.joining.some((joiner) => joiner.id === id);
 }
 
 /** Is it behind the high watermark and outside the ISR? Nothing waits for such a replica, so it may be throttled. */
@@ -144,7 +144,7 @@ export function onFollowerFetch(
     follower.end !== at.offset ||
     follower.logStart !== at.logStart ||
     follower.brokerEpoch !== from.brokerEpoch ||
-    follower.fetchedMs === SILENT;
+    follower.fetchedMs === NOT_FETCHED;
   if (follower.brokerEpoch !== from.brokerEpoch || view.isr.includes(from.id)) follower.round = null;
   else if (follower.end !== at.offset) follower.round = completedRound(follower, at);
   if (at.offset >= at.leaderEnd) follower.caughtUpMs = at.nowMs;
@@ -219,11 +219,11 @@ export function updateJoining(view: LeaderView, rules: IsrRules): boolean {
   if (before.length === 0 && view.isr.length === view.replicas.length) return false;
   view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch }]) => {
     // A wait runs to its deadline. The round that reaches the held high watermark is shorter, and must not end it.
-    const runningMs = before.find((one) => one.id === id)?.untilMs ?? -Infinity;
+    const runningMs = before.find((joiner) => joiner.id === id)?.untilMs ?? -Infinity;
     const untilMs = view.isr.includes(id) ? -Infinity : Math.max(runningMs, joinDeadlineMs(round, rules.lagMaxMs));
     return rules.nowMs < untilMs && rules.eligible(id) === brokerEpoch ? [{ id, untilMs }] : [];
   });
-  return before.some(({ id }) => !view.joining.some((one) => one.id === id));
+  return before.some(({ id }) => !view.joining.some((joiner) => joiner.id === id));
 }
 
 /** The ISR to propose; null if the current one is right, or a proposal is pending. */
@@ -238,7 +238,7 @@ export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] 
   };
   const joins = (id: NodeId) => {
     const follower = view.followers.get(id);
-    if (follower === undefined || follower.end < 0 || follower.fetchedMs === SILENT) return false;
+    if (follower === undefined || follower.end < 0 || follower.fetchedMs === NOT_FETCHED) return false;
     if (follower.logStart < rules.leaderStart) return false; // as a leader it would bring back deleted records
     return (
       follower.end >= view.highWatermark &&
@@ -265,7 +265,7 @@ export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number)
     if (follower !== undefined && !view.isr.includes(id)) follower.caughtUpMs = nowMs;
   }
   for (const [id, follower] of view.followers)
-    if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = SILENT; // only a later fetch lets it join again
+    if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = NOT_FETCHED; // only a later fetch lets it join again
 }
 
 /** When the first ISR member that is behind reaches replica.lag.time.max.ms; null if none is behind. */

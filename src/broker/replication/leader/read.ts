@@ -72,11 +72,11 @@ export class Reader {
       return this.#answer(first, items, options);
     options.trace?.waits();
     const found = this.waiting.until({
-      look: () => {
+      tryComplete: () => {
         const lookups = this.#lookUpAll(items, options);
         return isEnough(lookups, options) ? lookups : null;
       },
-      expired: () => this.#lookUpAll(items, options),
+      onExpiration: () => this.#lookUpAll(items, options),
       awaited: awaitedBy(first),
       timeoutMs: options.maxWaitMs,
       onCancel: options.onCancel,

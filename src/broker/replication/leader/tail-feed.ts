@@ -94,13 +94,13 @@ export class TailFeed {
     const hasGrown = windowBytes > this.#window.grantedBytes;
     this.#window.grantedBytes = windowBytes;
     this.#reportedMs = this.parts.world.clock.nowMs();
-    for (const id of detached) this.#forget(this.#slots.get(id));
-    for (const one of attached) this.#attach(one);
+    for (const id of detached) this.#removeSlot(this.#slots.get(id));
+    for (const attachment of attached) this.#attach(attachment);
     for (const { slot: id, end } of synced) {
       const slot = this.#slots.get(id);
       if (slot === undefined) continue; // its detachment is on the way
       const wasSent = Number.isInteger(end) && end >= slot.synced && end <= slot.sent;
-      if (!wasSent || !holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
+      if (!wasSent || !isSlotValid(slot) || !this.#recordSyncedEnd(slot, end)) this.#detach(slot);
     }
     if (hasGrown) for (const slot of this.#blocked) this.#onMove(slot);
   }
@@ -111,23 +111,23 @@ export class TailFeed {
 
   /** The connection has ended. */
   close(): void {
-    for (const slot of this.#slots.values()) this.#forget(slot);
+    for (const slot of this.#slots.values()) this.#removeSlot(slot);
     this.#detached = [];
     this.#timer?.cancel();
   }
 
-  #attach(asked: Attaching): void {
-    const { slot: id, replicaId, replicaEpoch: brokerEpoch, end, logStart } = asked;
-    this.#forget(this.#slots.get(id));
-    const found = this.link.proves(replicaId, brokerEpoch) ? this.parts.replicas.findLeader(asked) : null;
-    const followed = found?.ok === true ? followedBy(found.replica, asked) : null;
-    if (followed === null) return this.#refuse(id);
+  #attach(request: Attaching): void {
+    const { slot: id, replicaId, replicaEpoch: brokerEpoch, end, logStart } = request;
+    this.#removeSlot(this.#slots.get(id));
+    const found = this.link.proves(replicaId, brokerEpoch) ? this.parts.replicas.findLeader(request) : null;
+    const followed = found?.ok === true ? followedBy(found.replica, request) : null;
+    if (followed === null) return this.#reportDetached(id);
     const slot: Slot = {
       ...followed,
       id,
       from: { id: nodeId(replicaId), brokerEpoch },
       logStart,
-      maxBytes: Math.min(asked.maxBytes, RESPONSE_MAX_BYTES),
+      maxBytes: Math.min(request.maxBytes, RESPONSE_MAX_BYTES),
       unsubscribe: this.parts.signal.on(followed.replica.key, () => this.#onMove(slot)),
       inFlight: new InFlight(this.#window),
       synced: followed.follower.end,
@@ -135,11 +135,11 @@ export class TailFeed {
       sentHighWatermark: -1,
     };
     this.#slots.set(id, slot);
-    if (!holds(slot) || !this.#takeEnd(slot, end)) this.#detach(slot);
+    if (!isSlotValid(slot) || !this.#recordSyncedEnd(slot, end)) this.#detach(slot);
   }
 
   /** @returns false if the follower has registered anew since it has attached */
-  #takeEnd(slot: Slot, end: number): boolean {
+  #recordSyncedEnd(slot: Slot, end: number): boolean {
     const { replica, from, logStart } = slot;
     const registered = this.parts.registeredEpoch(from.id);
     if (registered !== from.brokerEpoch) return false;
@@ -152,7 +152,7 @@ export class TailFeed {
   }
 
   #onMove(slot: Slot): void {
-    if (!holds(slot)) return this.#detach(slot);
+    if (!isSlotValid(slot)) return this.#detach(slot);
     if (this.#canDeliver(slot)) {
       this.#changed.add(slot);
       this.#feedSoon();
@@ -187,19 +187,19 @@ export class TailFeed {
   #feed(): void {
     if (this.link.isCongested()) return;
     const partitions: { slot: number; highWatermark: number; records: readonly Uint8Array[] }[] = [];
-    const lent: LentBytes[] = [];
+    const borrowed: LentBytes[] = [];
     const unfinished: Slot[] = [];
     let bytes = 0;
     for (const slot of this.#changed) {
       if (bytes >= DELIVERY_BYTES) break;
       this.#changed.delete(slot);
-      const isAsked = this.#canDeliver(slot);
-      const read = isAsked ? this.#read(slot) : null;
-      if (isAsked && read === null) {
+      const canDeliver = this.#canDeliver(slot);
+      const read = canDeliver ? this.#read(slot) : null;
+      if (canDeliver && read === null) {
         this.#detach(slot);
         continue;
       }
-      if (read !== null) lent.push(read);
+      if (read !== null) borrowed.push(read);
       if (this.#canDeliver(slot)) unfinished.push(slot);
       for (const part of read?.parts ?? NO_RECORDS) bytes += part.length;
       slot.sentHighWatermark = slot.view.highWatermark;
@@ -211,13 +211,13 @@ export class TailFeed {
     if (partitions.length === 0 && this.#detached.length === 0) return;
     const frame = encodeDelivery({ partitions, detached: this.#detached });
     this.#detached = [];
-    if (lent.length === 0) return this.link.send(frame);
+    if (borrowed.length === 0) return this.link.send(frame);
     this.link.onDelivered(this.parts.world.clock.nowMs() - this.#reportedMs);
     const share = this.parts.world.memoryBudget.shares.replication;
     share.add(bytes);
     this.link.send(frame, () => {
       share.add(-bytes);
-      for (const one of lent) one.release();
+      for (const buffer of borrowed) buffer.release();
     });
   }
 
@@ -244,16 +244,16 @@ export class TailFeed {
   }
 
   #detach(slot: Slot): void {
-    this.#forget(slot);
-    this.#refuse(slot.id);
+    this.#removeSlot(slot);
+    this.#reportDetached(slot.id);
   }
 
-  #refuse(id: number): void {
+  #reportDetached(id: number): void {
     this.#detached.push(id);
     this.#feedSoon();
   }
 
-  #forget(slot: Slot | undefined): void {
+  #removeSlot(slot: Slot | undefined): void {
     if (slot === undefined) return;
     slot.unsubscribe();
     slot.inFlight.release(Infinity);
@@ -274,7 +274,7 @@ function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }
 }
 
 /** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */
-function holds({ replica, role, view, from, follower, synced, logStart }: Slot): boolean {
+function isSlotValid({ replica, role, view, from, follower, synced, logStart }: Slot): boolean {
   return (
     replica.role === role && follower.end === synced && logStart >= replica.log.start && view.isr.includes(from.id)
   );

@@ -39,11 +39,11 @@ export const produce = handler("Produce", (services, request, context) => {
   const { acks, topicData, transactionalId } = request;
   const respond = (outcomes: readonly ProduceOutcome[]) =>
     responseOf(request, outcomes, services.coordination.image, context); // the newest image, which has the current leaders
-  const refuseAll = (error: ErrorName) =>
+  const rejectAll = (error: ErrorName) =>
     respond(topicData.flatMap(({ partitionData }) => partitionData.map(() => failed(error))));
   if (transactionalId !== null && !context.may("write", "transactional-id", transactionalId))
-    return refuseAll("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
-  if (acks !== 0 && acks !== 1 && acks !== -1) return refuseAll("INVALID_REQUIRED_ACKS");
+    return rejectAll("TRANSACTIONAL_ID_AUTHORIZATION_FAILED");
+  if (acks !== 0 && acks !== 1 && acks !== -1) return rejectAll("INVALID_REQUIRED_ACKS");
 
   const allowed = topicData.map(
     (topic) =>
@@ -75,11 +75,11 @@ export const produce = handler("Produce", (services, request, context) => {
     for (const { partitionData } of topicData) partitionData.forEach(dropRecords);
     return true;
   });
-  const answer = () => {
+  const respondWhenDone = () => {
     context.admit();
     return andThen(done, (outcomes) => respond(withDenied(topicData, allowed, outcomes)));
   };
-  return admitted === null ? answer() : Promise.resolve(admitted).then(answer);
+  return admitted === null ? respondWhenDone() : Promise.resolve(admitted).then(respondWhenDone);
 });
 
 /** A request that waits for followers must not keep its frame alive. */

@@ -81,22 +81,22 @@ export function countVotes(raft: Raft, out: Out): void {
 }
 
 /** Leader stickiness: a member that hears from a leader grants no votes to others. */
-function hearsLeader(raft: Raft, nowMs: number): boolean {
+function hasLiveLeader(raft: Raft, nowMs: number): boolean {
   return raft.role.name === "leader" || (raft.leader !== null && nowMs < raft.trustUntilMs);
 }
 
 /** @returns whether it is granted */
-export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote">, out: Out): boolean {
-  if (from === raft.leader && ask.term > raft.term) replaceLeader(raft, out); // it has stepped down
+export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-vote">, out: Out): boolean {
+  if (from === raft.leader && request.term > raft.term) replaceLeader(raft, out); // it has stepped down
   const granted =
-    ask.term > raft.term &&
-    !hearsLeader(raft, out.nowMs) &&
-    isAsComplete(ask.last, raft.log.last) &&
+    request.term > raft.term &&
+    !hasLiveLeader(raft, out.nowMs) &&
+    isAsComplete(request.last, raft.log.last) &&
     mayVote(raft) &&
     voteIsDurable(raft) && // a new term would discard the vote that is being saved
     !raft.stalled; // a stalled disk could not make the vote durable
-  raft.earlyPreVote = hearsLeader(raft, out.nowMs) ? { from, ask, atMs: out.nowMs } : null;
-  out.send(from, { kind: "pre-vote-answer", term: granted ? ask.term : raft.term, granted });
+  raft.earlyPreVote = hasLiveLeader(raft, out.nowMs) ? { from, request, atMs: out.nowMs } : null;
+  out.send(from, { kind: "pre-vote-answer", term: granted ? request.term : raft.term, granted });
   // Two simultaneous candidates would split the votes of the next term, so one of them waits.
   if (granted && raft.role.name === "prospective" && from < raft.key) {
     raft.role = { name: "follower" };
@@ -105,14 +105,20 @@ export function onPreVote(raft: Raft, from: MemberKey, ask: MessageOf<"pre-vote"
   return granted;
 }
 
-export function onVote(raft: Raft, from: MemberKey, ask: MessageOf<"vote">, out: Out): void {
-  const refuse = () => out.send(from, { kind: "vote-answer", term: raft.term, granted: false });
+export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, out: Out): void {
+  const reject = () => out.send(from, { kind: "vote-answer", term: raft.term, granted: false });
   // While this member hears from a leader, a candidate must not even change its term, unless the leader itself started a transfer.
-  if (ask.term > raft.term && hearsLeader(raft, out.nowMs) && !ask.transfer) return refuse();
-  if (ask.term > raft.term) enterTerm(raft, ask.term, out);
+  if (request.term > raft.term && hasLiveLeader(raft, out.nowMs) && !request.transfer) return reject();
+  if (request.term > raft.term) enterTerm(raft, request.term, out);
   const free = raft.votedFor === null || raft.votedFor === from;
-  if (ask.term < raft.term || !free || raft.leader !== null || !isAsComplete(ask.last, raft.log.last) || !mayVote(raft))
-    return refuse();
+  if (
+    request.term < raft.term ||
+    !free ||
+    raft.leader !== null ||
+    !isAsComplete(request.last, raft.log.last) ||
+    !mayVote(raft)
+  )
+    return reject();
   if (raft.votedFor === null) {
     raft.votedFor = from;
     out.save();
@@ -175,20 +181,20 @@ export function onLeaderGone(raft: Raft, out: Out): void {
 function replaceLeader(raft: Raft, out: Out): void {
   const gone = raft.leader;
   raft.leader = null;
-  hasten(raft, gone, out);
+  scheduleEarlyElection(raft, gone, out);
   const early = raft.earlyPreVote; // of a member that has noticed it first
-  if (early === null || out.nowMs - early.atMs > NOTICE_MS || !onPreVote(raft, early.from, early.ask, out)) return;
+  if (early === null || out.nowMs - early.atMs > NOTICE_MS || !onPreVote(raft, early.from, early.request, out)) return;
   raft.electionAtMs = Math.max(raft.electionAtMs, out.nowMs + RANK_MS); // that one goes first, whatever its rank
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
 export function onVoterConnected(raft: Raft, out: Out): void {
   if (raft.role.name === "candidate" || raft.leader !== null) return;
-  hasten(raft, null, out);
+  scheduleEarlyElection(raft, null, out);
 }
 
 /** A removed member comes last, since it seldom has to lead. */
-function hasten(raft: Raft, gone: MemberKey | null, out: Out): void {
+function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Out): void {
   const ranks = raft.log.members.voters
     .map(memberKey)
     .filter((key) => key !== gone)

@@ -41,7 +41,7 @@ export class Entries {
 
   /** The membership in force at `index`. */
   membersAt(index: Index): Membership {
-    return this.#members.findLast((one) => one.index <= index)?.members ?? NO_MEMBERS;
+    return this.#members.findLast((change) => change.index <= index)?.members ?? NO_MEMBERS;
   }
 
   /** Null beyond the log's end and below its base: an unknown term must not be confused with 0. */
@@ -98,8 +98,8 @@ export class Entries {
     const members = this.membersAt(to.index);
     this.#list = this.#list.slice(to.index - this.#base.index);
     this.#base = to;
-    const later = this.#members.filter((one) => one.index > to.index);
-    this.#members = this.#members.some((one) => one.index <= to.index)
+    const later = this.#members.filter((change) => change.index > to.index);
+    this.#members = this.#members.some((change) => change.index <= to.index)
       ? [{ index: to.index, members }, ...later]
       : later;
   }

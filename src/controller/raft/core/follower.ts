@@ -2,7 +2,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
 import type { MessageOf } from "./messages.js";
-import { trustLeader } from "./patience.js";
+import { trustLeader } from "./timeouts.js";
 import { extendRenewal } from "./renewal.js";
 import type { Out, Raft } from "./state.js";
 

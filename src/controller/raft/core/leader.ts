@@ -6,8 +6,8 @@ import { assert } from "../../../platform/base/assert.js";
 import { decodeMembership, isVoter, quorumValue } from "../members.js";
 import { memberKey, PAYLOAD_MAX_BYTES, SLOW_TO_APPLY_BYTES, type Entry, type MemberKey } from "../types.js";
 import { mayChange } from "./membership.js";
-import { leastPatienceMs, type MessageOf } from "./messages.js";
-import { noteDelay } from "./patience.js";
+import { minLeaderTimeoutMs, type MessageOf } from "./messages.js";
+import { noteDelay } from "./timeouts.js";
 import { announce, arrived, probe, replicate, restart, sendChunk, trackMembers } from "./progress.js";
 import { confirmReads } from "./reads.js";
 import { beginRound } from "./renewal.js";
@@ -40,9 +40,9 @@ export function becomeLeader(raft: Raft, out: Out): void {
   if (before !== undefined && silentSinceMs > -Infinity) {
     // The previous leader was silent before this election, unless it has voted in it.
     before.heardMs = silentSinceMs;
-    before.signMs = Math.max(silentSinceMs, raft.signMs);
+    before.lastContactMs = Math.max(silentSinceMs, raft.lastContactMs);
   }
-  if (nowMs - raft.heardMs >= leastPatienceMs(raft.timing)) noteDelay(raft, nowMs - raft.heardMs, nowMs);
+  if (nowMs - raft.heardMs >= minLeaderTimeoutMs(raft.timing)) noteDelay(raft, nowMs - raft.heardMs, nowMs);
   raft.heardFrom = null;
   appendOwn(raft, role, { kind: "noop", payload: new Uint8Array(0) }, out);
 }
@@ -98,14 +98,14 @@ export function onAppendAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"a
   if (progress === undefined || progress.state === "lost") return; // a response on an older connection
   progress.heardMs = out.nowMs;
   progress.round = Math.max(progress.round, answer.round);
-  if (answer.ok) onAgreement(raft, role, from, progress, answer, out);
-  else onRefusal(raft, progress, answer);
+  if (answer.ok) onAppendAccepted(raft, role, from, progress, answer, out);
+  else onAppendRejected(raft, progress, answer);
   if (raft.role !== role) return;
   confirmReads(raft, out);
   replicate(raft, role, from, out);
 }
 
-function onAgreement(
+function onAppendAccepted(
   raft: Raft,
   role: LeaderRole,
   from: MemberKey,
@@ -118,7 +118,7 @@ function onAgreement(
   if (progress.state === "probe" && answer.previous >= progress.next - 1) {
     progress.state = "stream";
     progress.next = Math.max(progress.match, answer.previous) + 1;
-    noticeSoon(role, out); // heartbeats during the probe could not tell it the commit index
+    announceCommitSoon(role, out); // heartbeats during the probe could not tell it the commit index
   }
   progress.next = Math.max(progress.next, progress.match + 1);
   if (progress.match >= progress.goal) {
@@ -130,7 +130,7 @@ function onAgreement(
   if (raft.role === role) finishTransfer(raft, role, from, out);
 }
 
-function onRefusal(raft: Raft, progress: Progress, answer: MessageOf<"append-answer">): void {
+function onAppendRejected(raft: Raft, progress: Progress, answer: MessageOf<"append-answer">): void {
   if (answer.previous <= progress.match || progress.state === "snapshot") return; // outdated
   if (progress.state === "probe" && answer.previous !== progress.next - 1) return; // for an earlier probe
   probe(progress);
@@ -179,12 +179,12 @@ export function tryCommit(raft: Raft, out: Out): void {
   const isRemoved = raft.log.membersIndex <= raft.commit && !isVoter(raft.log.members, raft.key);
   const isSlow = entries.some(({ payload }) => payload.length >= SLOW_TO_APPLY_BYTES);
   if (reached === raft.log.last.index || isSlow || isRemoved) announce(raft, role, out);
-  else noticeSoon(role, out);
+  else announceCommitSoon(role, out);
   confirmReads(raft, out);
   if (isRemoved) leave(raft, role, out);
 }
 
-function noticeSoon(role: LeaderRole, out: Out): void {
+function announceCommitSoon(role: LeaderRole, out: Out): void {
   role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
 }
 
@@ -220,9 +220,9 @@ export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
   finishTransfer(raft, role, successor, out);
 }
 
-function finishTransfer(raft: Raft, role: LeaderRole, heard: MemberKey, out: Out): void {
-  if (role.transfer?.to !== heard || role.progress.get(heard)?.match !== raft.log.last.index) return;
-  out.send(heard, { kind: "timeout-now", term: raft.term });
+function finishTransfer(raft: Raft, role: LeaderRole, responder: MemberKey, out: Out): void {
+  if (role.transfer?.to !== responder || role.progress.get(responder)?.match !== raft.log.last.index) return;
+  out.send(responder, { kind: "timeout-now", term: raft.term });
 }
 
 function mostAdvanced(raft: Raft, role: LeaderRole): MemberKey | null {

@@ -120,7 +120,7 @@ export type Effect =
   | { readonly do: "repaired" };
 
 export interface Timing {
-  /** Silence before a pre-vote is from half to twice as long: patience.ts. */
+  /** Silence before a pre-vote is from half to twice as long: timeouts.ts. */
   readonly electionMs: number;
   readonly heartbeatMs: number;
   /** Unacknowledged appends to one follower. */
@@ -147,18 +147,21 @@ export const TIMING: Timing = {
   replaceAfterMs: 10_000,
 };
 
-const PATIENCE_LEAST_MS = 750;
+const LEADER_TIMEOUT_MIN_MS = 750;
 
 /** The shortest silence after which a leader is replaced. */
-export function leastPatienceMs({ electionMs }: Pick<Timing, "electionMs">): number {
-  return Math.max(electionMs / 2, Math.min(electionMs, PATIENCE_LEAST_MS));
+export function minLeaderTimeoutMs({ electionMs }: Pick<Timing, "electionMs">): number {
+  return Math.max(electionMs / 2, Math.min(electionMs, LEADER_TIMEOUT_MIN_MS));
 }
 
 /** By default at least three heartbeats in that time, so that two in a row may be lost. */
 export function timingOf({
   electionMs = TIMING.electionMs,
-  heartbeatMs = Math.min(electionMs / 4, leastPatienceMs({ electionMs }) / 3),
+  heartbeatMs = Math.min(electionMs / 4, minLeaderTimeoutMs({ electionMs }) / 3),
   replaceAfterMs = TIMING.replaceAfterMs,
 }: Partial<Timing>): Timing {
   return { ...TIMING, electionMs, heartbeatMs, replaceAfterMs };
 }
+
+/** @deprecated Use `minLeaderTimeoutMs`. */
+export const leastPatienceMs = minLeaderTimeoutMs;

@@ -21,7 +21,7 @@ export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void 
       inflight: [],
       inflightBytes: 0,
       heardMs: nowMs,
-      signMs: nowMs,
+      lastContactMs: nowMs,
       round: 0,
       goal: raft.commit,
       caughtUpMs: -Infinity,

@@ -35,7 +35,7 @@ import {
   tryCommit,
 } from "./leader.js";
 import type { Effect, Event, Message } from "./messages.js";
-import { keepsMajority, onHeldUp } from "./patience.js";
+import { checkQuorum, onProcessPause } from "./timeouts.js";
 import { onRead } from "./reads.js";
 import { checkRaft, Out, stepDown, type Raft } from "./state.js";
 
@@ -50,7 +50,7 @@ export function step(raft: Raft, event: Event, nowMs: number): readonly Effect[]
       onTick(raft, out);
       break;
     case "held-up":
-      onHeldUp(raft, event.forMs, nowMs);
+      onProcessPause(raft, event.forMs, nowMs);
       break;
     case "synced":
       onSynced(raft, event.writes, out);
@@ -115,7 +115,7 @@ function onTick(raft: Raft, out: Out): void {
   const { role } = raft;
   if (role.name !== "leader") {
     if (out.nowMs >= raft.electionAtMs) startElection(raft, out);
-  } else if (keepsMajority(raft, role, out.nowMs)) onLeaderTick(raft, role, out);
+  } else if (checkQuorum(raft, role, out.nowMs)) onLeaderTick(raft, role, out);
   else {
     // There may be another leader already. Its pre-vote tells followers that still hear it that they need not wait.
     stepDown(raft, out);
@@ -127,8 +127,8 @@ function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): voi
   // A pre-vote is no sign of life: a member that hears nobody sends them for ever, and its broker is of no use.
   if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   const progress = raft.role.name === "leader" ? raft.role.progress.get(from) : undefined;
-  if (progress !== undefined) progress.signMs = out.nowMs;
-  if (from === raft.heardFrom) raft.signMs = out.nowMs;
+  if (progress !== undefined) progress.lastContactMs = out.nowMs;
+  if (from === raft.heardFrom) raft.lastContactMs = out.nowMs;
   if (message.kind === "vote") return onVote(raft, from, message, out);
   if (!settleTerm(raft, from, message, out)) return;
   switch (message.kind) {
@@ -162,9 +162,10 @@ function onSynced(raft: Raft, writes: number, out: Out): void {
   for (const mark of reached) writing.durable = Math.max(writing.durable, mark.index);
 
   const held = writing.held;
-  writing.held = held.filter((one) => one.count > writes);
+  writing.held = held.filter((pending) => pending.count > writes);
   // Promises of an earlier term are outdated.
-  for (const one of held) if (one.count <= writes && one.message.term === raft.term) out.send(one.to, one.message);
+  for (const pending of held)
+    if (pending.count <= writes && pending.message.term === raft.term) out.send(pending.to, pending.message);
 
   endRepair(raft, out);
   countVotes(raft, out);

@@ -7,14 +7,14 @@
  * This compares no clocks, but needs them to run at about the same rate.
  */
 import { quorumValue } from "../members.js";
-import { leastPatienceMs, type Timing } from "./messages.js";
+import { minLeaderTimeoutMs, type Timing } from "./messages.js";
 import type { LeaderRole, Raft } from "./state.js";
 
 /** The leader's clock may run slower than a follower's by so much. */
 const DRIFT = 1.15;
 
 /** What a leader states in its heartbeats. */
-export const renewalMs = (timing: Timing): number => Math.round(leastPatienceMs(timing));
+export const renewalMs = (timing: Timing): number => Math.round(minLeaderTimeoutMs(timing));
 
 /** Begins a round of heartbeats. */
 export function beginRound(raft: Raft, role: LeaderRole, nowMs: number): void {

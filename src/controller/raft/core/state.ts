@@ -36,7 +36,7 @@ export interface Raft {
   /** The sender of that message; null once this member has led itself. */
   heardFrom: MemberKey | null;
   /** The last message other than a pre-vote from that member, which may have stepped down since. */
-  signMs: number;
+  lastContactMs: number;
   /** When this log last had all that the leader had committed; -Infinity if never. */
   caughtUpMs: number;
   electionAtMs: number;
@@ -45,13 +45,13 @@ export interface Raft {
   /** Until then a follower keeps to its leader, and a leader counts on its majority. */
   trustUntilMs: number;
   /** Until then it is patient, because it has seen a delay. */
-  crowdedUntilMs: number;
+  overloadedUntilMs: number;
   /** What the leader of this term has stated; null if nothing. */
   leaderRenewalMs: number | null;
   /** Until then other leaders may renew leases, as far as this member knows. Once it is elected, that covers all earlier ones. */
   renewedUntilMs: number;
   /** The last pre-vote that came while this member heard from a leader. */
-  earlyPreVote: { readonly from: MemberKey; readonly ask: MessageOf<"pre-vote">; readonly atMs: number } | null;
+  earlyPreVote: { readonly from: MemberKey; readonly request: MessageOf<"pre-vote">; readonly atMs: number } | null;
   readonly writing: Writing;
   /** A sync takes far too long: this member must not lead. */
   stalled: boolean;
@@ -98,7 +98,7 @@ export interface Progress {
   inflightBytes: number;
   heardMs: number;
   /** When any message other than a pre-vote came from it. */
-  signMs: number;
+  lastContactMs: number;
   round: number;
   /** The commit index at its last response. With steady writes a follower never has the current one. */
   goal: Index;
@@ -172,12 +172,12 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     leader: null,
     heardMs: -Infinity,
     heardFrom: null,
-    signMs: -Infinity,
+    lastContactMs: -Infinity,
     caughtUpMs: -Infinity,
     electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
     candidacies: 0,
     trustUntilMs: -Infinity,
-    crowdedUntilMs: -Infinity,
+    overloadedUntilMs: -Infinity,
     leaderRenewalMs: null,
     renewedUntilMs: restored.hard.term === 0 ? nowMs : nowMs + 2 * timing.electionMs, // an earlier process may have followed a leader just now
     earlyPreVote: null,

@@ -16,15 +16,16 @@ export interface VoterReplacement {
 
 /** Adds a known node, with a disk that is not a member yet, as a learner. */
 export function withNewLearner({ voters, learners }: Membership, { id, directoryId, host, port }: Member): Membership {
-  const replaces = voters.find((one) => one.id === id)?.directoryId ?? learners.find((one) => one.id === id)?.replaces;
+  const replaces =
+    voters.find((member) => member.id === id)?.directoryId ?? learners.find((member) => member.id === id)?.replaces;
   const learner: Member = { id, directoryId, host, port, ...(replaces === undefined ? {} : { replaces }) };
-  return { voters, learners: [...learners.filter((one) => one.id !== id), learner] };
+  return { voters, learners: [...learners.filter((member) => member.id !== id), learner] };
 }
 
 /** The next step to replace a wiped voter; null if there is none now. */
 export function nextReplacement(raft: Raft, nowMs: number): VoterReplacement | null {
   const { role, log } = raft;
-  if (role.name !== "leader" || log.members.learners.every((one) => one.replaces === undefined)) return null;
+  if (role.name !== "leader" || log.members.learners.every((member) => member.replaces === undefined)) return null;
   for (const who of [...log.members.learners].sort((a, b) => a.id - b.id)) {
     const next = replacementOf(raft, role, who, nowMs);
     if (next !== null && mayChange(raft, next.members)) return next;
@@ -38,16 +39,18 @@ function replacementOf(raft: Raft, role: LeaderRole, who: Member, nowMs: number)
   const { electionMs, replaceAfterMs } = raft.timing;
   const progress = role.progress.get(memberKey(who));
   if (progress === undefined) return null;
-  const old = voters.find((one) => one.id === who.id);
-  const others = learners.filter((one) => one !== who);
-  const inStep = nowMs - progress.caughtUpMs < electionMs;
+  const old = voters.find((member) => member.id === who.id);
+  const others = learners.filter((member) => member !== who);
+  const isCaughtUp = nowMs - progress.caughtUpMs < electionMs;
   if (old === undefined) {
     const { replaces: _, ...voter } = who;
-    return inStep ? { members: { voters: [...voters, voter], learners: others }, who, step: "promote-learner" } : null;
+    return isCaughtUp
+      ? { members: { voters: [...voters, voter], learners: others }, who, step: "promote-learner" }
+      : null;
   }
   const oldSilentMs = nowMs - (role.progress.get(memberKey(old))?.heardMs ?? nowMs);
-  if (inStep && nowMs - progress.caughtUpSinceMs >= replaceAfterMs && oldSilentMs >= replaceAfterMs) {
-    return { members: { voters: voters.filter((one) => one !== old), learners }, who, step: "remove-old-voter" };
+  if (isCaughtUp && nowMs - progress.caughtUpSinceMs >= replaceAfterMs && oldSilentMs >= replaceAfterMs) {
+    return { members: { voters: voters.filter((member) => member !== old), learners }, who, step: "remove-old-voter" };
   }
   if (oldSilentMs < electionMs && nowMs - progress.heardMs >= replaceAfterMs)
     return { members: { voters, learners: others }, who, step: "drop-learner" };

@@ -22,22 +22,22 @@ interface Batch {
 const KEEPALIVE_MS = 30_000;
 /** So few bytes are cheaper to copy than to pass to Node in parts. They fit its shared slab. */
 const JOINED_MAX_BYTES = 4000;
-const nothing = () => undefined;
+const noop = () => undefined;
 
 export class HostConnection implements Connection {
   readonly remote: Remote;
   readonly local: Remote;
   declare readonly tls?: TlsPeer;
   declare readonly serverName?: string;
-  readonly #forget: () => void;
-  #onData: (chunk: Uint8Array) => void = nothing;
-  #onFinish: () => void = nothing;
-  #onEnd: (end: ConnectionEnd) => void = nothing;
-  #onDrain: () => void = nothing;
+  readonly #unregister: () => void;
+  #onData: (chunk: Uint8Array) => void = noop;
+  #onFinish: () => void = noop;
+  #onEnd: (end: ConnectionEnd) => void = noop;
+  #onDrain: () => void = noop;
   #parts: Uint8Array[] = []; // written in this turn
   #partsBytes = 0;
   #releases: (() => void)[] = [];
-  #planned = false;
+  #isFlushScheduled = false;
   readonly #flushSoon: () => void;
   readonly #sent: Batch[] = []; // passed to Node, oldest first
   readonly #files: FileSender | null;
@@ -66,7 +66,7 @@ export class HostConnection implements Connection {
     socket.setKeepAlive(true, KEEPALIVE_MS);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
     this.local = { host: plainHost(socket.localAddress), port: socket.localPort ?? 0 };
-    this.#forget = life.keep(() => this.#drop());
+    this.#unregister = life.keep(() => this.#drop());
     socket.on("error", (error) => {
       if (!this.#dropped) this.#error ??= error; // errors after our own close do not matter
     });
@@ -113,7 +113,7 @@ export class HostConnection implements Connection {
       this.#queuedBytes += part.length;
     }
     if (release !== undefined) this.#releases.push(release);
-    this.#plan();
+    this.#scheduleFlush();
     if (this.#queuedBytes > CONNECTION_MARKS.highBytes) this.#aboveHigh = true;
     return !this.#aboveHigh;
   }
@@ -147,7 +147,7 @@ export class HostConnection implements Connection {
   finish(): void {
     this.life.check();
     this.#finishing = true;
-    this.#plan();
+    this.#scheduleFlush();
   }
 
   destroy(): void {
@@ -164,18 +164,18 @@ export class HostConnection implements Connection {
     // Nothing is truncated, and close_notify says so: without it, the other side must suspect an attack (RFC 8446, 6.1).
     this.#dropped = true;
     this.#finishing = true;
-    this.#onData = this.#onFinish = this.#onDrain = nothing;
+    this.#onData = this.#onFinish = this.#onDrain = noop;
     socket.end();
     setImmediate(() => socket.destroy());
   }
 
-  #plan(): void {
-    this.#planned = true;
+  #scheduleFlush(): void {
+    this.#isFlushScheduled = true;
     this.#flushSoon();
   }
 
   #flush(): void {
-    this.#planned = false;
+    this.#isFlushScheduled = false;
     if (this.life.halted || this.#dropped || this.socket.destroyed) return; // #close releases what was lent
     const parts = this.#parts;
     const batch: Batch = { bytes: this.#partsBytes, releases: this.#releases };
@@ -218,7 +218,7 @@ export class HostConnection implements Connection {
 
   /** Node would close the connection before bytes that still wait for the end of this turn, or for room in the kernel. */
   #endIfDone(): void {
-    if (this.#finishing && !this.#planned && (this.#files ?? this.#pieces)?.isBusy !== true) this.socket.end();
+    if (this.#finishing && !this.#isFlushScheduled && (this.#files ?? this.#pieces)?.isBusy !== true) this.socket.end();
   }
 
   /** Writes complete in order, so it is the oldest batch. */
@@ -237,7 +237,7 @@ export class HostConnection implements Connection {
   #close(): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#forget();
+    this.#unregister();
     this.#files?.clear();
     this.#pieces?.clear();
     this.#parts = [];

@@ -3,7 +3,7 @@ import { commandOn } from "../../common/advice.js";
 import { quoted } from "../../../platform/format/shell.js";
 import { timeText } from "../../../platform/format/times.js";
 import type { Store } from "../store/store.js";
-import type { Aim } from "../../../client/cluster/fault-text.js";
+import type { CommandFormatter } from "../../../client/cluster/fault-text.js";
 import type { Placed, Places, RestoreOptions } from "./types.js";
 
 /** @returns the option with its value, or nothing without one */
@@ -54,6 +54,6 @@ export const alterTopic = ({ cluster }: Places, topic: string, ...options: reado
   `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
 
 export const aimAt =
-  ({ cluster }: Places): Aim =>
+  ({ cluster }: Places): CommandFormatter =>
   (command) =>
     [command, ...cluster].join(" ");

@@ -1,6 +1,6 @@
 /** When members give up on each other, what they say of it, and what a successor knows of earlier leaders' leases. */
 import { describe, expect, test } from "vitest";
-import { leastPatienceMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
+import { minLeaderTimeoutMs, timingOf, type Event } from "../../../src/controller/raft/core/messages.js";
 import { step } from "../../../src/controller/raft/core/raft.js";
 import { mayRenew } from "../../../src/controller/raft/core/renewal.js";
 import { PART_BYTES } from "../../../src/controller/raft/parts.js";
@@ -16,7 +16,7 @@ const waitMs = (s: Script, id: number) => s.raft(id).electionAtMs - s.cluster.no
 test("at half a megabit a second and 200 ms apart, a part between two heartbeats outlasts nobody's patience", () => {
   const timing = timingOf({});
   const partMs = (PART_BYTES * 8) / 500;
-  expect(timing.heartbeatMs + partMs + 200).toBeLessThan(leastPatienceMs(timing));
+  expect(timing.heartbeatMs + partMs + 200).toBeLessThan(minLeaderTimeoutMs(timing));
 });
 
 describe("a follower waits", () => {
