@@ -98,7 +98,7 @@ export async function prepareTakeover(
   if (options.voters !== undefined && votersText(options.voters) !== votersText(config.voters))
     throw refusal(
       "other-voters",
-      `--voters differs from ${votersText(config.voters)}, which ${record === null ? "the settings name: leave out one of the two" : 'this takeover was begun with: leave it out, or run "kontiki takeover undo" first'}`,
+      `--voters differs from ${votersText(config.voters)}, which ${record === null ? "the settings specify: remove either the option or the setting" : 'this takeover was started with: omit --voters, or run "kontiki takeover undo" first'}`,
     );
   const isAlone = config.roles.broker && config.roles.controller && config.voters.length === 1;
   if (owner === null && record === null && isAlone) throw nothingIn(places);
@@ -186,7 +186,8 @@ function kafkaFile(own: Given): Given | null {
   const found = readInputFile(absolutePath(path));
   if ("wrong" in found) throw new SettingsError(`${KAFKA_FILE}: ${found.wrong}`);
   const { values } = readProperties(decodeText(found).text);
-  if (values.size === 0) throw new SettingsError(`${KAFKA_FILE}: ${path} is empty: it needs Kafka's server.properties`);
+  if (values.size === 0)
+    throw new SettingsError(`${KAFKA_FILE}: ${path} is empty: it must contain Kafka's server.properties`);
   return values;
 }
 
@@ -202,7 +203,7 @@ function idOf(own: Given, owner: Owner | null, recorded: number | null, places: 
   if (owner?.nodeId != null && owner.nodeId !== id)
     throw refusal(
       "other-node",
-      `${owner.path} belongs to node ${owner.nodeId}, and these are the settings of node ${id}: use those of node ${owner.nodeId}`,
+      `${owner.path} belongs to node ${owner.nodeId}, but these are the settings of node ${id}: use the settings of node ${owner.nodeId}`,
     );
   return nodeId(id);
 }
@@ -271,7 +272,7 @@ async function freePort(network: Network, own: Given): Promise<number> {
       if (!(error instanceof NetworkFault) || error.code !== "address-in-use") throw error;
     }
   }
-  throw refusal("no-port", "no port is free for the controller: name one with --voters");
+  throw refusal("no-port", "no port is free for the controller: specify a port with --voters");
 }
 
 function settle(source: SettingsSource, given: GivenSettings, places: Places, overlay: Overlay) {
@@ -296,7 +297,7 @@ function nothingIn(places: Places): TakeoverRefused {
   const paths = [...new Set(allFolders(places).map(({ from }) => from))].join(", ");
   return refusal(
     "no-data",
-    `there is nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they have log.dirs, and in a container that Kafka's volume is mounted there`,
+    `found nothing to take over in ${paths}, which has no meta.properties: check that these are the broker's settings, that they include log.dirs, and, in a container, that Kafka's volume is mounted there`,
   );
 }
 
