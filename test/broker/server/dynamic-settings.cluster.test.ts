@@ -110,8 +110,8 @@ test("the same settings as in Kafka, but for those that are read at the start", 
 test("docs/reference/configuration.md says of each whether it can be changed", async () => {
   const page = readFileSync(join(__dirname, "../../../docs/reference/configuration.md"), "utf8");
   const told = await describe();
-  const rows = [...page.matchAll(/^\| `([^`]+)` +\| [^|]+ \| (at the start|for a broker|for all or one) +\|$/gm)];
+  const rows = [...page.matchAll(/^\| `([^`]+)` +\| [^|]+ \| (read-only|per-broker|cluster-wide) +\|$/gm)];
   expect(rows.length).toBeGreaterThan(100);
   for (const [, name = "", changes] of rows)
-    expect([name, told.get(name)?.readOnly]).toEqual([name, changes === "at the start"]);
+    expect([name, told.get(name)?.readOnly]).toEqual([name, changes === "read-only"]);
 });

@@ -147,7 +147,7 @@ function apisSpoken(): string {
     const shown = ADVERTISED.find((one) => one.key === request.key);
     const versions = range(...request.versions);
     const note =
-      shown !== undefined && shown.min < request.versions[0] ? ` (shown as ${range(shown.min, shown.max)})` : "";
+      shown !== undefined && shown.min < request.versions[0] ? ` (advertised as ${range(shown.min, shown.max)})` : "";
     return [String(request.key), name, versions + note, theirs.get(request.key) ?? "none"];
   });
   return table(["Key", "API", "Versions", "Kafka 4.3"], rows);
@@ -192,13 +192,11 @@ function events(): string {
 
 // ---- configuration.md
 
-const UPDATE = { "read-only": "at the start", "per-broker": "for a broker", "cluster-wide": "for all or one" } as const;
-
 function ourSettings(): string {
   return BROKER_SETTINGS.filter((one) => one.name.startsWith("kontiki."))
     .map((one) => {
-      const change = one.update === "read-only" ? "" : ", can be changed while nodes run";
-      return wrapped(`\`${one.name}\` (${given(one.default)}${change}): ${one.says ?? "(says nothing)"}`, "- ", "  ");
+      const change = one.update === "read-only" ? "" : ", dynamic";
+      return wrapped(`\`${one.name}\` (${given(one.default)}${change}): ${one.says ?? "(no description)"}`, "- ", "  ");
     })
     .join("\n");
 }
@@ -208,8 +206,8 @@ function kafkaSettings(): string {
     (one) => one.use === "applied" && one.coordinator !== "zookeeper" && !one.name.startsWith("kontiki."),
   );
   return table(
-    ["Setting", "Default", "Changes"],
-    rows.map((one) => [`\`${one.name}\``, given(one.default), UPDATE[one.update]]),
+    ["Setting", "Default", "Update mode"],
+    rows.map((one) => [`\`${one.name}\``, given(one.default), one.update]),
   );
 }
 
@@ -222,7 +220,7 @@ function zookeeperSettings(before: string): string {
     (one) => one.use === "applied" && one.coordinator === "zookeeper" && !one.name.startsWith("kontiki."),
   );
   return table(
-    ["Setting", "Default", "What it is"],
+    ["Setting", "Default", "Description"],
     rows.map((one) => [`\`${one.name}\``, given(one.default), words.get(one.name) ?? "(say here what it is)"]),
   );
 }
@@ -230,7 +228,7 @@ function zookeeperSettings(before: string): string {
 function topicSettings(): string {
   const rows = TOPIC_SETTINGS.filter((one) => one.use !== "none" && one.internal !== true);
   return table(
-    ["Setting", "Default", "The brokers' setting for topics that say nothing"],
+    ["Setting", "Default", "Broker default setting"],
     rows.map((one) => [
       `\`${one.name}\``,
       given(one.default),
@@ -248,7 +246,7 @@ function idleTopicSettings(): string {
 
 function groupSettings(): string {
   return table(
-    ["Setting", "Default", "The brokers' setting for groups that say nothing", "Bounds"],
+    ["Setting", "Default", "Broker default setting", "Bounds"],
     GROUP_SETTINGS.map(({ name, default: value, broker, least, most }) => [
       `\`${name}\``,
       given(value),

@@ -74,7 +74,7 @@ describe("the calls", () => {
   test("GET / and the manual list every route", async () => {
     const lines = ROUTES.map(({ method, path }) => `${method} ${path}`);
     expect(Object.keys(await ok("GET /"))).toEqual(lines);
-    const manual = readFileSync(join(__dirname, "../../../docs/develop/testing.md"), "utf8");
+    const manual = readFileSync(join(__dirname, "../../../docs/reference/test-kit.md"), "utf8");
     expect([...manual.matchAll(/^\| `((?:GET|POST|DELETE) \S+)`/gm)].map(([, line]) => line)).toEqual(lines);
   });
 

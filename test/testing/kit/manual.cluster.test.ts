@@ -1,4 +1,4 @@
-/** The tests in docs/develop/testing.md, run as they stand there. */
+/** Runs the tests in docs/develop/testing.md and docs/develop/test-examples.md. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
@@ -7,7 +7,7 @@ import { startTestCluster } from "../../../src/testing.js";
 import "../../../src/testing/kit/test-cluster.js"; // compiled here, not within the time of the first test
 
 const IMPORTED = { Kafka, logLevel, startTestCluster, afterAll, afterEach, beforeAll, expect, test, vi };
-const page = readFileSync(join(__dirname, "../../../docs/develop/testing.md"), "utf8");
+const page = (name: string) => readFileSync(join(__dirname, "../../../docs/develop", name), "utf8");
 
 /** The code of a section, which may use what its own imports name. */
 function run(section: string): void {
@@ -18,8 +18,8 @@ function run(section: string): void {
   new Function(...names, `"use strict";${code.replace(imports, "")}`)(...values);
 }
 
-const [first = "", ...sections] = page.split(/^## /m);
-const ten = sections.find((section) => section.startsWith("Ten tests")) ?? "";
+const first = page("testing.md");
+const ten = page("test-examples.md");
 
 describe("the first example", () => run(first));
 describe("ten tests", () => run(ten));
