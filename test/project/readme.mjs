@@ -21,7 +21,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { followSecurity } from "./docs/runbook.mjs";
+import { followSecurity, securityPages } from "./docs/runbook.mjs";
 import { helpText } from "./help-text.mjs";
 import { collectLogsUntilExit, recordOutput } from "../node-logs.mjs";
 
@@ -482,11 +482,7 @@ async function main() {
   );
   await check("clusters in a test process", () => Promise.resolve(program(programs.flatMap(({ lines }) => lines))));
   if (otherPage === undefined && !options["no-runbook"])
-    await followSecurity(
-      readFileSync(join(clone, "docs/operate/security.md"), "utf8"),
-      join(clone, "dist/main.js"),
-      check,
-    );
+    await followSecurity(securityPages(clone), join(clone, "dist/main.js"), check);
 }
 
 collectLogsUntilExit("readme");

@@ -1,4 +1,4 @@
-/** The commands of docs/operate/security.md that make certificates, run in a shell as a reader pastes them; `scp` copies to folders that stand for the nodes. */
+/** The commands of docs/operate/security.md and certificates.md that make certificates, run in a shell as a reader pastes them; `scp` copies to folders that stand for the nodes. */
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,9 @@ import { join } from "node:path";
 import * as tls from "node:tls";
 import { afterEach, beforeEach, expect, test } from "vitest";
 
-const PAGE = readFileSync(join(__dirname, "../../../docs/operate/security.md"), "utf8");
+const PAGE = ["security.md", "certificates.md"]
+  .map((name) => readFileSync(join(__dirname, "../../../docs/operate", name), "utf8"))
+  .join("\n");
 const NODES = [1, 2, 3];
 
 /** Those below a heading that call openssl, in their order. */
@@ -17,8 +19,8 @@ function blocksOf(heading: string): readonly string[] {
     .map(([, text = ""]) => text)
     .filter((text) => /openssl/.test(text) || /next-ca/.test(text));
 }
-const [first = ""] = blocksOf("A new cluster");
-const replacing = blocksOf("Replace certificates and passwords");
+const [first = ""] = blocksOf("Secure a new cluster");
+const replacing = ["Renew a node certificate", "Rotate the CA"].flatMap(blocksOf);
 
 let folder: string;
 beforeEach(() => {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 const step = (command: string) => `\`\`\`sh\n# on your machine\n${command}\n\`\`\`\n`;
-const PAGE = `## A new cluster\n${step("true")}## Replace certificates and passwords\n${step("exit 3")}`;
+const PAGE = `## Secure a new cluster\n${step("true")}## Rotate the CA\n${step("exit 3")}`;
 const RUN = `
 import { followSecurity } from ${JSON.stringify(join(__dirname, "runbook.mjs"))};
 const [page, program] = process.argv.slice(1);
@@ -22,7 +22,7 @@ test("a step that fails while a client writes is told, and the run ends", () => 
       encoding: "utf8",
       timeout: 20_000,
     });
-    expect(said).toContain("Replace certificates and passwords <exit 3> ended with 3");
+    expect(said).toContain("Rotate certificates <exit 3> ended with 3");
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,7 +1,8 @@
-// Does what docs/operate/security.md says, word by word, with three nodes on addresses of this machine: first on a new cluster, then on one that is open and in use, while a client
+// Does what docs/operate/security.md and certificates.md say, word by word, with three nodes on addresses of this machine: first on a new cluster, then on one that is open and in use, while a client
 // writes. What stands in for a user's network: names and ports are those of this run, folders of a node lie below its own, `scp` copies there, and a password is typed by a pipe.
 //
 //   node test/project/docs/runbook.mjs        with the build in dist/
+import { deepStrictEqual } from "node:assert";
 import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -14,6 +15,22 @@ import * as secrets from "./secrets.mjs";
 const NODES = [1, 2, 3];
 const PORTS = [8080, 9092, 9093, 9094];
 const WAIT_MS = 60_000;
+const SECTIONS = {
+  fresh: "Secure a new cluster",
+  users: "Users and ACLs",
+  closing: "Secure a running cluster",
+  quotas: "Quotas",
+  renewal: "Renew a node certificate",
+  rotation: "Rotate the CA",
+};
+
+/** Reads both pages. Throws if a section with commands was added or renamed, because it would be skipped silently. */
+export function securityPages(root) {
+  const pages = ["docs/operate/security.md", "docs/operate/certificates.md"];
+  const text = pages.map((page) => readFileSync(join(root, page), "utf8")).join("\n");
+  deepStrictEqual(new Set(stepsOf(text).map(({ section }) => section)), new Set(Object.values(SECTIONS)));
+  return text;
+}
 
 /** The page as steps: `{ section, kind: "run" | "file" | "lines", where, text }`, in their order. */
 export function stepsOf(page) {
@@ -238,12 +255,7 @@ function shownBy(play, n) {
 export async function followSecurity(page, program, check) {
   const steps = stepsOf(page);
   const of = (...sections) => steps.filter(({ section }) => sections.includes(section));
-  const [fresh, users, closing, replacing] = [
-    "A new cluster",
-    "Users and ACLs",
-    "Secure a running cluster",
-    "Replace certificates and passwords",
-  ];
+  const { fresh, users, closing, quotas, renewal, rotation } = SECTIONS;
   const playing = async (body) => {
     const play = new Play(program, steps);
     try {
@@ -256,14 +268,14 @@ export async function followSecurity(page, program, check) {
 
   await playing(async (play) => {
     const isUp = await check(`security: ${fresh}, with users and rules`, async () => {
-      for (const step of of(fresh, users, "Quotas")) await play.do(step);
+      for (const step of of(fresh, users, quotas)) await play.do(step);
     });
     if (!isUp) return;
-    await check(`security: ${replacing}`, async () => {
+    await check("security: Rotate certificates", async () => {
       const alice = `--bootstrap 127.0.0.1:${play.port(9094)} --command-config alice.properties`;
       const writer = new Writer(play, "while certificates change", alice);
       // Twice in a row: what the first time leaves behind has to do for the next.
-      for (const step of [...of(replacing), ...of(replacing)]) {
+      for (const step of [...of(renewal, rotation), ...of(renewal, rotation)]) {
         await play.do(step);
         const wanted = readFileSync(join(play.home, "node.crt"), "utf8").trim();
         for (const n of NODES)
@@ -334,5 +346,5 @@ if (process.argv[1] === import.meta.filename) {
       return false;
     }
   };
-  await followSecurity(readFileSync(join(root, "docs/operate/security.md"), "utf8"), join(root, "dist/main.js"), check);
+  await followSecurity(securityPages(root), join(root, "dist/main.js"), check);
 }
