@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import * as path from "node:path";
 import { describe, expect, test } from "vitest";
 import {
+  checkCommentWidths,
   checkCycles,
   checkDirections,
   checkGlobals,
@@ -57,6 +58,29 @@ const MOST_LINES = 400;
 /** Longer than they should be, and not to grow: shorten one and lower its number here. */
 const GROWN: { readonly [path: string]: number } = {};
 
+/** The files and directories that a contributor reads first: a record's path, the Raft core and the cluster client. */
+const CORE_PATHS = [
+  "src/broker/log/append/log-appender.ts",
+  "src/broker/log/append/log-writer.ts",
+  "src/broker/log/append/write-behind.ts",
+  "src/broker/log/append/writer-state.ts",
+  "src/broker/log/journal/",
+  "src/broker/replication/follower/tail.ts",
+  "src/broker/replication/leader/append.ts",
+  "src/broker/replication/leader/leader-view.ts",
+  "src/broker/replication/leader/tail-feed.ts",
+  "src/broker/replication/purgatory.ts",
+  "src/broker/replication/tail-window.ts",
+  "src/broker/server/api/00-produce.ts",
+  "src/broker/server/connection.ts",
+  "src/broker/server/dispatch.ts",
+  "src/client/cluster/",
+  "src/controller/raft/core/",
+  "src/platform/host/network/connection.ts",
+  "src/platform/world/pass.ts",
+  "src/protocol/records/validate.ts",
+];
+
 const root = path.resolve(__dirname, "../..");
 
 function readSources(folder: string): Source[] {
@@ -109,6 +133,11 @@ describe("the source tree", () => {
     ).toEqual([]);
   });
   test("has files that one can read", () => expect(checkLengths(sources, MOST_LINES, GROWN)).toEqual([]));
+  test.each(CORE_PATHS)("wraps comments at 120 columns in %s", (prefix) => {
+    const files = sources.filter((file) => file.path.startsWith(prefix));
+    expect(files.length).toBeGreaterThan(0);
+    expect(checkCommentWidths(files, 120)).toEqual([]);
+  });
 });
 
 describe("the rules themselves", () => {
@@ -352,6 +381,16 @@ describe("the rules themselves", () => {
     expect(checkLengths(one(text), lines, {})).toEqual([]);
     expect(checkLengths(one(text), lines - 1, {})).toHaveLength(1);
   });
+
+  test.each([
+    ["// 4567890", 0],
+    ["// 45678901", 1],
+    ["f(); // 901", 1],
+    ["/**\n * 45678901\n */", 1],
+    ['f("// a long string");', 0],
+  ])("detect a comment that exceeds the column limit: %j", (text, complaints) =>
+    expect(checkCommentWidths(one(text), 10)).toHaveLength(complaints),
+  );
 
   test("see a file that has grown", () => {
     const text = "x;\n".repeat(10);

@@ -1,23 +1,24 @@
 /**
- * Requests that wait for partitions. Each is an offset to compare with a high watermark, and a deadline: all share one timer, and those that may be complete look in the
- * pass at the end of the turn. They also end with their client's connection.
+ * Holds delayed requests, like Kafka's purgatory. Each request waits until partitions reach given offsets, its deadline
+ * passes, or its client disconnects. All requests share one timer. Requests that may have become complete are checked
+ * at the end of the event loop turn (pass.ts).
  */
 import { Later } from "../../platform/base/later.js";
 import type { Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";
 import type { Replica, Role } from "./replica.js";
 
-/** The request looks again once the replica's high watermark is at `end`, or its role is another. */
+/** The request is checked again when the replica's high watermark reaches `end` or its role changes. */
 export interface Awaited {
   readonly replica: Replica;
   readonly end: number;
 }
 
-/** As an `end`: the request looks each time that the replica moves. */
+/** A value for `end` that has the request checked on every change of the replica's offsets or role. */
 export const ANY_MOVE = 0;
 
 export interface DelayedOperation<Result> {
-  /** The result once it is complete, else null. */
+  /** Returns the result if the operation can complete now, otherwise null. */
   tryComplete(): Result | null;
   /** The result after the deadline, or when the client has disconnected. */
   onExpiration(): Result;
@@ -32,18 +33,21 @@ interface Entry {
   readonly result: Later<unknown>;
   readonly deadlineMs: number;
   readonly watches: Watch[];
-  /** Those with the same timeout. */
+  /** The set of all entries with the same timeout. An entry is pending as long as it is in this set. */
   readonly peers: Set<Entry>;
 }
 
 interface Watch {
   readonly entry: Entry;
   readonly end: number;
-  /** The set of its replica that it is in. */
+  /** The set that contains this watch: the replica's `byOffset` or `anyMove`. */
   readonly peers: Set<Watch>;
 }
 
-/** Of one replica. Most of its moves change neither its role nor its high watermark, and concern few requests. */
+/**
+ * The watches on one replica, with the role and high watermark last seen. Most changes of a replica affect neither
+ * value, and then only the few `anyMove` watches have to be checked.
+ */
 interface Watched {
   role: Role;
   highWatermark: number;
@@ -51,20 +55,23 @@ interface Watched {
   readonly anyMove: Set<Watch>;
 }
 
-/** Clients have few different timeouts. Beyond so many, one is forgotten with its last request. */
+/** Clients use few distinct timeouts. Above this number, a timeout's set is deleted as soon as it is empty. */
 const TIMEOUTS_KEPT = 16;
 
-/** One record may complete thousands of fetches. A turn of the event loop handles those of this many partitions. */
+/** The limit on watches handled per event loop turn, because one record may complete thousands of fetches. */
 const TURN_WATCHES = 10_000;
 /** A response costs as much as looking up this many partitions. */
 const RESPONSE_WATCHES = 50;
 
 export class Purgatory {
+  /** The number of pending operations. */
   #count = 0;
   readonly #watched = new WeakMap<Replica, Watched>();
-  /** By timeout, so that each set is in the order of its deadlines. */
+  /** Pending entries, grouped by timeout so that insertion order in each set is also deadline order. */
   readonly #byTimeout = new Map<number, Set<Entry>>();
+  /** The shared timer, which fires at or before the earliest deadline. */
   #timer: { readonly atMs: number; readonly timer: Timer } | null = null;
+  /** The entries whose `tryComplete` is called in the next pass. */
   #due = new Set<Entry>();
   readonly #completeSoon: () => void;
 
@@ -96,7 +103,7 @@ export class Purgatory {
     return result;
   }
 
-  /** Called each time that a replica moves. */
+  /** Schedules a check of the affected requests. Called whenever a replica's offsets or role change. */
   onMove(replica: Replica): void {
     const watched = this.#watched.get(replica);
     if (watched === undefined) return;
@@ -110,7 +117,7 @@ export class Purgatory {
     if (this.#due.size > 0) this.#completeSoon();
   }
 
-  /** All requests that wait for the replica look again, though it has not moved. */
+  /** Schedules a check of all requests that wait for the replica, even though the replica has not changed. */
   recheck(replica: Replica): void {
     for (const { entry } of this.#watched.get(replica)?.byOffset ?? []) this.#due.add(entry);
     this.onMove(replica);
@@ -153,7 +160,7 @@ export class Purgatory {
     return true;
   }
 
-  /** The timer stays when its request is answered: that costs one idle wake-up for all that were answered meanwhile. */
+  /** Sets the shared timer. Completed requests do not cancel it, which costs one idle wake-up for all of them. */
   #wakeAt(atMs: number, nowMs: number): void {
     this.#timer?.timer.cancel();
     this.#timer = { atMs, timer: this.world.clock.after(atMs - nowMs, () => this.#onTimer(atMs)) };

@@ -12,6 +12,7 @@ export const DELIVERY_MIN_BYTES = 512;
 export interface TailWindow {
   /** The follower's latest grant. Followers below feature level 6 grant nothing. */
   grantedBytes: number;
+  /** The bytes of all partitions that were delivered but not yet reported as synced. */
   usedBytes: number;
 }
 
@@ -22,14 +23,17 @@ interface Delivery {
   readonly caughtUpMs: number;
 }
 
-/** The deliveries of one partition that the follower has not reported as synced, oldest first. Both sides count them. */
+/**
+ * The deliveries of one partition that the follower has not reported as synced, oldest first. Both sides count them.
+ */
 export class InFlight {
   readonly #deliveries: Delivery[] = [];
+  /** This partition's share of the window's `usedBytes`. */
   #bytes = 0;
 
   constructor(private readonly window: TailWindow) {}
 
-  /** One partition may use half of the window, so that a busy one leaves the others their pipelining. */
+  /** Whether another delivery may be sent. One partition may use only half the window, so that others can pipeline. */
   get maySend(): boolean {
     const { grantedBytes, usedBytes } = this.window;
     return this.#bytes === 0 || (usedBytes < grantedBytes && this.#bytes < grantedBytes / 2);
@@ -42,9 +46,9 @@ export class InFlight {
   }
 
   /**
-   * Frees the deliveries up to this offset. Under steady load, a follower is always several reports behind the log end,
-   * so Kafka's comparison with the previous fetch would remove it from the ISR. The time of sending is used instead.
-   * @returns the latest time at which the leader had no more than this, or -Infinity if these deliveries do not tell
+   * Releases the deliveries up to this offset. Under steady load, a follower is always several reports behind the log
+   * end, so Kafka's comparison with the previous fetch would remove it from the ISR. The send time is used instead.
+   * @returns the latest time at which the leader's log ended at or before `end`, or -Infinity if unknown
    */
   release(end: number): number {
     let caughtUpMs = -Infinity;

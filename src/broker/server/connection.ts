@@ -1,5 +1,6 @@
 /**
- * One client connection: reads requests, and sends the responses in order. A request that cannot be parsed closes this connection only.
+ * One client connection: reads requests, and sends the responses in order. A request that cannot be parsed closes this
+ * connection only.
  *
  *   bytes ─▶ FrameSplitter ─┬▶ RequestQueue ─▶ dispatch ─▶ RequestQueue ─┬▶ bytes
  *                           └▶ a follower's TailFeed ────────────────────┘
@@ -28,9 +29,9 @@ import type { Gate } from "./sasl/gate.js";
 import type { BrokerServices } from "./services.js";
 
 const FRAME_LIMIT = "socket.request.max.bytes";
-/** Requests of one connection that are in progress, or wait to begin. */
+/** The maximum number of running or queued requests per connection. */
 const PIPELINE_MAX = 64;
-/** Bytes of waiting requests, before the connection is paused. */
+/** Reading from the connection pauses when queued requests reach this size. */
 const WAITING_MAX_BYTES = 1 << 20;
 /** How long a closing connection waits for its responses to be sent. */
 const LINGER_MS = 1_000;
@@ -45,24 +46,31 @@ export class ClientConnection {
   readonly #context: ConnectionContext;
   readonly #memory: ConnectionMemory;
   readonly #security: ListenerSecurity;
+  /** Cleanup callbacks that run when the connection closes. */
   readonly #closers = new Set<() => void>();
-  /** Waits that end early once another request has arrived, or none can. */
+  /** Callbacks that end a delayed request early when another request arrives or the client half-closes. */
   readonly #onNext = new Set<() => void>();
   /** The first bytes, until there are enough to recognise the protocol. */
   #opening: Uint8Array | null = new Uint8Array(0);
-  /** Once a follower has sent a report. */
+  /** The tail replication feed, which is created when a follower sends its first report. */
   #tail: TailFeed | null = null;
+  /** True while `#run` is starting a request, so that a synchronous completion does not re-enter `#run`. */
   #isBeginning = false;
+  /** The connection is closed. */
   #ended = false;
+  /** The client has half-closed the connection. */
   #finishing = false;
-  /** The stream cannot be split into requests any more. Earlier ones get their responses, then the connection is closed. */
+  /** A framing error occurred. Earlier requests still get their responses, and then the connection is closed. */
   #broken = false;
-  /** A request was refused: no later one begins; the responses to earlier ones are still sent. */
+  /** A request was rejected. No later request starts, but responses to earlier requests are still sent. */
   #rejected = false;
+  /** Reading from the socket is paused. */
   #paused = false;
+  /** The connection is closing, and is waiting up to LINGER_MS for responses to be sent. */
   #lingering = false;
+  /** The send buffer is full. No request starts until it drains. */
   #congested = false;
-  /** Throttles that are not over. Meanwhile no request is read or begins, but responses are sent (KIP-219). */
+  /** The number of active quota throttles. While throttled, the connection only sends responses (KIP-219). */
   #throttles = 0;
   /** When the last bytes arrived, for connections.max.idle.ms. */
   lastActiveMs: number;
@@ -106,7 +114,8 @@ export class ClientConnection {
       protocol: security.protocol,
       tls: connection.tls ?? null,
       get sendsFiles() {
-        return connection.sendsFiles === true; // checked on the first fetch, since the first check takes some milliseconds
+        // This is evaluated on the first fetch, because the first check for sendfile takes milliseconds.
+        return connection.sendsFiles === true;
       },
       principal: principalOf(connection.tls ?? null, security),
       gate: null,
@@ -244,7 +253,10 @@ export class ClientConnection {
     );
   }
 
-  /** A request that already holds memory for which others wait is exempt. It still counts against the quota. */
+  /**
+   * Whether a quota delays the next request. A request is exempt if it holds memory that other connections are waiting
+   * for, but it still counts against the quota.
+   */
   get #isThrottled(): boolean {
     return this.#throttles > 0 && !this.#memory.requests.delaysOthers(this.#queue.waiting);
   }
@@ -280,7 +292,8 @@ export class ClientConnection {
 
   #notifyNext(): void {
     if (this.#onNext.size === 0 || (!this.#hasNext && !this.#finishing)) return;
-    const callbacks = [...this.#onNext]; // one may begin a request that adds another
+    // The set is copied, because a callback may start a request that registers another callback.
+    const callbacks = [...this.#onNext];
     this.#onNext.clear();
     for (const callback of callbacks) callback();
   }
@@ -331,7 +344,7 @@ export class ClientConnection {
       this.services.world.logger.info({ client, listener, ...facts }, message);
   };
 
-  /** Closes the connection. Responses get a moment to be sent, also if the client keeps its side open. */
+  /** Closes the connection, even if the client keeps its side open. Queued responses get LINGER_MS to be sent. */
   #drop(): void {
     this.#rejected = true;
     if (this.connection.queuedBytes() === 0) return this.connection.destroy();

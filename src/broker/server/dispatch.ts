@@ -32,7 +32,7 @@ import type { Gate } from "./sasl/gate.js";
 import type { BrokerServices } from "./services.js";
 import { HANDLERS } from "./table.js";
 
-/** What a request needs of its connection. */
+/** The parts of a connection that the handling of a request uses. */
 export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "recycle" | "held"> {
   /** Logs why the connection is closed. */
   logRefusal(facts: RefusalFacts, message: string): void;
@@ -44,7 +44,7 @@ export interface RefusalFacts {
   readonly detail?: string;
 }
 
-/** The reply, now or later. */
+/** A reply that is either available immediately or pending. */
 export type Dispatched = Reply | Later<Reply> | { readonly api: number; readonly reply: Promise<Reply> };
 
 /** The largest request that is decoded before authentication; the response may be ten times as long. */
@@ -95,7 +95,8 @@ function handle(
   { connection, admit, recycle, held, logRefusal }: Arrival,
 ): Dispatched {
   const { admission, authorizer, memory, quotas, times, tracing, world } = services;
-  const body = frame.subarray(bytes); // no closure may refer to it: a Produce frees its frame before the response
+  // No closure may capture `body`, because a Produce request frees its frame before the response is sent.
+  const body = frame.subarray(bytes);
   const bodyBytes = body.length;
   const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle, held });
   connection.clientId ??= clientId === null ? null : short(clientId);
@@ -107,7 +108,8 @@ function handle(
   const dropped = (error: unknown, release: Reply["release"]): Reply => {
     if (!(error instanceof ProtocolError)) throw error;
     const facts = { api: apiKey, version: apiVersion, detail: error.message };
-    world.logger.error(facts, "connection closed: response could not be encoded"); // the node goes on
+    // An encoding error closes only this connection. The node keeps running.
+    world.logger.error(facts, "connection closed: response could not be encoded");
     return { ...DROP, release };
   };
   let spentMs = 0;
@@ -154,14 +156,17 @@ function handleWhenReady(
   });
 }
 
-/** These are served before the broker is ready: they help to find out why it is not. Only super users and other nodes are known by then. */
+/**
+ * Whether a request is served before the broker is ready, to help diagnose the startup. At that stage, only super users
+ * and other nodes can be authorized.
+ */
 function isAlwaysServed(apiKey: number, { parts: { authorizer, connection } }: RequestContext): boolean {
   if (apiKey === ApiVersionsRequest.key) return true;
   if (apiKey === DescribeEventsRequest.key && connection.principal === NODE) return true;
   return DIAGNOSTIC_APIS.has(apiKey) && authorizer.allows(connection, "describe", "cluster", CLUSTER);
 }
 
-/** The response is ILLEGAL_SASL_STATE, which does not say what to change. So the log does. */
+/** Logs which client settings to change, because the ILLEGAL_SASL_STATE response does not explain that. */
 function logUnexpectedSasl(
   { apiKey: api, apiVersion: version }: RequestHeader,
   { connection, logRefusal }: Arrival,
@@ -191,7 +196,7 @@ function interrupted(gate: Gate, header: RequestHeader, frame: Uint8Array): Disp
   return { api: apiKey, reply: gate.interrupt(name ?? `API ${apiKey}`).then(() => ({ ...DROP, parts })) };
 }
 
-/** The same message as Kafka's, which has the names of APIs in capitals. */
+/** Builds the same error message as Kafka, which writes API names in upper case. */
 function illegalSaslState(api: ApiName): WholeError {
   const name = api.replaceAll(/(?<!^)[A-Z]/g, "_$&").toUpperCase();
   return {
@@ -201,7 +206,7 @@ function illegalSaslState(api: ApiName): WholeError {
   };
 }
 
-/** An unsupported version of ApiVersions gets a response (KIP-511); of any other API it closes the connection. */
+/** An unsupported version of ApiVersions gets a response (KIP-511). Any other API closes the connection. */
 function unsupported({ apiKey, apiVersion, correlationId }: RequestHeader, arrival: Arrival): Reply {
   if (apiKey !== ApiVersionsRequest.key) {
     arrival.logRefusal({ api: apiKey, version: apiVersion }, "connection closed: unsupported API or version");

@@ -1,13 +1,13 @@
 /**
- * The one way to talk to a cluster. It finds the broker that requests are for, and keeps the connections.
+ * The entry point for all requests to a cluster. It routes each request to a broker and owns the connections.
  *
- *   anyBroker       whichever answers        repeated while errors are Retriable
- *   atCoordinator   of a group               the same, and it is looked up each time
- *   atLeader        of a partition           once; inside of `withRetries` it outlasts a failover
- *   atBroker        by its id                once
- *   everyBroker     all that answer          the others are left out
+ *   anyBroker       any broker that responds   retried while errors are Retriable
+ *   atCoordinator   a group's coordinator      retried likewise, with a new lookup for each attempt
+ *   atLeader        a partition's leader       one attempt; wrap it in `withRetries` to survive a failover
+ *   atBroker        a broker by id             one attempt
+ *   everyBroker     all brokers                unresponsive brokers are omitted
  *
- * What is repeated must be idempotent.
+ * Requests that are retried must be idempotent.
  */
 import { assert } from "../../platform/base/assert.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -26,44 +26,47 @@ import { LONG, type RetryPolicy, retryFor, SHORT } from "./retry.js";
 import { partitionKey, type TopicPartition } from "./topic-partition.js";
 import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
 
-/** Longer than a failover takes: after that a request is retried, at this leader or the next. */
+/** The timeout of a request to a leader. It exceeds the failover time, so a retry can reach the new leader. */
 export const LEADER_REQUEST_MS = 15_000;
-/** One broker may not know a new topic yet. */
+/** A topic counts as deleted only after this many lookups in a row, because one broker's metadata may be stale. */
 const TOPIC_MISSING_MAX_ATTEMPTS = 10;
 
 export interface ClusterOptions {
-  /** Its errors begin with this, where a command has several clusters. */
+  /** A prefix for error messages, for commands that use several clusters. */
   readonly name?: string;
-  /** Further addresses, for when the first broker is down. */
+  /** Fallback addresses to use if the first broker is down. */
   readonly known?: readonly Address[];
-  /** The timeout of a request to a leader or to a broker by its id. Left out: that of the first connection. */
+  /** The timeout of requests to a leader or a specific broker. Defaults to the first connection's timeout. */
   readonly requestMs?: number;
 }
 
 export interface LedPartition extends TopicPartition {
-  /** -1: none. */
+  /** The leader's broker id, or -1 if the partition has no leader. */
   readonly leader: number;
 }
 
 export interface ClusterConnections extends ClusterDescription {
-  /** By id, without brokers that are fenced or do not answer. */
+  /** The connections by broker id. Fenced and unresponsive brokers are omitted. */
   readonly clients: ReadonlyMap<number, KafkaClient>;
 }
 
 type Requests<T> = (broker: KafkaClient) => Promise<T>;
 
 export class ClusterClient {
-  /** As of the last lookup. */
+  /** The cached metadata from the latest lookups. */
   readonly metadata = new ClusterMetadata();
   readonly reach: ConnectOptions;
   readonly name: string | null;
   readonly #first: KafkaClient | null;
+  /** The timeout of requests to a coordinator. */
   readonly #timeoutMs: number;
+  /** The timeout of requests to a leader or a specific broker. */
   readonly #requestMs: number;
   readonly #connections: Connections;
+  /** The cluster id from the latest Metadata response. */
   #clusterId: string | null = null;
 
-  /** @param from a connection, which stays the caller's to close, or where to make one when it is needed */
+  /** @param from an open connection, which the caller must close, or bootstrap addresses to connect to on demand */
   constructor(from: KafkaClient | Bootstrap, { name, known = [], requestMs = from.timeoutMs }: ClusterOptions = {}) {
     const { reach, timeoutMs } = from;
     const addresses = [...(from instanceof KafkaClient ? [from.address] : from.addresses), ...known];
@@ -75,7 +78,7 @@ export class ClusterClient {
     this.#connections = new Connections({ reach, addresses, timeoutMs }, this.metadata, this.#first);
   }
 
-  /** The connection that it was made from. */
+  /** The connection that was passed to the constructor. */
   get first(): KafkaClient {
     assert(this.#first !== null, "the client was made from a connection");
     return this.#first;
@@ -93,13 +96,13 @@ export class ClusterClient {
     return this.reach.aim ?? unchangedCommand;
   }
 
-  // ---- What it knows
+  // ---- Cached metadata
 
   get clusterId(): string | null {
     return this.#clusterId;
   }
 
-  /** The ids of those that are up. */
+  /** The ids of the live brokers. */
   get brokers(): readonly number[] {
     return [...this.metadata.brokers.keys()];
   }
@@ -112,14 +115,17 @@ export class ClusterClient {
     return this.metadata.topic(topic)?.partitions.length ?? 0;
   }
 
-  /** -1: none. */
+  /** Returns the leader's broker id, or -1 if no leader is known. */
   leaderOf({ topic, partition }: TopicPartition): number {
     return this.metadata.leader(topic, partition)?.id ?? -1;
   }
 
   // ---- Lookups
 
-  /** Learns the brokers, and the leaders of these topics. Topics with an error are returned too. @param names null: all */
+  /**
+   * Refreshes the cached brokers and the leaders of these topics. The result includes topics with an error.
+   * @param names the topics, or null for all topics
+   */
   async lookUp(
     names: readonly string[] | null,
     forMs?: number,
@@ -128,7 +134,10 @@ export class ClusterClient {
     return (await this.#lookUp(names, forMs, include)).topics;
   }
 
-  /** The same for topics that must exist. @throws Retriable if one is unknown: a broker may be behind */
+  /**
+   * Refreshes the metadata of topics that must exist.
+   * @throws Retriable if a topic is unknown, because the broker's metadata may be stale
+   */
   async refresh(names: readonly string[], forMs?: number): Promise<void> {
     const failed = (await this.lookUp(names, forMs)).find((topic) => topic.errorCode !== 0);
     if (failed === undefined) return;
@@ -147,7 +156,7 @@ export class ClusterClient {
     );
   }
 
-  /** Learns the brokers, and lists the fenced ones too. */
+  /** Refreshes the cached brokers. The returned description also lists fenced brokers. */
   async describe(forMs?: number): Promise<ClusterDescription> {
     const description = await this.anyBroker(describeCluster, forMs);
     const up = description.cluster.brokers.filter(({ isFenced }) => !isFenced);
@@ -157,38 +166,42 @@ export class ClusterClient {
 
   // ---- Routes
 
-  /** @param forMs 0: one attempt */
+  /** Runs the requests on any available broker. @param forMs how long to retry; 0 makes a single attempt */
   anyBroker<T>(requests: Requests<T>, forMs = LONG.forMs): Promise<T> {
     const attempt = async () => requests(await this.#connections.any());
     return inCluster(this.name, () => retryFor(this.clock, { ...LONG, forMs }, attempt));
   }
 
-  /** Has `anyBroker` turn to another broker, where one seems to hang. @param address left out: its present one */
+  /** Makes `anyBroker` switch away from an unresponsive broker. @param address defaults to the current broker */
   avoid(address?: Address): void {
     this.#connections.avoid(address);
   }
 
-  /** It stays open until `close`. @param connectionIndex each has a connection of its own. @throws Retriable */
+  /**
+   * Returns a connection to the broker, which stays open until `close`.
+   * @param connectionIndex selects one of several independent connections to the same broker
+   * @throws Retriable
+   */
   connection(broker: number, connectionIndex = 0): Promise<KafkaClient> {
     return inCluster(this.name, () => this.#connections.toBroker(broker, connectionIndex, this.#requestMs));
   }
 
-  /** The broker must be known from a lookup. */
+  /** Runs the requests once on a broker, which must be in the cached metadata. */
   atBroker<T>(broker: number, requests: Requests<T>, connectionIndex = 0): Promise<T> {
     return inCluster(this.name, async () => requests(await this.connection(broker, connectionIndex)));
   }
 
-  /** The same, but null if the broker does not answer. */
+  /** Like `atBroker`, but returns null on a retriable error, such as an unresponsive broker. */
   tryBroker<T>(broker: number, requests: Requests<T>): Promise<T | null> {
     return answered(this.atBroker(broker, requests), Retriable);
   }
 
-  /** On a connection for these requests alone, so that they neither delay nor end any others. */
+  /** Runs the requests on a dedicated connection, so that they cannot delay other requests or make them fail. */
   atAddress<T>(address: Address, requests: Requests<T>, timeoutMs = this.#requestMs): Promise<T> {
     return inCluster(this.name, async () => closing(await this.#connections.toAddress(address, timeoutMs), requests));
   }
 
-  /** The topic must be known from a lookup. */
+  /** Runs the requests once on the partition's leader. The topic must be in the cached metadata. */
   async atLeader<T>(partition: TopicPartition, requests: Requests<T>, connectionIndex = 0): Promise<T> {
     const leader = this.leaderOf(partition);
     if (leader < 0) throw new Retriable(`${partitionKey(partition)} has no leader`).inCluster(this.name);
@@ -204,7 +217,10 @@ export class ClusterClient {
     return Promise.all(byLeader.map((led) => this.atLeader(led[0] as P, (leader) => requests(leader, led))));
   }
 
-  /** Repeats the attempt while it fails with Retriable, and looks up the topic's leaders in between. @throws TopicGone */
+  /**
+   * Repeats the attempt while it fails with Retriable, and looks up the topic's leaders in between.
+   * @throws TopicGone
+   */
   withRetries<T>(
     { topic, topicId }: { readonly topic: string; readonly topicId: Uuid },
     attempt: () => Promise<T>,
@@ -234,17 +250,17 @@ export class ClusterClient {
     return inCluster(this.name, () => retryFor(this.clock, retryPolicy, attempt));
   }
 
-  /** A connection to the broker that the metadata names as the controller, or else to any. */
+  /** Returns a connection to the controller named in the metadata, or to any broker if that one is unreachable. */
   async controller(): Promise<KafkaClient> {
     const { controllerId } = await this.#lookUp([]);
     return (await answered(this.connection(controllerId), Retriable)) ?? this.#connections.any();
   }
 
   /**
-   * Connects to all brokers that are up.
-   *
-   * @param description from `describe`, if the caller has it already
-   * @param graceMs how much longer than three times the fastest another broker may take. Left out: its deadline
+   * Connects to all live brokers.
+   * @param description the result of `describe`, if the caller already has it
+   * @param graceMs a broker is omitted if connecting takes this much longer than three times the fastest connection. By
+   * default, each broker gets its full timeout.
    */
   async everyBroker(description?: ClusterDescription, graceMs?: number): Promise<ClusterConnections> {
     const described = description ?? (await this.describe(0));
@@ -268,7 +284,7 @@ export class ClusterClient {
     return { ...described, clients: new Map(inTime) };
   }
 
-  /** Closes the connections that it has made. */
+  /** Closes the connections that this client opened. */
   close(): void {
     this.#connections.close();
   }
@@ -291,7 +307,7 @@ async function closing<C extends { close(): void }, T>(client: C, work: (client:
   }
 }
 
-// ---- For a command that has one connection, and a person who waits
+// ---- Shortcuts for interactive commands that already have one connection
 
 export function withClusterClient<T>(
   first: KafkaClient,
@@ -309,12 +325,12 @@ export function withConnections<T>(first: KafkaClient, work: (all: ClusterConnec
   return withClusterClient(first, async (cluster) => work(await cluster.everyBroker()));
 }
 
-/** The same, and again for a few seconds while it fails with Retriable. */
+/** Like `withConnections`, but retries Retriable errors for a few seconds. */
 export function withAllBrokers<T>(first: KafkaClient, work: (all: ClusterConnections) => Promise<T>): Promise<T> {
   return retryWhileMoving(first, () => withConnections(first, work));
 }
 
-/** Repeats requests on one connection for a few seconds, unless it has ended. */
+/** Retries requests on one connection for a few seconds, unless the connection has closed. */
 export function retryWhileMoving<T>(client: KafkaClient, attempt: () => Promise<T>): Promise<T> {
   return retryFor(client.reach.clock, SHORT, attempt, () => client.ended);
 }

@@ -1,4 +1,4 @@
-/** From what has ended a connection to a fault, and from a fault to the class of error that says whether to retry. */
+/** Maps connection errors to faults, and faults to the error class that determines whether to retry. */
 import { NetworkFault } from "../../platform/world/network.js";
 import { ProtocolError } from "../../protocol/wire/frame.js";
 import { UnsupportedApi } from "../connection/broker-client.js";
@@ -12,7 +12,7 @@ interface Offered {
   readonly hasLogin: boolean;
 }
 
-/** @returns null for an error that says nothing about the broker */
+/** Classifies a connection error. @returns null if the error reveals nothing about the broker */
 export function faultOf(error: unknown, where: string, offered: Offered): BrokerFault | null {
   if (error instanceof ConnectionLost) return lossFault(error, where, offered);
   if (error instanceof ProtocolError) return { code: "not-kafka", where };

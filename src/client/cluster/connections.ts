@@ -1,4 +1,7 @@
-/** The connections of a ClusterClient: one to any broker, and some to each broker. One that has ended is made anew. */
+/**
+ * The connections of a ClusterClient: one for requests that any broker can serve, and one or more to each specific
+ * broker. A closed connection is reopened on demand.
+ */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { addressText } from "../../platform/world/address.js";
 import type { ClusterMetadata } from "../connection/cluster-metadata.js";
@@ -8,19 +11,21 @@ import { type Address, errorFor, KafkaClient, type ConnectOptions } from "./kafk
 export interface Bootstrap {
   readonly reach: ConnectOptions;
   readonly addresses: readonly Address[];
-  /** Of a request to any broker. */
+  /** The timeout of requests that any broker can serve. */
   readonly timeoutMs: number;
 }
 
 export class Connections {
+  /** The current connection for requests that any broker can serve. */
   #any: KafkaClient | null;
   readonly #dialling = new Coalesced(() => this.#dialAny());
-  /** When each address has last failed or was avoided. The one of longest ago is tried first. */
+  /** When each address last failed or was avoided. The least recently failed address is tried first. */
   readonly #failedAtMs = new Map<string, number>();
+  /** Open and pending connections, by broker id and connection index. */
   readonly #byBroker = new Map<string, Promise<KafkaClient>>();
   #isClosed = false;
 
-  /** @param first is used while it lasts, and is its owner's to close */
+  /** @param first an existing connection, which is used while it is open and which the caller must close */
   constructor(
     private readonly bootstrap: Bootstrap,
     private readonly metadata: ClusterMetadata,
@@ -29,12 +34,12 @@ export class Connections {
     this.#any = first;
   }
 
-  /** @throws Retriable when no broker answers */
+  /** Returns a connection to any available broker. @throws Retriable if no broker responds */
   async any(): Promise<KafkaClient> {
     return this.#any?.ended === false ? this.#any : this.#dialling.run();
   }
 
-  /** Has `any` turn to another broker. @param address left out: that of its present one */
+  /** Makes `any` switch away from a broker. @param address defaults to the current broker */
   avoid(address = this.#any?.address): void {
     if (address === undefined) return;
     this.#markFailed(address);
@@ -42,13 +47,18 @@ export class Connections {
     if (isPresent && this.metadata.brokers.size > 1) this.#any?.broker.connection.close();
   }
 
-  /** @param connectionIndex each has a connection of its own, since a broker answers in order. @throws Retriable */
+  /**
+   * Returns a connection to a specific broker.
+   * @param connectionIndex selects an independent connection, because a slow response delays all later ones
+   * @throws Retriable
+   */
   async toBroker(id: number, connectionIndex: number, timeoutMs: number): Promise<KafkaClient> {
     const key = `${id} ${connectionIndex}`;
     const known = this.#byBroker.get(key);
     const client = await known;
     if (client?.ended === false) return client;
-    if (this.#byBroker.get(key) !== known) return this.toBroker(id, connectionIndex, timeoutMs); // another caller has connected meanwhile
+    // Another caller has connected meanwhile.
+    if (this.#byBroker.get(key) !== known) return this.toBroker(id, connectionIndex, timeoutMs);
     const address = this.metadata.brokers.get(id);
     this.#requireOpen();
     if (address === undefined) throw new Retriable(`broker ${id} is not available`);
@@ -61,7 +71,10 @@ export class Connections {
     return connecting;
   }
 
-  /** A new connection, which the caller closes. Another broker has named the address, so a failure is not the user's. */
+  /**
+   * Opens a connection that the caller must close. A broker advertised the address, so a failure is reported as a
+   * problem with the advertised address instead of the user's bootstrap address.
+   */
   async toAddress(address: Address, timeoutMs: number): Promise<KafkaClient> {
     const { reach, addresses } = this.bootstrap;
     try {

@@ -1,11 +1,11 @@
-/** Errors that a user can act on. The class says whether a retry may help, and `fault` says what has happened. */
+/** Errors that a user can act on. The class determines whether a retry may help, and `fault` holds the cause. */
 import { isError } from "../../platform/base/realm.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { Fault, RefusalFault } from "./faults.js";
 
 export class UserError extends Error {
   override readonly name: string = "UserError";
-  /** Which of several clusters it comes from, such as a copy's "source". */
+  /** The cluster that caused the error, such as "source", if the command uses several clusters. */
   cluster: string | null = null;
 
   /** @param fault null for an error that no broker or connection has caused */
@@ -17,7 +17,7 @@ export class UserError extends Error {
     super(message, options);
   }
 
-  /** Puts text in front of the message. The class and the fault stay. */
+  /** Prefixes the message, and preserves the error's class and fault. */
   prepend(text: string): this {
     this.message = text + this.message;
     return this;
@@ -28,7 +28,7 @@ export class UserError extends Error {
     return this;
   }
 
-  /** Names the cluster, unless one is named already. */
+  /** Prefixes the message with the cluster's name, unless the error already has a cluster. */
   inCluster(name: string | null): this {
     if (name === null || this.cluster !== null) return this;
     this.cluster = name;
@@ -36,18 +36,18 @@ export class UserError extends Error {
   }
 }
 
-/** The command line, or a file that it names, is wrong: nothing was done. */
+/** The command line, or a file that it names, is invalid. The command has changed nothing. */
 export class UsageError extends UserError {
   override readonly name = "UsageError";
 }
 
-/** No broker there, or no response: the request may have been carried out. A retry may help, also at another broker. */
+/** A transient failure, such as a timeout. The request may have been executed. A retry may succeed. */
 export class Retriable extends UserError {}
 
-/** The connection was accepted and closed without a response: the listener may require TLS or a login. */
+/** The connection was accepted and then closed without a response. The listener may require TLS or SASL. */
 export class Unanswered extends Retriable {}
 
-/** One side refuses the other's certificate, login or protocol. A retry does not help until a setting is changed. */
+/** One side rejected the other's certificate, credentials or protocol. Retries fail until a setting is changed. */
 export class AccessRefused extends UserError {}
 
 /** The broker does not accept this password or token. */
@@ -58,7 +58,7 @@ export class UnknownTopic extends UserError {}
 /** A topic was deleted while a tool worked on it. */
 export class TopicGone extends UserError {}
 
-/** Names the cluster in the errors of `work`. @param name null where a command has only one */
+/** Adds the cluster's name to errors thrown by `work`. @param name null if the command uses only one cluster */
 export async function inCluster<T>(name: string | null, work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
@@ -67,17 +67,17 @@ export async function inCluster<T>(name: string | null, work: () => T | Promise<
   }
 }
 
-/** @returns the broker's refusal behind any thrown value; null if there is none */
+/** Returns the broker's error response that caused a thrown value, or null if it had another cause. */
 export const refusalIn = (error: unknown): RefusalFault | null =>
   error instanceof UserError && error.fault?.code === "refused" ? error.fault : null;
 
 export const isRefusedWith = (error: unknown, ...names: readonly ErrorName[]): error is UserError =>
   names.some((name) => name === refusalIn(error)?.error);
 
-/** Whether the user lacks a right, on a resource of any kind. */
+/** Whether the error is an authorization failure, on any type of resource. */
 export const isDenied = (error: unknown): boolean => refusalIn(error)?.error.endsWith("_AUTHORIZATION_FAILED") ?? false;
 
-/** What a broker answers; null where it does not, or refuses. @param kind of errors that count as no answer */
+/** Returns the result of a request, or null if the request fails with an error of class `kind`. */
 export function answered<T>(work: Promise<T>, kind: typeof UserError = UserError): Promise<T | null> {
   return work.catch((error: unknown) => {
     if (!(error instanceof kind)) throw error;
@@ -85,7 +85,7 @@ export function answered<T>(work: Promise<T>, kind: typeof UserError = UserError
   });
 }
 
-/** For errors that only a developer can solve. */
+/** Formats an unexpected error with its stack trace, for a bug report. */
 export function traceOf(error: unknown): string {
   return isError(error) ? (error.stack ?? error.message) : String(error);
 }

@@ -1,19 +1,19 @@
-/** What a fault of a connection is, in words that name no option or file. A program adds its own advice by a Wording. */
+/** Default messages for connection faults. They name no option or file: a FaultFormatter can add such advice. */
 import type { LoginRefusal } from "../connection/sasl-login.js";
 import { named } from "../../platform/format/lists.js";
 import type { BrokerFault, ConnectionFault } from "./faults.js";
 
-/** Completes a command that is given as advice, such as with --bootstrap. */
+/** Adds connection options, such as --bootstrap, to a command that a message suggests. */
 export type CommandFormatter = (command: string) => string;
 export const unchangedCommand: CommandFormatter = (command) => command;
 
 export type FaultFormatter = (fault: ConnectionFault, formatCommand: CommandFormatter) => string;
 
-/** Advice where a broker does not answer. */
+/** The advice for a broker that does not respond. */
 const checkAdvice = (formatCommand: CommandFormatter) =>
   `"${formatCommand("kontiki check")}" shows whether it is down or clients get a wrong address`;
 export const CHECK_ADVICE = checkAdvice(unchangedCommand);
-/** The same, short. */
+/** The short form of CHECK_ADVICE. */
 export const SEE_CHECK = 'see "kontiki check"';
 
 export function faultText(fault: ConnectionFault, formatCommand = unchangedCommand): string {
@@ -79,7 +79,10 @@ interface Reached {
   readonly cluster: { readonly brokers: readonly { readonly brokerId: number; readonly isFenced: boolean }[] };
 }
 
-/** Names the brokers that are not fenced, and have not answered; null if all have. @param consequence what follows from it */
+/**
+ * Returns a message that lists the unfenced brokers that did not respond, or null if all responded.
+ * @param consequence a clause that explains the effect on the command's result
+ */
 export function silenceText({ clients, cluster }: Reached, consequence = ""): string | null {
   const silent = cluster.brokers.flatMap(({ brokerId, isFenced }) =>
     isFenced || clients.has(brokerId) ? [] : [brokerId],

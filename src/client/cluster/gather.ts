@@ -1,4 +1,4 @@
-/** What `work` finds for each at the same time, in the order of `ones`. */
+/** Runs `work` concurrently for all items, and concatenates the results in the order of the items. */
 export async function gather<T, R>(
   items: Iterable<T>,
   work: (item: T) => Promise<readonly R[]>,

@@ -1,4 +1,4 @@
-/** One connection to one broker of any Kafka-compatible cluster. Its failures are errors with a fault. */
+/** One connection to one broker of any Kafka-compatible cluster. Failures are thrown as UserErrors with a fault. */
 import { errorMessage } from "../../platform/base/realm.js";
 import { BrokerClient, type Reach as ClientReach } from "../connection/broker-client.js";
 import { ConnectionLost } from "../connection/connection.js";
@@ -19,21 +19,21 @@ import { classOf, faultOf } from "./connection-faults.js";
 
 export type { Address, ReportedState };
 
-/** For the handshake: a frozen broker still accepts connections. */
+/** The handshake has its own timeout, because a frozen broker still accepts TCP connections. */
 const HANDSHAKE_TIMEOUT_MS = 5_000;
-/** After that, a note says that the command still tries. */
+/** After this time, the user is notified that the command is still trying to connect. */
 const SLOW_MS = 2_000;
-/** How long one broker may take before the next is tried as well: enough for a healthy one far away. */
+/** The delay before the next address is tried in parallel. It is long enough for a healthy but distant broker. */
 const HEAD_START_MS = 250;
-/** Pauses between handshakes with a broker that closes the connection at once. */
+/** The backoff between handshake attempts if a broker closes the connection immediately. */
 const HANDSHAKE_RETRY_MS = [100, 400] as const;
 /** The first version of Metadata with authorized operations (KIP-430). */
 const AUTHORIZED_OPERATIONS_SINCE = 8;
 
 export interface ClientSecurity {
-  /** Where this was read from, for messages. */
+  /** The file that these settings were read from, for use in messages. */
   readonly file: string;
-  /** Null: plaintext. */
+  /** The TLS settings, or null for plaintext. */
   readonly tls: ClientTls | null;
   readonly sasl: SaslLogin | null;
 }
@@ -54,25 +54,25 @@ export function tlsOptionsFor({ tls }: ClientSecurity, host: string): TlsClientO
 }
 
 export interface ConnectOptions extends ClientReach {
-  /** Left out: plaintext, without a login. */
+  /** The TLS and SASL settings. The default is plaintext without authentication. */
   readonly security?: ClientSecurity;
-  /** The name of the user, where the login does not have it. */
+  /** The user's name, if the credentials do not contain it. */
   readonly user?: string;
-  /** For the brokers' logs and quotas. */
+  /** The client id, which brokers use in logs and for quotas. */
   readonly clientId?: string;
-  /** Left out: each client has a new connection, which ends with it. */
+  /** The source of pooled connections. By default, each client opens and closes its own connection. */
   readonly lease?: ConnectionLease;
-  /** Puts failures into words. Left out: words without advice. */
+  /** Formats connection faults as messages. Defaults to `faultText`. */
   readonly wording?: FaultFormatter;
-  /** Adds to a command that is given as advice what it needs to reach this cluster. */
+  /** Adds this cluster's connection options to commands that messages suggest. */
   readonly aim?: CommandFormatter;
-  /** Connects and logs in, for a program that has its own options and errors for that. */
+  /** Replaces the built-in connection and authentication, for callers with their own options and errors. */
   readonly open?: (address: Address, timeoutMs: number) => Promise<BrokerClient>;
-  /** Sees each response before the caller does. */
+  /** Called with each response before the response is returned to the caller. */
   readonly onResponse?: (response: unknown) => void;
 }
 
-/** What a client needs of a pool of connections. */
+/** The operations of a connection pool that KafkaClient uses. */
 export interface ConnectionLease {
   check(): void;
   take(address: Address, timeoutMs: number, withinMs: number): Promise<BrokerClient | null>;
@@ -80,17 +80,17 @@ export interface ConnectionLease {
   giveBack(client: KafkaClient): boolean;
 }
 
-/** The name of the user, for advice; null where it is not known. */
+/** Returns the user's name for use in messages, or null if it is unknown. */
 export function userOf({ user, security }: ConnectOptions): string | null {
   return user ?? (security?.sasl != null && "user" in security.sasl ? security.sasl.user : null);
 }
 
 export class KafkaClient {
-  /** As last reported; null for a broker that does not report it. */
+  /** The state that the broker last reported, or null if the broker does not report its state. */
   #state: ReportedState | null;
-  /** What its user may do with the cluster, as DescribeCluster reports it. */
+  /** The user's authorized operations on the cluster, cached from DescribeCluster. */
   #authorizedOperations: Promise<number> | null = null;
-  /** Its connection has gone back to the pool. */
+  /** True once the connection has been returned to the pool. */
   #isReturned = false;
 
   private constructor(
@@ -113,7 +113,7 @@ export class KafkaClient {
     return this.reach.aim ?? unchangedCommand;
   }
 
-  /** The same connection, whose errors aim their advice, as do those of connections that are made from it. */
+  /** Returns a client on the same connection that formats suggested commands with `aim`, as do its derived clients. */
   aiming(aim: CommandFormatter): KafkaClient {
     return new KafkaClient({ ...this.reach, aim }, this.address, this.broker);
   }
@@ -123,10 +123,9 @@ export class KafkaClient {
   }
 
   /**
-   * Connects to the first broker that answers. They are tried in order, each with a short head start.
-   *
-   * @param note called once if that takes long
-   * @throws Retriable when none answers, with the reason of each
+   * Connects to the first broker that responds. The attempts start in list order, with a short delay between them.
+   * @param note called once if connecting is slow
+   * @throws Retriable if no broker responds, with the cause for each address
    */
   static async connect(
     reach: ConnectOptions,
@@ -142,7 +141,8 @@ export class KafkaClient {
     const untilMs = clock.nowMs() + Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS);
     const headStartMs = Math.min(HEAD_START_MS, HANDSHAKE_TIMEOUT_MS / 2 / addresses.length);
     const found: KafkaClient[] = [];
-    const waiting: KafkaClient[] = []; // not in their cluster yet: only used if no other broker answers
+    // Brokers that have not joined their cluster yet are used only if no other broker responds.
+    const waiting: KafkaClient[] = [];
     const failures: UserError[] = [];
     const attempts: Promise<void>[] = [];
     for (const [i, address] of addresses.entries()) {
@@ -177,7 +177,7 @@ export class KafkaClient {
     );
   }
 
-  /** A broker that closes the connection at once may have reached its connection limit for a moment. */
+  /** Retries the handshake, because a broker that disconnects immediately may briefly be at its connection limit. */
   static async #connectWithRetries(
     reach: ConnectOptions,
     address: Address,
@@ -232,7 +232,7 @@ export class KafkaClient {
     return this;
   }
 
-  /** Gives failures of the connection their fault. */
+  /** Runs a request, and converts connection failures to UserErrors with a fault. */
   async #withFaults<T>(attempt: () => Promise<T>): Promise<T> {
     if (this.#isReturned) throw new Retriable(`the connection to ${addressText(this.address)} is closed`);
     try {
@@ -247,15 +247,15 @@ export class KafkaClient {
     }
   }
 
-  /** Its state now; null where the broker does not report it. */
+  /** Requests the broker's current state. Returns null if the broker does not report its state. */
   async reportedState(): Promise<ReportedState | null> {
     if (this.#state === null) return null;
     return (this.#state = await this.#withFaults(() => this.broker.state()));
   }
 
   /**
-   * Whether this user may do that with the cluster; true where the broker does not report it. Checked before a command adds details of its own accord, or the broker would log a
-   * denied request that the user never made.
+   * Whether the user is authorized for this cluster operation; true if the broker does not report it. Commands check
+   * this before requesting optional details, so that the broker does not log a denial that the user did not cause.
    */
   async may(operation: "describe" | "describe-configs" | "alter" | "alter-configs"): Promise<boolean> {
     if (this.#state?.isServing === false || !this.speaks(DescribeClusterRequest)) return true;
@@ -266,10 +266,9 @@ export class KafkaClient {
   }
 
   /**
-   * Brokers and topics, none of which is created by the request.
-   *
-   * @param names  of topics; null: all
-   * @param include "with-rights": also what this user may do with each
+   * Requests the metadata of brokers and topics, without auto-creating topics.
+   * @param names the topics, or null for all topics
+   * @param include "with-rights" also requests the user's authorized operations on each topic
    */
   metadata(names: readonly string[] | null, include?: "with-rights"): Promise<MetadataResponse> {
     return this.ask(MetadataRequest, MetadataResponse, (version) => ({
@@ -290,8 +289,9 @@ export class KafkaClient {
   }
 
   /**
-   * @param newest  the last version that the caller supports, if not the last one declared
-   * @throws UserError if the broker does not support the API, Retriable if it does not answer in time
+   * Sends a request in the highest version that both sides support.
+   * @param newest the highest version that the caller supports; defaults to the highest declared version
+   * @throws UserError if the broker does not support the API, Retriable if the request times out
    */
   ask<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,
@@ -303,8 +303,8 @@ export class KafkaClient {
   }
 
   /**
-   * Sends a request of Kontiki's own APIs, which are not in ApiVersions.
-   * @returns null if the broker closes the connection instead, since it does not know the API
+   * Sends a request of a Kontiki-specific API. ApiVersions does not list these APIs.
+   * @returns null if the broker closes the connection, which means that it does not support the API
    */
   async askOwn<Q, QIn extends object, R, RIn>(
     request: Message<Q, QIn>,
@@ -321,7 +321,7 @@ export class KafkaClient {
     );
   }
 
-  /** No effect once the connection has ended. */
+  /** Closes the connection or returns it to the pool. Repeated calls have no effect. */
   close(): void {
     this.#isReturned ||= this.reach.lease?.giveBack(this) ?? false;
     if (!this.ended) this.broker.close();
@@ -340,7 +340,7 @@ function unreachable(reach: ConnectOptions, address: Address, cause: unknown): U
   return errorFor(reach, { code: "unreachable", where: addressText(address), why: errorMessage(cause) }, cause);
 }
 
-/** @returns any error that is no failure of the connection as it is */
+/** Converts a connection failure to a UserError. Any other error is returned unchanged. */
 function toUserError(reach: ConnectOptions, where: string, error: unknown): unknown {
   const { tls = null, sasl = null } = reach.security ?? {};
   const fault = faultOf(error, where, { hasTls: tls !== null, hasLogin: sasl !== null });

@@ -1,4 +1,4 @@
-/** The requests by which a client finds its way, beside Metadata: all brokers, and a group's coordinator. */
+/** Discovery requests other than Metadata: DescribeCluster and FindCoordinator. */
 import type { Remote } from "../../platform/world/network.js";
 import { FindCoordinatorRequest, FindCoordinatorResponse } from "../../protocol/wire/messages/10-find-coordinator.js";
 import { DescribeClusterRequest, DescribeClusterResponse } from "../../protocol/wire/messages/60-describe-cluster.js";
@@ -13,13 +13,13 @@ const SEVERAL_KEYS_SINCE = 4;
 
 export interface ClusterDescription {
   readonly cluster: DescribeClusterResponse;
-  /** False: the cluster lists only brokers that are up. */
+  /** Whether the description includes fenced brokers. Older clusters list only live brokers. */
   readonly listsAll: boolean;
 }
 
 export const canDescribeCluster = (client: KafkaClient): boolean => client.speaks(DescribeClusterRequest);
 
-/** @throws UserError if the broker refuses */
+/** @throws UserError if the broker responds with an error */
 export async function describeCluster(client: KafkaClient): Promise<ClusterDescription> {
   let listsAll = false;
   const cluster = await client.ask(DescribeClusterRequest, DescribeClusterResponse, (version) =>
@@ -29,7 +29,7 @@ export async function describeCluster(client: KafkaClient): Promise<ClusterDescr
   return { cluster, listsAll };
 }
 
-/** @throws Retriable while the group has none */
+/** @throws Retriable while the group has no coordinator */
 export async function coordinatorOf(client: KafkaClient, group: string): Promise<Remote & { readonly nodeId: number }> {
   const response = await client.ask(FindCoordinatorRequest, FindCoordinatorResponse, (version) =>
     version >= SEVERAL_KEYS_SINCE ? { coordinatorKeys: [group] } : { key: group },

@@ -1,6 +1,7 @@
 /**
- * Connections of one login, for programs that run the code of commands again and again. That code connects and closes as always: with the `reach` of a lease it gets
- * connections that are logged in already, each for itself, so that a slow request delays no other.
+ * A pool of one user's connections, for long-running programs that execute commands repeatedly. The commands connect
+ * and close as usual, but a lease's connect options give them connections that are already authenticated. Each
+ * connection has one borrower at a time, so a slow request delays no other command.
  *
  *   const lease = pool.lease(reach);
  *   try { await view(await KafkaClient.connect(lease.reach, …)); } finally { lease.end(); }
@@ -12,18 +13,23 @@ import type { Clock, Timer } from "../../platform/world/clock.js";
 import { UserError } from "./errors.js";
 import type { Address, ConnectionLease, KafkaClient, ConnectOptions } from "./kafka-client.js";
 
-/** Older connections are not used again: brokers check a password only at the login, and this is how long a revoked one goes on working. */
+/**
+ * Older connections are not reused. Brokers check a password only during authentication, so this age limits how long a
+ * revoked password continues to work.
+ */
 export const CONNECTION_MAX_AGE_MS = 30_000;
 const IDLE_PER_BROKER_MAX = 8;
 
 export class ConnectionPool {
+  /** The idle connections by address, each with its expiry timer. */
   readonly #idle = new Map<string, Map<BrokerClient, Timer>>();
+  /** When each connection was first seen by the pool. */
   readonly #sinceMs = new WeakMap<BrokerConnection, number>();
   #isClosed = false;
 
   constructor(readonly clock: Clock) {}
 
-  /** @param reach with the same login each time */
+  /** @param reach must contain the same credentials in every call */
   lease(reach: ConnectOptions): Lease {
     return new Lease(this, reach);
   }
@@ -39,7 +45,7 @@ export class ConnectionPool {
     return null;
   }
 
-  /** Its age counts from the first call. */
+  /** Returns the connection's age, measured from the first call of this method for that connection. */
   ageMs({ connection }: BrokerClient): number {
     const nowMs = this.clock.nowMs();
     const sinceMs = this.#sinceMs.get(connection) ?? nowMs;
@@ -47,7 +53,7 @@ export class ConnectionPool {
     return nowMs - sinceMs;
   }
 
-  /** Keeps the connection, or closes it. */
+  /** Stores a connection for reuse, or closes it if it is unusable or the pool is full. */
   put(address: Address, broker: BrokerClient): void {
     const key = addressText(address);
     const idle = this.#idle.get(key) ?? new Map<BrokerClient, Timer>();
@@ -62,7 +68,7 @@ export class ConnectionPool {
     this.#idle.set(key, idle.set(broker, this.clock.after(leftMs, expire)));
   }
 
-  /** Connections that are in use are closed when they come back. */
+  /** Closes the idle connections. Borrowed connections are closed when they are returned. */
   close(): void {
     this.#isClosed = true;
     for (const [broker, expiry] of [...this.#idle.values()].flatMap((idle) => [...idle])) {
@@ -73,12 +79,13 @@ export class ConnectionPool {
   }
 }
 
-/** The connections of one piece of work. Only `reach`, `transferMs` and `end` are for its owner; KafkaClient calls the rest. */
+/** The connections borrowed for one task. The task uses `reach`, `transferMs` and `end`; KafkaClient uses the rest. */
 export class Lease implements ConnectionLease {
   readonly reach: ConnectOptions;
+  /** The clients that currently borrow a connection. */
   readonly #held = new Set<KafkaClient>();
   #hasEnded = false;
-  /** `transferMs` of the connections that were given back. */
+  /** The latest `transferMs` of the connections that were already returned. */
   #transferMs = -Infinity;
 
   constructor(
@@ -88,23 +95,27 @@ export class Lease implements ConnectionLease {
     this.reach = { ...reach, lease: this };
   }
 
-  /** When a slow transfer on any of its connections last advanced. */
+  /** The last time at which a slow transfer made progress on any connection of this lease. */
   get transferMs(): number {
     return Math.max(this.#transferMs, ...Array.from(this.#held, ({ broker }) => broker.connection.transferMs));
   }
 
-  /** Closes its clients. Requests in flight fail, and so does any further attempt to connect. */
+  /** Closes the lease's clients. Requests in flight fail, and so does any further attempt to connect. */
   end(): void {
     this.#hasEnded = true;
     for (const client of this.#held) client.close();
   }
 
-  /** @throws UserError, which no loop retries, after `end` */
+  /** @throws UserError, which is not retriable, if the lease has ended */
   check(): void {
     if (this.#hasEnded) throw new UserError("the request was cancelled");
   }
 
-  /** The handshake finds a frozen broker as soon as that of a new connection would. @returns null: open a new one. @throws ConnectionLost */
+  /**
+   * Borrows an idle connection and repeats the handshake, to detect a frozen broker as fast as a new connection would.
+   * @returns null if the caller has to open a new connection
+   * @throws ConnectionLost
+   */
   async take(address: Address, timeoutMs: number, withinMs: number): Promise<BrokerClient | null> {
     const idle = this.pool.take(address);
     if (idle === null) return null;
@@ -112,19 +123,20 @@ export class Lease implements ConnectionLease {
       return await idle.reuse(timeoutMs, withinMs);
     } catch (error) {
       idle.connection.close();
-      if (error instanceof ConnectionLost && error.isRemote) return null; // it has restarted, or the login has expired
+      // The broker has restarted, or the SASL session has expired.
+      if (error instanceof ConnectionLost && error.isRemote) return null;
       throw error;
     }
   }
 
-  /** @param client logged in */
+  /** Adds an authenticated client to the lease. */
   hold(client: KafkaClient): void {
     this.pool.ageMs(client.broker);
     this.#held.add(client);
     if (this.#hasEnded) client.close();
   }
 
-  /** @returns false for a client that it does not hold */
+  /** Returns a client's connection to the pool. @returns false if the client does not belong to this lease */
   giveBack(client: KafkaClient): boolean {
     if (!this.#held.delete(client)) return false;
     this.#transferMs = Math.max(this.#transferMs, client.broker.connection.transferMs);

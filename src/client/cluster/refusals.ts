@@ -1,4 +1,4 @@
-/** Errors of brokers' responses, with the right that a refused user lacks as "kontiki acls add" takes it. */
+/** Converts error responses to UserErrors. Authorization errors include the "kontiki acls add" command to run. */
 import { quoted } from "../../platform/format/shell.js";
 import type { AclOperation } from "../../protocol/security/acl/operation.js";
 import type { ApiName } from "../../protocol/wire/apis.js";
@@ -8,7 +8,10 @@ import { Retriable, UserError } from "./errors.js";
 import type { RefusalFault, Permission } from "./faults.js";
 import { type CommandFormatter, unchangedCommand } from "./fault-text.js";
 
-/** The first right that each request of our commands needs. A test compares it with the brokers' own table. */
+/**
+ * The first permission that brokers check for each API that the commands use. A test compares this table with the
+ * brokers' table.
+ */
 export const API_PERMISSIONS = {
   Metadata: "describe topic",
   Produce: "write topic",
@@ -35,7 +38,7 @@ export const API_PERMISSIONS = {
   AlterUserScramCredentials: "alter cluster",
 } as const satisfies { readonly [api in ApiName]?: `${AclOperation} ${"topic" | "group" | "cluster"}` };
 
-/** DescribeConfigs needs its right on whatever it describes. */
+/** Adds DescribeConfigs, whose permission depends on the type of resource that it describes. */
 export const PERMISSIONS = {
   ...API_PERMISSIONS,
   DescribeTopicConfigs: "describe-configs topic",
@@ -44,14 +47,15 @@ export const PERMISSIONS = {
 
 /** A KafkaClient or a ClusterClient. */
 interface ClientIdentity {
-  /** Null where it does not know its user's name. */
+  /** The user's name, or null if it is unknown. */
   readonly user: string | null;
   readonly aim?: CommandFormatter;
 }
 
-/** The right that a request needs. @param name of the topic or group */
+/** Returns the permission that an API requires. @param name the name of the topic or group */
 export function permissionFor(client: ClientIdentity, api: keyof typeof PERMISSIONS, name = ""): Permission {
-  const [operation, resource] = PERMISSIONS[api].split(" ") as [AclOperation, Permission["resource"]]; // as the table's type says
+  // The table's type guarantees this format.
+  const [operation, resource] = PERMISSIONS[api].split(" ") as [AclOperation, Permission["resource"]];
   return withGrantCommand(client, { resource, name, operations: [operation] });
 }
 
@@ -77,28 +81,31 @@ function withGrantCommand(
   };
 }
 
-/** Follows the sentence that says what the user may not do. */
+/** The advice to append to a message about a missing permission. */
 export const grantAdvice = (right: Permission): string => `; an administrator can allow it with "${right.command}"`;
 
-/** The part of a response that says why a request was refused. */
+/** The error fields of a response. */
 export interface Refusal {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
 }
 
-/** The same of a response, or of a result of client/admin. */
+/** The error fields of a response, or of a result from client/admin. */
 type AnyRefusal = Refusal | { readonly error: ErrorName; readonly message?: string | null };
 
-/** An error that is not retried. @param permissions that the request needs: the one that the error names is advised */
+/**
+ * Builds a non-retriable error from an error response.
+ * @param permissions the permissions that the request requires; the message suggests the one that was denied
+ */
 export function refusalOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
   const fault = faultOf(refusal, permissions);
   return new UserError(textOf(what, fault), fault);
 }
 
-/** The same, but Retriable if a retry may help. */
+/** Builds an error from an error response. The error is Retriable if its code is transient. */
 export function errorOf(what: string, refusal: AnyRefusal, ...permissions: readonly Permission[]): UserError {
   const fault = faultOf(refusal, permissions);
-  // Kafka's producers send a corrupt batch again, but a reader would wait for ever.
+  // CORRUPT_MESSAGE is retriable for Kafka's producers, but a consumer would fetch the same batch forever.
   const isTransient = isRetriable(fault.error) && fault.error !== "CORRUPT_MESSAGE";
   return new (isTransient ? Retriable : UserError)(textOf(what, fault), fault);
 }

@@ -1,20 +1,22 @@
-/** Retries of what may be repeated: leaders, coordinators and controllers move. */
+/** Retries idempotent requests, which can fail while a leader, coordinator or controller changes. */
 import type { Clock } from "../../platform/world/clock.js";
 import { Retriable } from "./errors.js";
 
 export interface RetryPolicy {
+  /** The total time for which attempts are retried. */
   readonly forMs: number;
+  /** The backoff between attempts. */
   readonly everyMs: number;
-  /** `forMs` counts from the first failure: a transfer that was interrupted late is retried like any other. */
+  /** Measures `forMs` from the first failure, so that a long transfer is still retried if it fails late. */
   readonly isTransfer?: boolean;
 }
 
-/** For work that runs for hours: longer than a node takes to restart, or a quorum to elect a leader. */
+/** The policy for long-running jobs. It outlasts a node restart or a controller election. */
 export const LONG: RetryPolicy = { forMs: 120_000, everyMs: 200 };
-/** For a person who waits: a coordinator moves in that time, and the first one of a cluster gets its topic. */
+/** The policy for interactive commands. It outlasts a coordinator change or the creation of the offsets topic. */
 export const SHORT: RetryPolicy = { forMs: 5_000, everyMs: 100 };
 
-/** @throws the error of the last attempt once the time is over, or at once if it is not Retriable */
+/** @throws the last attempt's error when the timeout expires, or immediately if the error is not Retriable */
 export async function retryFor<T>(
   clock: Clock,
   { forMs, everyMs, isTransfer = false }: RetryPolicy,

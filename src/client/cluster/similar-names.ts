@@ -2,7 +2,7 @@
 import { didYouMean } from "../../platform/base/similar-names.js";
 import type { KafkaClient } from "./kafka-client.js";
 
-/** To be appended to "X does not exist": one of the topics that this user may describe. */
+/** Suggests a similar topic that the user may describe, as a suffix for "X does not exist". */
 export async function didYouMeanTopic(client: KafkaClient, name: string): Promise<string> {
   const others = (await visibleTopics(client)).filter((topic) => topic !== name);
   return didYouMean(name, others);

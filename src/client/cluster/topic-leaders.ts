@@ -1,4 +1,4 @@
-/** One topic that a person has named, as a ClusterClient knows it. Callers refresh it when a leader has moved. */
+/** The cached partition leaders of one topic. Callers refresh them when a leader has changed. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { PartitionLeader } from "../connection/cluster-metadata.js";
 import { isRetriable } from "../connection/retriable.js";
@@ -11,7 +11,7 @@ import { didYouMeanTopic } from "./similar-names.js";
 import { refusalOf, permissionFor } from "./refusals.js";
 import { ClusterClient } from "./cluster-client.js";
 
-/** Longer than a failover takes: after that the request is retried, at this leader or the next. */
+/** The request timeout. It exceeds the failover time, so a retry can reach the new leader. */
 const REQUEST_MS = 10_000;
 /** How long a new topic may be unknown to some brokers. */
 const METADATA_PROPAGATION_MS = 1_000;
@@ -21,8 +21,8 @@ export class TopicLeaders {
   #authorizedOperations = UNKNOWN_OPERATIONS;
 
   /**
-   * @param use     what the leaders are asked for
-   * @param cluster may be shared by several topics
+   * @param use the API that the caller will use, which determines the permission that errors suggest
+   * @param cluster a client that several topics may share
    */
   constructor(
     readonly first: KafkaClient,
@@ -43,7 +43,7 @@ export class TopicLeaders {
     return this.cluster.metadata.topic(this.topic)?.partitions ?? [];
   }
 
-  /** @throws UserError if there is no such topic, Retriable when no broker answers */
+  /** @throws UserError if the topic does not exist, Retriable if no broker responds */
   async refresh(): Promise<void> {
     const { clock } = this.first.reach;
     for (const untilMs = clock.nowMs() + METADATA_PROPAGATION_MS; ; await clock.sleep(PAUSE_MS)) {
@@ -63,12 +63,12 @@ export class TopicLeaders {
     }
   }
 
-  /** Whether this user may do that with the topic, as KafkaClient.may for the cluster. */
+  /** Whether the user is authorized for this operation on the topic. See KafkaClient.may. */
   may(operation: "describe-configs"): boolean {
     return isAuthorized(this.#authorizedOperations, operation);
   }
 
-  /** Groups by leader; without those that have no leader. */
+  /** Groups items by the leader of their partition, and omits items whose partition has no leader. */
   byLeader<T>(items: readonly T[], partitionOf: (item: T) => number): ReadonlyMap<number, readonly T[]> {
     const leaders = new Map(this.partitions.map(({ index, id }) => [index, id]));
     const groups = groupBy(items, (item) => leaders.get(partitionOf(item)) ?? -1);
@@ -76,7 +76,7 @@ export class TopicLeaders {
     return groups;
   }
 
-  /** @throws Retriable when the broker does not answer */
+  /** @throws Retriable if the broker does not respond */
   client(broker: number): Promise<KafkaClient> {
     return this.cluster.connection(broker);
   }
@@ -85,7 +85,7 @@ export class TopicLeaders {
     this.cluster.close();
   }
 
-  /** A second attempt goes to another broker. */
+  /** Requests the topic's metadata, and retries once, on another broker if the connection failed. */
   async #lookUp() {
     const lookUp = () => this.cluster.lookUp([this.topic], 0, "with-rights");
     return (await answered(lookUp(), Retriable)) ?? lookUp();

@@ -4,10 +4,10 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** Its name in messages, and its key in maps. */
+/** The partition's name in messages, which is also its key in maps. */
 export const partitionKey = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`;
 
-/** From its key: topics may have a hyphen in their names, too. */
+/** Parses a partition key. The last hyphen is the separator, because topic names may contain hyphens. */
 export function partitionOf(key: string): TopicPartition {
   const cut = key.lastIndexOf("-");
   return { topic: key.slice(0, cut), partition: Number(key.slice(cut + 1)) };

@@ -1,21 +1,27 @@
 /**
- * The pass at the end of a turn of the event loop: whatever the turn has brought is dealt with once, in the order in which records need it.
+ * Batches the work of one event loop turn into a single pass at the end of the turn. The stages run in the order in
+ * which a record passes through them.
  *
- *   sockets, disks, timers ──ask──▶ │ write ─▶ feed ─▶ answer ─▶ send ─▶ sync │
+ *   sockets, disks, timers ──schedule──▶ │ write ─▶ feed ─▶ answer ─▶ send ─▶ sync │
  *
- * A step that is asked for during the pass runs in the same one if its stage is still to come. Otherwise it waits for the next, so that no loop of steps keeps the
- * sockets waiting.
+ * A step that is scheduled during a pass runs in that pass if its stage has not started yet. Otherwise the step runs in
+ * the next pass, so that a cycle of steps cannot starve socket I/O.
  */
 
 /**
- * write: logs write what they have accepted, and say how far they are. feed: leaders and followers tell each other. answer: requests that have waited get their responses.
- * send: connections hand their bytes to the kernel. sync: a journal begins its next sync.
+ * The stages of a pass:
+ *
+ *   write   logs write their queued batches and report their new offsets
+ *   feed    leaders send records to followers, and followers report their synced offsets
+ *   answer  delayed requests are completed
+ *   send    connections pass their bytes to the kernel
+ *   sync    journals start their next fsync
  */
 const STAGES = ["write", "feed", "answer", "send", "sync"] as const;
 export type Stage = (typeof STAGES)[number];
 
 export interface Pass {
-  /** @returns the function that asks for `run`, which runs once however often it was asked for */
+  /** Registers a step. @returns a function that schedules `run`; repeated calls before it runs are coalesced */
   step(stage: Stage, run: () => void): () => void;
 }
 
@@ -25,12 +31,14 @@ interface Step {
 }
 
 export class TurnPass implements Pass {
-  /** By stage, in the order of asking. */
+  /** The scheduled steps of each stage, in the order in which they were scheduled. */
   readonly #scheduled: Step[][] = STAGES.map(() => []);
+  /** The number of scheduled steps in all stages. */
   #count = 0;
+  /** True while a pass is scheduled or running. */
   #isPassScheduled = false;
 
-  /** @param soon as `Clock.soon` */
+  /** @param soon schedules a callback, like `Clock.soon` */
   constructor(private readonly soon: (fn: () => void) => void) {}
 
   step(stage: Stage, run: () => void): () => void {

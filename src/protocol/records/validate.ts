@@ -1,7 +1,7 @@
 /**
- * The leader's checks of a produced batch before it is appended. One pass over the records leads to a verdict:
- * refused, accepted unchanged but for two header fields, or re-encoded. The checks change nothing, so they can run in
- * a worker thread (validate-job.ts); the verdict is applied in this one.
+ * The leader's validation of a produced batch. One pass over the records decides whether the batch is rejected,
+ * accepted with at most two header fields changed, or re-encoded. The checks have no side effects, so they can run in a
+ * worker thread (validate-job.ts). The calling thread applies the result.
  */
 import type { MemoryLimits } from "../../platform/world/memory-shares.js";
 import type { ZstdDecoder } from "../../platform/world/world.js";
@@ -43,7 +43,7 @@ export interface ProduceRules {
   readonly zstd: boolean;
   /** The request names a transactional id. */
   readonly transactional: boolean;
-  /** confluent.key.schema.validation and confluent.value.schema.validation: each that is not null names a schema. */
+  /** confluent.key.schema.validation and confluent.value.schema.validation: non-null data must reference a schema. */
   readonly keyNeedsSchema?: boolean;
   readonly valueNeedsSchema?: boolean;
   /** The memory available for the decompressed records, if that is less than `maxMessageBytes` would allow. */
@@ -60,7 +60,7 @@ export interface Refused {
   readonly ok: false;
   readonly error: ErrorName;
   readonly message: string;
-  /** At most 100 of them are sent, with Produce 8 and later (KIP-467). */
+  /** The errors of individual records, at most 100. They are sent from Produce version 8 (KIP-467). */
   readonly recordErrors: readonly RecordError[];
 }
 
@@ -77,13 +77,13 @@ export interface Accepted {
   readonly stamp: { readonly attributes: number; readonly maxTimestamp: number } | null;
   /** The re-encoded batch, or null if the sent bytes are stored. */
   readonly rebuilt: Uint8Array | null;
-  /** If the topic demands schemas: those that the batch names. The caller finds out whether they are registered. */
+  /** The schemas that the batch references, if the topic requires any. The caller checks that they are registered. */
   readonly schemas?: readonly SchemaUse[] | undefined;
 }
 
 export type ProduceCheck = Accepted | Refused;
 
-/** Decompressed records may take so many times max.message.bytes, within these limits. */
+/** Decompressed records may be this many times max.message.bytes, within the bounds of `decompressedMaxBytes`. */
 const EXPANSION_MAX = 64;
 const DECOMPRESSED_MIN_BYTES = 1024 * 1024;
 /** Renumbering shortens padded varints, but never shrinks a record by this factor. */
@@ -91,7 +91,7 @@ const RENUMBER_SHRINK_MAX = 4;
 const RECORD_ERRORS_MAX = 100;
 /** Larger compressed batches are checked in a worker thread. */
 export const OFFLOAD_FROM_BYTES = 64 * 1024;
-/** Least value of the length field that Kafka accepts for a batch or message of any format. */
+/** The minimum value of the length field that Kafka accepts for a batch or message of any format. */
 const LENGTH_MIN = 14;
 const UP_TO_MAGIC_BYTES = 17;
 /** Clients set the codec and the transactional bit; the broker sets the others. */
@@ -109,7 +109,7 @@ export function needsCodec(bytes: Uint8Array, rules?: Pick<ProduceRules, "compre
   return codec !== 0 || (rules !== undefined && rules.compression !== "producer" && rules.compression !== "none");
 }
 
-/** Checks the batch, and applies the verdict at once. */
+/** Checks the batch and applies the result synchronously. */
 export function validateProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: ZstdDecoder): Validated {
   return applyVerdict(bytes, checkProduce(bytes, rules, zstd));
 }
@@ -198,8 +198,8 @@ function checkRecords(batch: Buffer, header: BatchHeader, rules: ProduceRules, z
     if (error instanceof RecordFault)
       return reject("INVALID_RECORD", error.message, [{ index: error.index, message: error.message }]);
     if (!(error instanceof CodecError)) throw error;
-    // Kafka returns error -1 for bytes that do not decompress. It has no limit for decompressed data; here more is a
-    // batch that is too large.
+    // Kafka returns error -1 for data that cannot be decompressed. Unlike Kafka, Kontiki also limits the decompressed
+    // size, and reports a batch above that limit as too large.
     return reject(error.code === "too-large" ? "MESSAGE_TOO_LARGE" : "UNKNOWN_SERVER_ERROR", error.message);
   }
 }
@@ -260,7 +260,8 @@ interface Walk {
 }
 
 /**
- * One pass over the records, without allocations. Timestamps beyond ±2^53 are refused, since they are not exact here.
+ * Checks the records in one pass, without allocations. Timestamps beyond ±2^53 are rejected, because JavaScript numbers
+ * cannot represent them exactly.
  * @throws RecordFault
  */
 function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRules): Walk {
@@ -288,7 +289,7 @@ function walkRecords(section: Uint8Array, header: BatchHeader, rules: ProduceRul
         : `timestamp ${timestamp} is before ${earliest}, the earliest that message.timestamp.before.max.ms allows`,
     );
   };
-  // On a topic with CreateTime, a batch that claims a log append time is checked by that, and its bit is cleared.
+  // If a batch for a CreateTime topic has the LogAppendTime flag, its header timestamp is checked and the flag cleared.
   const claimed = header.logAppendTime && (header.maxTimestamp < earliest || header.maxTimestamp > latest);
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) gapless = false;
@@ -312,15 +313,14 @@ export interface Rebuild {
   readonly codec: CodecName;
   /** Whether the offsets are 0, 1, 2 … already. */
   readonly gapless: boolean;
-  /** The codec bits are replaced. */
+  /** The new batch's attributes, except that `codec` overrides the compression bits. */
   readonly attributes: number;
   readonly maxTimestamp: number;
 }
 
 /**
- * Re-encodes a client's batch if the topic has another compression, or if the offsets within it are not 0, 1, 2 … The
- * other bytes of a record are copied
- * unchanged, so that unknown fields survive.
+ * Re-encodes a client's batch if the topic uses another compression type or the offset deltas are not 0, 1, 2 … All
+ * other bytes of a record are copied unchanged, so that unknown fields are preserved.
  * @param section decompressed, well-formed records
  */
 function rebuild(section: Uint8Array, header: BatchHeader, wanted: Rebuild): Uint8Array {

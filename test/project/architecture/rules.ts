@@ -537,6 +537,17 @@ export function checkLengths(
   });
 }
 
+/** Prettier wraps code but not comments. */
+export function checkCommentWidths(sources: readonly Source[], maxColumns: number): string[] {
+  return sources
+    .filter((file) => file.text.split("\n").some((line) => line.length > maxColumns))
+    .flatMap((file) =>
+      classifyLines(file)
+        .filter((line) => line.hasComment && line.text.length > maxColumns)
+        .map((line) => `${file.path}:${line.number}: wrap the comment at ${maxColumns} columns`),
+    );
+}
+
 function lineOf(file: Source, node: ts.Node): number {
   return file.tree.getLineAndCharacterOfPosition(node.getStart()).line + 1;
 }

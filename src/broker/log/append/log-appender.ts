@@ -1,6 +1,6 @@
 /**
- * Appends batches to the log. Offsets, leader epochs and producer state are updated at once, since the next batch is checked against them; the bytes go to the
- * write queue (log-writer.ts).
+ * Appends batches to the log. Offsets, leader epochs and producer state are updated immediately, because the next batch
+ * is checked against them. The bytes are added to the write queue (log-writer.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
 import { offset, type Epoch, type Offset } from "../../../platform/base/ids.js";
@@ -19,10 +19,11 @@ import { Segment } from "../segment.js";
 import { checkFetched } from "./fetched-batches.js";
 import type { LogWriter } from "./log-writer.js";
 
-/** Settings at or above it mean never, as Kafka's defaults do. */
+/** A flush.ms at or above this value disables the timer, as Kafka's default does. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 
 export class LogAppender {
+  /** The pending flush.ms timer, which the next append starts if none is running. */
   #flushTimer: Timer | null = null;
 
   constructor(
@@ -124,7 +125,8 @@ export class LogAppender {
   beginEpoch(epoch: Epoch): void {
     this.#checkAppendable();
     if (!this.state.epochs.assign(epoch, this.state.end)) return;
-    // Its first batch records the epoch too, but recovery does not read batches below a checkpoint: the file must have it by then.
+    // The epoch's first batch records the epoch too, but recovery does not read batches below a checkpoint. The epoch
+    // file must therefore be saved before the next checkpoint.
     this.state.epochsDirty = true;
     this.state.touched = true;
     this.services.checkpoints.changed(this.log);

@@ -34,25 +34,32 @@ import type { SyncTarget } from "./sync-scheduler.js";
 const DONE = Promise.resolve();
 
 export class LogWriter implements SyncTarget, JournalMember {
-  /** The batches below this offset come from the leader, and a whole queue of them shares one sync. */
+  /** Batches below this offset were replicated from the leader. A full queue of such batches shares one sync. */
   bulkEnd = 0;
   /** Batches below this offset have to be synced. */
   #requestedEnd = 0;
   /** Batches below this offset bypass the write-behind buffer. */
   #writeThroughEnd = 0;
+  /** The current state of the state machine in writer-state.ts. */
   #machine: WriterState;
   /** The segment that is written to: the newest, unless rolls wait in the queue. */
   #writing: Segment;
-  /** Set while the queue waits for disk space. */
+  /** The retry timer, which is set while the queue waits for disk space. */
   #retry: Timer | null = null;
+  /** The owning replica's callback for changes of the log's offsets. */
   #listener: (() => void) | null = null;
+  /** True if the next tick must call the listener. */
   #hasProgress = false;
+  /** Schedules `#tick` for the end of the event loop turn. */
   #tickSoon: () => void;
+  /** Copies of replicated batches, which are kept until the batches are written. */
   readonly copies = new QueuedCopies();
+  /** Accepted batches and segment rolls that have not been written yet. */
   readonly #queue = new WriteQueue();
   readonly #writeBehind: WriteBehind;
-  /** The latest I/O of each kind. These promises are only awaited: `#machine` says what is running. */
+  /** The latest I/O of each kind. These promises are only awaited: `#machine` records which I/O is running. */
   readonly #latest = { sync: DONE, fileSync: DONE, roll: DONE };
+  /** Pending `settle` calls. They receive false if the disk is full or the log was abandoned. */
   readonly #settleWaiters: ((isSettled: boolean) => void)[] = [];
 
   constructor(
@@ -105,7 +112,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#queue.copyBytes();
   }
 
-  /** The batches accepted so far may be acknowledged without a sync, so they must survive a crash of the process. */
+  /**
+   * Makes the batches accepted so far bypass the write-behind buffer. They may be acknowledged without a sync, so they
+   * must reach the page cache to survive a process crash.
+   */
   writeThrough(): void {
     this.#writeThroughEnd = this.state.end;
   }
@@ -189,7 +199,8 @@ export class LogWriter implements SyncTarget, JournalMember {
     this.#attempt(write, () => {
       indexes.spill(write.segment);
       if (isBuffered) return this.#writeBehind.hold(write);
-      compacted.write(); // the mark precedes batches that were copied from a compacted log
+      // The compaction mark must be written before batches that were copied from a compacted log.
+      compacted.write();
       file.writeAt(write.position, write.parts);
     });
     this.#on({ kind: "wrote", bytes: write.bytes });
@@ -218,7 +229,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     return true;
   }
 
-  /** These batches already have offsets, so the log cannot continue without them. */
+  /**
+   * Runs a write. A full disk requeues the write. Any other error takes the log directory offline: the batches already
+   * have offsets, so the log cannot continue without them.
+   */
   #attempt(taken: NextWrite | QueuedRoll, write: () => void): void {
     try {
       write();
@@ -273,7 +287,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     return (this.#latest.sync = this.#latest.fileSync = sync);
   }
 
-  /** This works after the log is closed too, because its directory may be kept. */
+  /** Syncs all buffered or journaled bytes to the segment. Also works on a closed log, whose files may be kept. */
   async syncSegment(): Promise<void> {
     const { dirtyVersion } = this.#writeBehind;
     while (this.#writeBehind.syncedVersion < dirtyVersion) {
@@ -350,7 +364,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     await this.#latest.roll;
   }
 
-  /** The log may be in another directory by now, and work that was scheduled in the former one may never run. */
+  /**
+   * Ends a pause. The log may have moved to another log directory, so the write step is registered again: work that was
+   * scheduled in the former directory may never run.
+   */
   resume(): void {
     this.#on({ kind: "resumed" });
     this.#tickSoon = this.services.world.pass.step("write", () => this.#tick());

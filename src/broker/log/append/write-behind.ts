@@ -1,6 +1,7 @@
 /**
- * What a log's newest segment lacks because the journal has it: a sync, and for the newest bytes also the write. Those are held in memory, where the journal and all
- * readers find them, and go to the file in one piece.
+ * The write-behind buffer of a log's active segment. While the journal makes new bytes durable, the segment's own write
+ * and fsync can be deferred. The newest bytes are buffered ("held") in memory, where the journal and all readers can
+ * access them, and are later written to the file in one call.
  *
  *   segment   ▒▒▒▒▒▒▒▒▒░░░░░░░░░░░·····      ▒ synced   ░ in the page cache   · held
  */
@@ -11,15 +12,18 @@ import type { PooledFile } from "../files/file-pool.js";
 import type { JournalMember } from "../journal/journal.js";
 import type { NextWrite } from "./write-queue.js";
 
-/** Held bytes are written in pieces of this size. While the file is synced, so that a write might have to wait, they may grow to the second. */
+/**
+ * The buffer is written out when it reaches the `idle` size. During an fsync of the file, which could block a write,
+ * the buffer may grow to the `syncing` size.
+ */
 const BUFFER_MAX_BYTES = { idle: 256 * 1024, syncing: 1024 * 1024 } as const;
 
 export class WriteBehind {
-  /** The file's own sync is in flight, or waits for room. */
+  /** True while the segment's fsync is running or waiting for disk space. */
   isSyncing = false;
-  /** Counts up whenever the log relies on the journal. */
+  /** Incremented whenever the log buffers or journals bytes, which the segment then has to sync later. */
   dirtyVersion = 0;
-  /** What `owed` was when the last complete sync of the file began. */
+  /** The value of `dirtyVersion` at the start of the segment's last completed fsync. */
   syncedVersion = 0;
 
   constructor(
@@ -31,7 +35,11 @@ export class WriteBehind {
     return this.syncedVersion < this.dirtyVersion;
   }
 
-  /** Writes what is held if so many more bytes would not fit. @returns whether they can be held now. @throws DiskFault */
+  /**
+   * Writes out the buffer if it has no capacity for `bytes` more.
+   * @returns whether the new bytes can be buffered now
+   * @throws DiskFault
+   */
   ensureCapacity(file: PooledFile, bytes: number): boolean {
     const reservation = this.services.journal.reservationFor(this.log, bytes);
     if (reservation === null) return false;
@@ -41,7 +49,7 @@ export class WriteBehind {
     return !this.isSyncing && this.writeHeld(file) && reservation.fits(0, bytes);
   }
 
-  /** After `makeRoom`. */
+  /** Adds a write to the buffer. `ensureCapacity` must have returned true for the write. */
   hold({ segment: { file }, position, parts, bytes }: NextWrite): void {
     const { heldBytes } = file;
     file.hold(position, parts, this.services.buffers);
@@ -50,7 +58,10 @@ export class WriteBehind {
     this.dirtyVersion++;
   }
 
-  /** @returns false if the disk has no room. Any other failure halts the directory's World. */
+  /**
+   * Writes the buffer to the file. A failure other than a full disk takes the log directory offline.
+   * @returns false if the disk is full
+   */
   writeHeld(file: PooledFile): boolean {
     const { journal, world } = this.services;
     const { heldBytes } = file;
@@ -70,7 +81,10 @@ export class WriteBehind {
     return true;
   }
 
-  /** One at a time: of two syncs in flight, only one would learn of a failure. */
+  /**
+   * Writes out the buffer and syncs the file. Calls must not overlap, because Linux reports a write error to only one
+   * of two concurrent fsyncs.
+   */
   async sync(file: PooledFile): Promise<void> {
     this.isSyncing = true;
     while (!this.writeHeld(file)) await this.services.world.clock.sleep(FULL_RETRY_MS);

@@ -24,7 +24,7 @@
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import { QUEUE_MAX_BYTES } from "./write-queue.js";
 
-/** This many bytes force a segment sync, even if nobody requested one. Writes wait for it, so it has to stay short. */
+/** This many unsynced bytes force a segment sync. Writes wait for that sync, so the limit keeps it short. */
 export const UNSYNCED_MAX_BYTES = 2 * 1024 * 1024;
 /** A group commit collects up to this many bytes while more batches are queued. */
 export const GROUP_MAX_BYTES = 1024 * 1024;
@@ -147,7 +147,7 @@ export function mayWrite(state: WriterState): boolean {
   return mayStartSync(state) || (state.phase === "journal-sync" && state.groupBytes < GROUP_MAX_BYTES);
 }
 
-/** What the decisions need to know about the rest of the log. */
+/** The properties of the log on which the state machine's decisions depend. */
 export interface LogFacts {
   /** The head of the write queue. "disk-full" is a batch that waits for disk space. */
   readonly next: "nothing" | "batch" | "roll" | "disk-full";
@@ -155,9 +155,11 @@ export interface LogFacts {
   readonly hasUnsynced: boolean;
   /** A producer, a leader or a flush setting waits for a sync. */
   readonly isSyncRequested: boolean;
-  /** A truncation or a shutdown waits until the segment itself has everything. */
+  /** A truncation or a shutdown is waiting until all batches are synced in the segment itself. */
   readonly isSettling: boolean;
-  /** The queued batches come from the leader. They share one sync, or a slow disk would sync only one group at a time. */
+  /**
+   * The queued batches come from the leader. They share one sync, or a slow disk would sync only one group at a time.
+   */
   readonly isFetched: boolean;
   /** Some of the segment's bytes are durable only in the journal, or are buffered for it. */
   readonly reliesOnJournal: boolean;

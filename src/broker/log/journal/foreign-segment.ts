@@ -1,23 +1,26 @@
 /**
- * Whether a segment is another file than the one that a journal was written for: its folder was replaced by hand, with an older copy or that of another replica.
+ * Detects a segment that is not the file for which the journal was written. This happens if an operator replaces a
+ * partition directory with an older copy or with another replica's copy.
  *
- * All bytes before a write were durable when it went into the journal, and in its own place a power loss leaves its bytes, zeros or nothing. Only what contradicts that
- * counts, so a torn or damaged segment is never taken for a foreign one.
+ * When a write is journaled, all earlier bytes of the segment are durable. In the range of the write, a power loss
+ * leaves the written bytes, zeros or nothing. A segment is reported as foreign only if it contradicts these rules, so a
+ * torn or corrupt segment is never mistaken for a foreign one.
  */
 import { FIELD_AT, HEADER_BYTES, isIntact, sizeAt, splitBatches } from "../../../protocol/records/batch.js";
 import type { DiskFile } from "../../../platform/world/disk.js";
 import type { FoundJournal } from "./journal-format.js";
 
-/** Adjacent entries of a journal: whole batches. */
+/** Adjacent journal entries of one segment, merged into one write of whole batches. */
 export interface SegmentWrite {
   readonly position: number;
   readonly bytes: Buffer;
 }
 
 /**
- * @param writes in the order of their positions
- * @param isCorrupt the journal lacks frames, so a write may lie beyond the file's end
- * @returns how it differs, for people; null if they may be repeated
+ * Compares a segment file with the journal's writes to it.
+ * @param writes sorted by position
+ * @param isCorrupt the journal is missing frames, so a write may start beyond the end of the file
+ * @returns a description of the mismatch, or null if the writes can be replayed safely
  */
 export async function whyForeign(
   file: DiskFile,
@@ -36,7 +39,10 @@ export async function whyForeign(
   return null;
 }
 
-/** Follows the batches from `cursor` on, which is slow, and rarely needed. @returns the position of an intact one that the write would destroy */
+/**
+ * Scans the segment's batches from `cursor`. The scan is slow, but rarely required.
+ * @returns the position of a different, intact batch that the write would overwrite, or null
+ */
 async function findOtherBatch(
   file: DiskFile,
   cursor: { position: number },

@@ -1,4 +1,7 @@
-/** A file of a journal while it is written. It is overwritten lap after lap: a sync that changes no file's length costs half as much. */
+/**
+ * Writes one journal file. Each generation overwrites the previous one in place, because an fsync that does not change
+ * the file's length costs half as much.
+ */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
@@ -15,7 +18,7 @@ import {
 import type { JournalVersion, SegmentRange } from "./journal-format.js";
 
 const FRAME_MAX_BYTES = 1024 * 1024;
-/** The file grows by zeros, at most so many at a time. */
+/** The file is extended in advance with zeros, by at most this many bytes at a time. */
 const GROWTH_MAX_BYTES = 256 * 1024;
 
 export interface JournalServices {
@@ -31,13 +34,18 @@ export interface UnsyncedRange extends SegmentRange {
 export class JournalFile {
   readonly path: string;
   readonly #file: DiskFile;
+  /** The buffer in which the next frame is assembled. */
   readonly #frame: Buffer;
+  /** The used length of `#frame`, including the frame header. */
   #frameBytes = HEAD_BYTES;
+  /** The id in the file's header, which every frame repeats. */
   #generationId: Uint8Array = new Uint8Array(0);
+  /** The file position of the next frame. */
   #position = 0;
+  /** The file's length, including preallocated zeros and stale frames. */
   #size = 0;
 
-  /** @throws DiskFault "full", "crowded" */
+  /** Creates the file. @throws DiskFault "full" (no disk space) or "crowded" (no file descriptors) */
   constructor(
     readonly services: JournalServices,
     name: string,
@@ -53,7 +61,7 @@ export class JournalFile {
     return this.#frame.length;
   }
 
-  /** When it resolves, no earlier frame counts any more. @throws DiskFault "full" */
+  /** Writes and syncs a new header, which invalidates all frames in the file. @throws DiskFault "full" */
   async beginGeneration(number: number): Promise<void> {
     const isNew = this.#size === 0;
     this.#generationId = generationId(number, this.services.world.random.bytes(GENERATION_ID_BYTES));
@@ -63,7 +71,7 @@ export class JournalFile {
     if (isNew) await this.services.disk.syncDirectory(this.services.diskSpace.path);
   }
 
-  /** Copies the range into the next frame. @returns false if that frame, or the lap, has no room for it */
+  /** Copies the range into the next frame. @returns false if the range does not fit in the frame or the file */
   add(range: UnsyncedRange): boolean {
     const end = this.#frameBytes + entryBytes(range);
     if (end > this.#frame.length || this.#position + end > this.maxBytes) return false;
@@ -74,7 +82,7 @@ export class JournalFile {
     return true;
   }
 
-  /** @throws DiskFault "full": the lap has to end */
+  /** Writes the assembled frame. @throws DiskFault "full", after which the caller must end the generation */
   writeFrame(): void {
     const frame = this.#frame.subarray(0, this.#frameBytes);
     this.#frameBytes = HEAD_BYTES;

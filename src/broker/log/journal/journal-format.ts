@@ -1,13 +1,14 @@
 /**
- * The bytes of a journal, or of one half of it. Each lap overwrites the one before, so a frame counts only if it has the random id in the header.
+ * The on-disk format of a journal file. Each generation overwrites the previous one, so a frame is valid only if it
+ * contains the random generation id of the header.
  *
- *   file    header frame frame … whatever an earlier lap has left
- *   header  lap id (16) · CRC-32C (4) of all else · version (4)
- *   frame   lap id (16) · CRC-32C (4) of all else · length of the entries (4) · entry entry …
- *   entry   length of the folder's name (2) · that name · segment's base offset (8) · position (4) · length (4) · bytes
+ *   file    header frame frame … stale bytes of earlier generations
+ *   header  generation id (16) · CRC-32C (4) of the other fields · version (4)
+ *   frame   generation id (16) · CRC-32C (4) of the other fields · length of the entries (4) · entry entry …
+ *   entry   name length (2) · partition directory name · segment base offset (8) · position (4) · length (4) · bytes
  *
- * The version is 1 in a journal of one file, and 2 in each of two halves, which a build that would replay only the first refuses. Of two halves, a lap id
- * begins with the lap's number (6).
+ * A single-file journal has version 1. A journal of two files ("halves") has version 2, so that older builds, which
+ * would replay only the first file, reject it. In version 2, the generation id starts with the generation number (6).
  */
 import { assert } from "../../../platform/base/assert.js";
 import { crc32c, wrongBytes } from "../../../platform/base/crc32c.js";
@@ -15,7 +16,7 @@ import { isIntact as isBatchIntact, splitBatches } from "../../../protocol/recor
 import { parseFolderName, segmentName } from "../files/file-names.js";
 
 export const GENERATION_ID_BYTES = 16;
-/** Of the header, and of a frame without its entries. */
+/** The size of the file header, and also of a frame without its entries. */
 export const HEAD_BYTES = 24;
 const NUMBER_BYTES = 6;
 const CRC_AT = 16;
@@ -23,7 +24,7 @@ const LENGTH_AT = 20;
 const VERSIONS = [1, 2] as const;
 export type JournalVersion = (typeof VERSIONS)[number];
 
-/** Bytes of a segment. */
+/** A byte range of a segment, which is identified by its partition directory and base offset. */
 export interface SegmentRange {
   readonly folder: string;
   readonly base: number;
@@ -31,37 +32,43 @@ export interface SegmentRange {
   readonly bytes: number;
 }
 
-/** A write to repeat. */
+/** A segment write that recovery replays. */
 export interface Redo {
-  /** Below the log directory. */
+  /** The segment's path, relative to the log directory. */
   readonly path: string;
   readonly position: number;
   readonly bytes: Buffer;
 }
 
 export interface FoundJournal {
-  /** In the order of their writing. */
+  /** The writes to replay, in the order in which they were journaled. */
   readonly redos: readonly Redo[];
-  /** Positions of wrong bytes that were put right: at most one in the header, and one in each frame. */
+  /** The positions of corrupt bytes that were corrected: at most one in the header and one in each frame. */
   readonly corrected: readonly number[];
   /** Position after the last intact frame. */
   readonly end: number;
-  /** The header, or a frame before the last, is unreadable. A power loss does not do that: each was synced before the next was written. */
+  /**
+   * The header, or a frame before the last, is unreadable. A power loss cannot cause this, because each frame is synced
+   * before the next is written.
+   */
   readonly isCorrupt: boolean;
-  /** An unreadable frame follows `end`: torn, or damaged. */
+  /** An unreadable frame follows `end`. That frame is either torn or corrupt. */
   readonly isTorn: boolean;
-  /** Greater in the half that was begun later. */
+  /** Orders the two halves: the newer generation has the greater number. -1 if the file has no readable header. */
   readonly generationNumber: number;
 }
 
-/** @param random LAP_ID_BYTES of them */
+/** Builds a generation id from the generation number and GENERATION_ID_BYTES random bytes. */
 export function generationId(number: number, random: Uint8Array): Buffer {
   const id = Buffer.from(random);
   id.writeUIntBE(number, 0, NUMBER_BYTES);
   return id;
 }
 
-/** The same as `isCorrupt`, for all halves: the last frame of one was synced before the first of the next was written. */
+/**
+ * Whether any half is corrupt. A torn last frame also means corruption if a newer half has frames, because the last
+ * frame of one half is synced before the first frame of the next is written.
+ */
 export function isAnyCorrupt(halves: readonly FoundJournal[]): boolean {
   const isFollowed = ({ generationNumber }: FoundJournal) =>
     halves.some((other) => other.generationNumber > generationNumber && (other.redos.length > 0 || other.isTorn));
@@ -78,7 +85,7 @@ export function entryBytes({ folder, bytes }: SegmentRange): number {
   return 18 + folder.length + bytes;
 }
 
-/** Writes all of an entry but its bytes. @returns where these go */
+/** Writes an entry's header into the frame. @returns the position for the entry's data */
 export function beginEntry(frame: Buffer, at: number, { folder, base, position, bytes }: SegmentRange): number {
   let next = frame.writeUInt16BE(folder.length, at);
   next += frame.write(folder, next, "latin1");
@@ -87,7 +94,7 @@ export function beginEntry(frame: Buffer, at: number, { folder, base, position, 
   return frame.writeUInt32BE(bytes, next);
 }
 
-/** @param frame has its entries, from HEAD_BYTES to its end */
+/** Fills in the header of a frame whose entries are already in place after HEAD_BYTES. */
 export function sealFrame(frame: Buffer, generation: Uint8Array): void {
   seal(frame, generation, frame.length - HEAD_BYTES);
 }
@@ -98,7 +105,7 @@ function seal(bytes: Buffer, generation: Uint8Array, length: number): void {
   bytes.writeUInt32BE(checksumOf(bytes), CRC_AT);
 }
 
-/** @param from the `end` of an earlier call, for the frames since */
+/** Decodes a journal file. @param from the `end` of an earlier result, to decode only the frames after it */
 export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const redos: Redo[] = [];
   const corrected: number[] = [];
@@ -112,7 +119,8 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
     return right;
   };
   const empty = { redos, corrected, end: from, isTorn: false, generationNumber: -1 };
-  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isCorrupt: false }; // its creation was interrupted
+  // A crash interrupted the creation of the file.
+  if (file.length < HEAD_BYTES || file.every((byte) => byte === 0)) return { ...empty, isCorrupt: false };
   const head = file.subarray(0, HEAD_BYTES);
   const header = orCorrected(0, head, () => singleByteCorrections(head).filter(isKnown)) ?? untornHeader(file);
   if (header === null) return { ...empty, isCorrupt: true };
@@ -135,8 +143,9 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
 }
 
 /**
- * Repairs a header that a power loss tore while a later one overwrote it. That write was never synced, so either header
- * is right. The first frame shows what the old one was. Corruption cannot imitate this, since it takes part of a checksum.
+ * Repairs a header that a power loss tore while a new header was overwriting it. That write was never synced, so either
+ * header is correct. The old header is reconstructed from the first frame. Corruption cannot imitate such a tear,
+ * because it would have to reproduce part of a checksum.
  */
 function untornHeader(file: Buffer): Buffer | null {
   if (file.length < 2 * HEAD_BYTES) return null;
@@ -157,8 +166,9 @@ const isKnown = (header: Buffer): boolean => VERSIONS.some((known) => known === 
 const frameAt = (rest: Buffer): Buffer => rest.subarray(0, HEAD_BYTES + rest.readUInt32BE(LENGTH_AT));
 
 /**
- * What a frame may have been, if one byte of it is wrong. This tells a flipped bit in the last frame from a torn write, which lacks sectors: the checksums of the frame and
- * of each batch in it agree with a guess only if it is what was written. A write that lacks just one byte is completed, which does no harm.
+ * Returns the valid frames that differ from this frame in one byte. This distinguishes a bit flip in the last frame
+ * from a torn write, which is missing whole sectors: only the original bytes match the checksums of both the frame and
+ * all its batches. A torn write that is missing a single byte is completed, which is harmless.
  */
 function guessFrames(rest: Buffer): readonly Buffer[] {
   const stated = rest.subarray(LENGTH_AT, HEAD_BYTES);
@@ -215,7 +225,7 @@ function readEntries(frame: Buffer, into: Redo[]): void {
   assert(read === frame.length, "each entry of the journal is whole, and names a partition");
 }
 
-/** Up to the first that is none. */
+/** Iterates over a frame's entries, and stops at the first malformed entry. */
 function* entriesOf(frame: Buffer): Iterable<{ readonly redo: Redo; readonly end: number }> {
   for (let at = HEAD_BYTES; at + 2 <= frame.length;) {
     const numbers = at + 2 + frame.readUInt16BE(at);

@@ -1,13 +1,17 @@
 /**
- * The door of `journal/`: one sync for the small writes of all logs in a directory. The journal takes the place of a segment's sync: it gets a copy of the unsynced
- * bytes, which the next start writes again (redo.ts) before any log is opened. So the segments can be written later, in large pieces (append/write-behind.ts).
+ * The journal is a write-ahead log shared by all logs in a log directory, so that one fsync covers the small writes of
+ * many partitions. Instead of syncing its segment, a log copies its unsynced bytes to the journal. After a crash,
+ * redo.ts replays them before any log is opened. Segments can therefore be written later, in large chunks
+ * (append/write-behind.ts).
  *
- *   segments   ▒▒▒▒▒▒░░   ▒▒▒░   ▒▒▒▒▒░░░        ▒ synced in place   ░ synced in the journal
- *   one half   header │░░ ░│ ░░░│                one frame, and one sync, for all logs that wait
- *   the other  header                            takes the frames while the logs of the first sync their segments
+ *   segments     ▒▒▒▒▒▒░░   ▒▒▒░   ▒▒▒▒▒░░░     ▒ synced in the segment   ░ synced in the journal
+ *   active half  header │░░ ░│ ░░░│             one frame and one fsync for all waiting logs
+ *   other half   header                         receives frames while the first half is checkpointed
  *
- * A lap ends when its half is full, or a log has to leave: each member syncs its segment, and only then are the frames given up. A log leaves before one of its
- * files changes other than by an append, so the journal never has bytes that a file should no longer have. Whenever the journal cannot take a sync, the log does its own.
+ * A generation is one use of a half, and its members are the logs that depend on it. The generation ends when the half
+ * is full or a member has to leave. A checkpoint follows: every member syncs its segment, and only then are the frames
+ * discarded. A log leaves the journal before any change other than an append, so a replay never restores removed bytes.
+ * Whenever the journal cannot accept a sync request, the log syncs its segment directly.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
@@ -24,27 +28,36 @@ import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal
 import type { JournalVersion } from "./journal-format.js";
 import { growthBytes } from "./sizing.js";
 
-/** More is cheaper to sync in place than to write twice. */
+/** A larger range is cheaper to sync in its segment than to write twice. */
 const RANGE_MAX_BYTES = 128 * 1024;
-/** So much may be held back from the segments at first: a share of the journal's size, and no more than takes a few milliseconds to keep room for. */
+/**
+ * The initial limit on all write-behind buffers together: a share of the journal's size, capped so that reserving the
+ * disk space takes only a few milliseconds.
+ */
 const BUFFERED_MAX = { share: 1 / 4, bytes: 4 * 1024 * 1024 } as const;
-/** A directory has no journal before it has had so many small syncs within this time: to create and remove it takes three. */
+/**
+ * The journal is created only after this many small syncs within this time, because creating and removing it costs
+ * three syncs.
+ */
 const BEGIN_AFTER = { syncs: 16, withinMs: 1_000 } as const;
-/** It is removed after one to two such periods without a frame. */
+/** The journal is removed after one to two periods of this length without a new frame. */
 const IDLE_MS = 10_000;
-/** Syncs at the end of a lap. Few, so that those for which a producer waits get past them; more where a truncation or a stop may be waiting. */
+/**
+ * The limit on concurrent segment syncs in a checkpoint. The limit is low so that producers' syncs are not delayed, and
+ * higher while the journal is being removed, because a truncation or a shutdown may be waiting.
+ */
 const FLUSHES_MAX = { overwrite: 2, remove: 8 } as const;
-/** How long a lap may go on after a segment in it was sealed: with many logs, one lap's end serves several. */
+/** How long a generation may continue after a member rolled its segment, so that one checkpoint covers many rolls. */
 const SEALED_MS = 1_000;
 
 export interface JournalMember {
-  /** What the next sync has to cover; null if there is nothing, or a copy of it would not do. */
+  /** Returns the range that the next sync must cover, or null if there is none or it cannot be journaled. */
   unsynced(): UnsyncedRange | null;
-  /** That range is in the frame whose sync this is. */
+  /** Notifies the log that its unsynced range was written to a frame. `sync` resolves when the frame is durable. */
   beginJournaledSync(sync: Promise<void>): void;
-  /** Resolves when all that it has held or journaled by now is synced in its segment. */
+  /** Resolves when all bytes that the log has buffered or journaled so far are synced in its segment. */
   syncSegment(): Promise<void>;
-  /** The journal does not take the sync that it has asked for. */
+  /** Notifies the log that the journal declined its request, so the log must sync its segment directly. */
   syncDirectly(): void;
 }
 
@@ -55,49 +68,60 @@ interface Services extends JournalServices {
 }
 
 export interface JournalSettings {
-  /** Of its files together; 0: there is to be none. */
+  /** The initial total size of the journal's files. 0 disables the journal. */
   bytes(): number;
-  /** The size to which it may grow while many logs use it. */
+  /** The total size to which the journal may grow while many logs use it. */
   grownMaxBytes(): number;
-  /** False while an earlier build may have to replay it: then it is one file, and no log holds bytes back. */
+  /** False while an older build may have to replay the journal. It is then one file, and write-behind is disabled. */
   hasHalves(): boolean;
 }
 
 interface Generation {
   readonly file: JournalFile;
-  /** Logs with bytes in its frames, or that hold bytes for them. */
+  /** The logs that have bytes in this generation's frames, or have buffered bytes during it. */
   readonly members: Set<JournalMember>;
-  /** Called once its frames count no more. */
+  /** Callbacks to run when the checkpoint has finished and the frames are discarded. */
   readonly checkpointWaiters: (() => void)[];
-  /** Resolves once it is over and has no sync in flight. */
+  /** Resolves when the generation is closed and its last sync has finished, so that the checkpoint can start. */
   readonly ended: Promise<void>;
+  /** Resolves `ended`. */
   readonly end: () => void;
+  /** True once the generation accepts no more frames. */
   isClosed: boolean;
+  /** The timer that closes the generation for `waitForCheckpoint`. */
   deadline: Timer | null;
 }
 
 export class Journal {
-  /** Frames that were synced. */
+  /** The number of frames synced so far. */
   frames = 0;
-  readonly #waiting = new Set<JournalMember>(); // in order of arrival
+  /** The logs that are waiting for the next frame, in order of arrival. */
+  readonly #waiting = new Set<JournalMember>();
   readonly #slow: SlowSyncs;
-  /** Laps whose frames count, the oldest first. */
+  /** The generations that recovery would replay, oldest first. */
   #generations: readonly Generation[] = [];
-  /** The first of them that is not over. */
+  /** The oldest open generation, which receives new frames. */
   #active: Generation | null = null;
-  /** Laps that are over, and have not been told yet. */
+  /** Closed generations whose checkpoint has not started. */
   readonly #ending: Generation[] = [];
-  /** Laps begin one at a time, so they serve in the order of their numbers. */
+  /** Starts generations one at a time, so that they become active in the order of their numbers. */
   readonly #beginning = new Semaphore(1);
+  /** The number of generations started so far, which is also the next generation number. */
   #generationCount = 0;
+  /** The disk space reserved for write-behind buffers. Null while write-behind is disabled. */
   #reservation: SpaceReservation | null = null;
+  /** The life cycle of the journal's files, which exist only while there is a load of small syncs. */
   #state: "absent" | "running" | "removing" = "absent";
-  /** From the creation of the files to their removal. */
+  /** The journal's task, which runs from the creation of the files to their removal. */
   #running = Promise.resolve();
+  /** True while a frame's fsync is running. */
   #isSyncing = false;
   readonly #commitSoon: () => void;
+  /** The timer that removes an unused journal. */
   #idle: Timer | null = null;
+  /** Counts the recent small syncs made without a journal, for BEGIN_AFTER. */
   #unjournaled = { sinceMs: -Infinity, syncs: 0 };
+  /** True after `close`: the journal is never created again. */
   #isClosed = false;
 
   constructor(
@@ -112,11 +136,11 @@ export class Journal {
     return this.#state === "removing";
   }
 
-  /** Asks for a sync of so many bytes. @returns false if the log has to do it by itself */
+  /** Requests a sync of a log's new bytes. @returns false if the log must sync its segment directly */
   request(log: JournalMember, bytes: number): boolean {
     const { diskSpace } = this.services;
     const maxBytes = this.settings.bytes();
-    // It must not be what brings a disk near its reserve.
+    // The journal must not be the reason why free disk space approaches the disk reserve.
     const spareBytes = diskSpace.freeBytes - diskSpace.nearBytes;
     if (maxBytes === 0 || spareBytes < maxBytes) this.#remove();
     if (bytes > Math.min(RANGE_MAX_BYTES, maxBytes / 4)) return false;
@@ -128,12 +152,15 @@ export class Journal {
     return true;
   }
 
-  /** Null if the log has to write so many bytes at once. */
+  /** Returns the reservation under which the log may buffer these bytes, or null if it must write them now. */
   reservationFor(log: JournalMember, bytes: number): Pick<SpaceReservation, "fits"> | null {
     return bytes <= RANGE_MAX_BYTES && this.#admits(log) ? this.#reservation : null;
   }
 
-  /** What the log holds has grown. It is a member now, so it writes that before the journal is removed. */
+  /**
+   * Records that a log's write-behind buffer has grown. The log becomes a member of the active generation, so the
+   * buffer is written out before the journal is removed.
+   */
   onHeld(log: JournalMember, fromBytes: number, toBytes: number): void {
     assert(this.#active !== null, "bytes are held for a lap");
     this.#active.members.add(log);
@@ -144,13 +171,16 @@ export class Journal {
     this.#reservation?.count(bytes, 0);
   }
 
-  /** Held bytes have found no room on the disk. @returns whether there is more now */
+  /**
+   * Frees reserved space for buffered bytes on a full disk, and starts removing the journal.
+   * @returns whether any space was freed
+   */
   releaseReservedSpace(): boolean {
     this.#remove();
     return this.#reservation?.releaseChunk() ?? false;
   }
 
-  /** Ends the laps that this log is in at once. Resolves when recovery needs none of its present frames any more. */
+  /** Immediately ends the log's generations. Resolves when recovery would no longer replay their frames. */
   async leave(log: JournalMember): Promise<void> {
     if (this.#waiting.delete(log)) log.syncDirectly();
     if (this.#generations.some(({ members }) => members.has(log))) this.#remove();
@@ -158,8 +188,8 @@ export class Journal {
   }
 
   /**
-   * Resolves when the laps that this log is in have ended in their checkpoint: its segments are synced, and the frames
-   * are given up. Unlike `leave`, it lets them go on for up to SEALED_MS.
+   * Resolves when the log's generations are checkpointed: its segments are synced and the frames are discarded. Unlike
+   * `leave`, this method lets the generations continue for up to SEALED_MS.
    */
   async waitForCheckpoint(log: JournalMember): Promise<void> {
     const { clock } = this.services.world;
@@ -171,14 +201,14 @@ export class Journal {
     );
   }
 
-  /** Resolves when there is no file. */
+  /** Resolves when the journal's files have been removed. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#remove();
     await this.#running;
   }
 
-  /** The files of members stay open. */
+  /** Whether the log may use the journal. Members keep their files open, so the file pool limits their number. */
   #admits(log: JournalMember): boolean {
     if (this.#active === null) return false;
     if (this.#active.members.has(log) || this.#generations.some(({ members }) => members.has(log))) return true;
@@ -206,7 +236,7 @@ export class Journal {
     this.#active = generations.find(({ isClosed }) => !isClosed) ?? null;
   }
 
-  /** Counts a small sync that has found no journal. */
+  /** Counts a small sync made without a journal. @returns whether such syncs are frequent enough to create one */
   #isBusy(): boolean {
     const nowMs = this.services.world.clock.nowMs();
     if (nowMs - this.#unjournaled.sinceMs > BEGIN_AFTER.withinMs) this.#unjournaled = { sinceMs: nowMs, syncs: 0 };
@@ -257,7 +287,7 @@ export class Journal {
     }
   }
 
-  /** The laps of one file, until the journal is to be removed. */
+  /** Checkpoints and reuses one file, generation after generation, until the journal is being removed. */
   async #runGenerations(first: Generation, isCurrent: () => boolean): Promise<void> {
     for (
       let generation: Generation | null = first;
@@ -271,7 +301,7 @@ export class Journal {
     }
   }
 
-  /** Gives up the frames that the file has. @returns null if the journal is to be removed */
+  /** Discards the file's frames and starts a new generation. @returns null if the journal is being removed */
   async #beginGeneration(file: JournalFile): Promise<Generation | null> {
     if (this.#isRemoving || !(await ifRoom(() => file.beginGeneration(this.#generationCount++)))) this.#remove();
     if (this.#isRemoving) return null;
@@ -296,7 +326,7 @@ export class Journal {
     for (const resolve of generation.checkpointWaiters) resolve();
   }
 
-  /** One frame at a time, each at the end of a pass, with all logs that wait by then. */
+  /** Group commit: writes and syncs one frame for all waiting logs, unless the previous frame is still syncing. */
   #commit(): void {
     if (this.#isSyncing) return;
     while (this.#ending.length > 0) this.#ending.shift()?.end();
@@ -315,10 +345,14 @@ export class Journal {
     return logs;
   }
 
-  /** A log that is alone gains from it too: overwriting costs half as much as appending. @returns the logs in it */
+  /**
+   * Writes one frame. Even a single log benefits, because syncing an overwrite costs half as much as syncing an append.
+   * @returns the logs whose bytes are in the frame
+   */
   #writeFrame(generation: Generation): readonly JournalMember[] {
     const { file } = generation;
-    const maxBytes = Math.min(RANGE_MAX_BYTES, file.frameMaxBytes / 2); // or it might fit into no frame
+    // A larger range might never fit in any frame.
+    const maxBytes = Math.min(RANGE_MAX_BYTES, file.frameMaxBytes / 2);
     const wanted: { readonly log: JournalMember; readonly range: UnsyncedRange }[] = [];
     for (const log of this.#takeWaiting()) {
       const range = log.unsynced();
@@ -328,13 +362,15 @@ export class Journal {
     if (wanted.length === 0) return [];
     const left = wanted.findIndex(({ range }) => !file.add(range));
     const taken = left < 0 ? wanted : wanted.slice(0, left);
-    for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log); // first in the next frame, so that smaller ones cannot pass them for ever
+    // The remaining logs are first in the next frame, so that smaller writes cannot starve them.
+    for (const { log } of wanted.slice(taken.length)) this.#waiting.add(log);
     if (taken.length === 0) {
       if (this.#grow(generation)) this.#commitSoon();
       else this.#endGeneration(generation);
       return [];
     }
-    for (const { log } of taken) generation.members.add(log); // also if the write fails: the frame may be whole all the same
+    // The logs become members before the write, because even a failed write may leave a complete frame.
+    for (const { log } of taken) generation.members.add(log);
     try {
       file.writeFrame();
     } catch (error) {
@@ -360,7 +396,7 @@ export class Journal {
     return true;
   }
 
-  /** Never rejects: a failed sync halts the directory's World. */
+  /** Syncs the latest frame. On failure, the log directory is taken offline and the promise never settles. */
   #sync(file: JournalFile): Promise<void> {
     const { clock } = this.services.world;
     const beganMs = clock.nowMs();

@@ -1,6 +1,7 @@
 /**
- * At the start, before any log is opened: writes the bytes of a journal into their segments, syncs these, and removes the journal. Recovery then finds the logs as if each
- * had done its own syncs. A crash may interrupt any step, and the next start repeats all of them.
+ * Replays the journal at startup, before any log is opened: writes its bytes to their segments, syncs the segments, and
+ * removes the journal. Log recovery then sees the logs as if each had synced its own segment. Replay is idempotent:
+ * after a crash at any step, the next start repeats all steps.
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import { groupBy } from "../../../platform/base/group-by.js";
@@ -16,14 +17,15 @@ import { decodeJournal, isAnyCorrupt, type FoundJournal, type Redo } from "./jou
 
 const CONCURRENT_FILES = 8;
 
-/** By its path below the log directory. */
+/** A segment's path, relative to the log directory, and the writes to replay into the segment. */
 type Segment = readonly [path: string, writes: readonly SegmentWrite[]];
 
-/** @throws DiskFault; after "full" it may be called again */
+/** Replays a log directory's journal, if it has one. @throws DiskFault; the call can be retried after "full" */
 export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger">, directory: string): Promise<void> {
   const halves = await readHalves({ disk, logger }, directory);
   const path = halves[0]?.path;
-  if (path === undefined) return disk.syncDirectory(directory); // the last process may have died before its removal was durable
+  // The previous process may have crashed before its removal of the journal was durable.
+  if (path === undefined) return disk.syncDirectory(directory);
   await unlinkDurably(disk, `${directory}/${JOURNAL_ROOM}`);
   const redos = halves.flatMap((half) => half.redos);
   const isCorrupt = isAnyCorrupt(halves);
@@ -36,7 +38,7 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
     for (const half of halves.toReversed()) await unlinkDurably(disk, half.path);
     return;
   }
-  // Of a damaged journal, nothing says whose bytes are missing.
+  // A corrupt journal does not show which logs lost bytes, so all logs are marked as incomplete.
   for (const folder of await logFolders(disk, directory))
     if (isCorrupt || replaced.has(folder)) await markFolder(disk, `${directory}/${folder}`, LOST);
   const keptName = (halfPath: string) => unusedName(disk, `${halfPath}.${isCorrupt ? "damaged" : "unreplayed"}`);
@@ -71,7 +73,7 @@ async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, dire
   return halves;
 }
 
-/** Joins the adjacent writes of one segment. All are appends, so their positions say which half is the older. */
+/** Merges the adjacent writes of one segment. All writes are appends, so position order is also write order. */
 function joined(redos: readonly Redo[]): readonly SegmentWrite[] {
   const writes: { readonly position: number; readonly parts: Buffer[]; end: number }[] = [];
   for (const { position, bytes } of redos.toSorted((a, b) => a.position - b.position)) {
@@ -87,7 +89,11 @@ function* inGroups(segments: readonly Segment[]): Iterable<readonly Segment[]> {
   for (let i = 0; i < segments.length; i += CONCURRENT_FILES) yield segments.slice(i, i + CONCURRENT_FILES);
 }
 
-/** A segment's name is durable before it is in a journal, and it leaves the journal before it is removed. @returns what is wrong, by folder */
+/**
+ * Finds partition directories that were replaced or removed externally. A crash cannot make a journaled segment
+ * disappear: its directory entry is synced before it is journaled, and its log leaves the journal before deleting it.
+ * @returns a description of the mismatch for each such directory
+ */
 async function findReplaced(
   disk: Disk,
   directory: string,

@@ -4,9 +4,9 @@
  */
 const MIB = 2 ** 20;
 
-/** A half grows until it has this much for each of its logs. */
+/** A half grows until it has this many bytes for each log that uses it. */
 const BYTES_PER_LOG = MIB / 2;
-/** Replay reads the whole journal into memory, and a truncation waits until the segments have all of its bytes. */
+/** Limits growth, because replay reads the whole journal into memory and a truncation waits for a checkpoint. */
 const GROWN_MAX = { ofMemory: 1 / 32, bytes: 64 * MIB } as const;
 
 /** The size to which each journal of a node may grow. */

@@ -1,20 +1,23 @@
 /**
- * Room on the disk for the bytes that logs hold back from their segments. These may be acknowledged, and the journal cannot end before they are written, so they must
- * fit even after another program has filled the disk: a file keeps as much room as may be held.
+ * Reserves disk space for the bytes in the logs' write-behind buffers. Those bytes may already be acknowledged, and the
+ * journal cannot be removed until they are in their segments. They must therefore fit even after another program has
+ * filled the disk, so a ballast file occupies as much space as the logs may buffer.
  */
 import { unlinkDurably } from "../../../platform/world/atomic-file.js";
 import { Ballast } from "../../../platform/world/ballast.js";
 import { JOURNAL_ROOM } from "../files/file-names.js";
 import type { JournalServices } from "./journal-file.js";
 
-/** A file system gives out whole blocks. */
+/** File systems allocate whole blocks, so each buffer may require one extra block. */
 const BLOCK_BYTES = 4096;
 
 export class SpaceReservation {
+  /** The file that occupies the reserved space. */
   readonly #ballast: Ballast;
+  /** The disk space that the currently buffered bytes will require. */
   #usedBytes = 0;
 
-  /** If the disk has not so many bytes, nothing can be held. */
+  /** Reserves `bytes` of disk space. If that much is not free, no log can buffer writes. */
   constructor(
     readonly services: JournalServices,
     bytes: number,
@@ -34,7 +37,7 @@ export class SpaceReservation {
     diskSpace.written(bytes);
   }
 
-  /** Whether a file that holds `from` bytes may hold `to`. */
+  /** Whether the reservation allows a file's buffer to grow from `from` bytes to `to` bytes. */
   fits(from: number, to: number): boolean {
     return this.#usedBytes + diskBytesFor(to) - diskBytesFor(from) <= this.#ballast.bytes && this.#ballast.isWhole;
   }
@@ -43,7 +46,7 @@ export class SpaceReservation {
     this.#usedBytes += diskBytesFor(to) - diskBytesFor(from);
   }
 
-  /** For a write that has found no room. @returns false if nothing is left */
+  /** Frees part of the reserved space for a write that found the disk full. @returns false if no space is left */
   releaseChunk(): boolean {
     return this.#ballast.givePiece();
   }

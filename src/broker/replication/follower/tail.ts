@@ -23,7 +23,7 @@ import { takesRecords } from "./eligibility.js";
 import type { FollowedPartition, TailSlot } from "./followed-partition.js";
 import type { FetchPosition } from "./next-fetch.js";
 
-/** A partition that was detached stays with Fetch for so long, so that two brokers that disagree do not pass it back and forth. */
+/** A detached partition uses Fetch for at least this long, so that it does not flap if two brokers disagree. */
 const DETACHED_MS = 200;
 const SLOTS_MAX = 0x7fffffff;
 
@@ -34,19 +34,22 @@ export interface TailParts {
   readonly directories: Pick<LogDirectories, "absorbs">;
 }
 
-/** Each connection to a leader has one. */
+/** The follower's tail replication state for one connection to a leader. */
 export class Tail {
+  /** The attached partitions by slot id. A slot id identifies a partition on this connection. */
   readonly #slots = new Map<number, TailSlot>();
   readonly #window: TailWindow = { grantedBytes: 0, usedBytes: 0 };
+  /** The next slot id. Ids are never reused, so a late delivery cannot reach the wrong partition. */
   #nextSlot = 0;
+  /** The changes collected for the next report to the leader. */
   #report = emptyReport();
   /** The leader's build accepts a window. A rollback restarts the leader, which ends this connection. */
   #hasWindow = false;
   readonly #reportSoon: () => void;
 
   /**
-   * @param onDetached the partition has to be fetched again
-   * @param windowBytes the window to grant now
+   * @param onDetached called when a partition falls back to Fetch
+   * @param windowBytes returns the size of the window to grant to the leader
    */
   constructor(
     readonly parts: TailParts,
@@ -67,7 +70,11 @@ export class Tail {
     return this.#slots.size;
   }
 
-  /** Takes the partition over if it is in sync. No Fetch of it may be in flight. @param at its synced end */
+  /**
+   * Switches an in-sync partition to tail replication. No Fetch for the partition may be in flight.
+   * @param at the partition's synced end
+   * @returns false if the partition must continue to use Fetch
+   */
   attach(followed: FollowedPartition, at: FetchPosition, maxBytes: number): boolean {
     const { world, coordination, nodeId } = this.parts;
     const { brokerEpoch } = coordination;
@@ -93,7 +100,7 @@ export class Tail {
     return true;
   }
 
-  /** Called each time that its replica moves. */
+  /** Reports a new synced end to the leader. Called whenever the replica's offsets or role change. */
   onMove(slot: TailSlot): void {
     const { replica } = slot.followed;
     if (!isSlotValid(slot)) return this.#fallBackToFetch(slot);
@@ -106,11 +113,12 @@ export class Tail {
     this.#reportSoon();
   }
 
-  /** The logs copy what they keep of it. */
+  /** Appends the delivered records. The logs copy any bytes that they retain, so the buffer can be reused. */
   onDelivery({ partitions, detached }: TailDelivery): void {
     for (const { slot: id, highWatermark, records } of partitions) {
       const slot = this.#slots.get(id);
-      if (slot === undefined) continue; // its detachment is on the way
+      // The slot was detached, and the leader has not processed that report yet.
+      if (slot === undefined) continue;
       const hasRecords = records !== null && records.length > 0;
       const isAccepted = isSlotValid(slot) && (!hasRecords || this.#append(slot, records, highWatermark));
       if (isAccepted) slot.followed.replica.onLeaderHighWatermark(highWatermark);
@@ -126,7 +134,7 @@ export class Tail {
       this.#reportSoon();
   }
 
-  /** The partition is no longer followed from this leader. */
+  /** Ends tail replication of a partition, and notifies the leader in the next report. */
   detach(slot: TailSlot): void {
     this.#slots.delete(slot.id);
     slot.followed.slot = null;
@@ -138,25 +146,26 @@ export class Tail {
     this.#reportSoon();
   }
 
-  /** The connection has ended. */
+  /** Releases all slots after the connection has closed. */
   close(): void {
     for (const { followed } of this.#slots.values()) followed.slot = null;
     this.#slots.clear();
   }
 
-  /** @returns false if nothing was appended: a Fetch gets the same records, and finds out why */
+  /** @returns false if nothing was appended. Fetch then requests the same records and handles the error. */
   #append(slot: TailSlot, records: Uint8Array, highWatermark: number): boolean {
     const { followed, role } = slot;
     const { world, coordination, nodeId, directories } = this.parts;
     const { log, rules } = followed.replica;
     if (log.end !== slot.appended || !takesRecords(coordination, nodeId, log)) return false;
     try {
+      // The next delivery may already be in flight, so a partial append would leave a gap.
       slot.appended = log.appendAsFollower(records, {
         fetchEpoch: role.epoch,
         highWatermark,
         nowMs: world.clock.wallMs(),
         awaitsSync: rules.durable,
-        isAllOrNothing: true, // the next delivery may be on its way, and must not follow a gap
+        isAllOrNothing: true,
       });
     } catch (error) {
       if (error instanceof LogError || directories.absorbs(log, error)) return false;
@@ -169,7 +178,8 @@ export class Tail {
   }
 
   #fallBackToFetch(slot: TailSlot): void {
-    if (slot.followed.slot !== slot) return; // its disk has failed meanwhile
+    // A disk failure has already detached the slot.
+    if (slot.followed.slot !== slot) return;
     this.detach(slot);
     slot.followed.detachedMs = this.parts.world.clock.nowMs();
     this.onDetached(slot.followed);
@@ -180,7 +190,10 @@ function buildLevel({ coordination }: TailParts, broker: NodeId): number {
   return coordination.image.broker(broker)?.features.max ?? 0;
 }
 
-/** It is in the ISR, has what its leader has committed in this epoch and a durable log start, and has room for more. */
+/**
+ * Whether the replica is in the ISR, has caught up in this leader epoch, has a durable log start offset, and has disk
+ * space for more records.
+ */
 function isInSync({ coordination, nodeId }: TailParts, replica: Replica, at: FetchPosition): boolean {
   const { topicId, partition, epoch, isCaughtUp, log } = replica;
   if (epoch !== at.epoch || !isCaughtUp || at.logStart < log.start) return false;
@@ -188,7 +201,10 @@ function isInSync({ coordination, nodeId }: TailParts, replica: Replica, at: Fet
   return isr?.includes(nodeId) === true && takesRecords(coordination, nodeId, log);
 }
 
-/** The leader has to learn of a new log start, since it sends consumers here for offsets from that on. */
+/**
+ * Whether tail replication can continue for this slot. A new log start offset invalidates the slot: the leader must
+ * receive that offset in a Fetch, because it uses the offset to redirect consumers to this follower.
+ */
 function isSlotValid({ followed: { replica }, role, logStart }: TailSlot): boolean {
   return replica.role === role && !replica.busy && !replica.isCorrupt && replica.log.start <= logStart;
 }

@@ -1,4 +1,7 @@
-/** Appends produced batches: rejects, validates, appends, and waits until they are replicated as `acks` requires (docs/concepts/guarantees.md). */
+/**
+ * The leader's handling of produced batches: validates and appends them, then waits until they are replicated as `acks`
+ * requires (docs/concepts/guarantees.md).
+ */
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import type { Eventually, Later } from "../../../platform/base/later.js";
 import { isPromise } from "../../../platform/base/realm.js";
@@ -26,7 +29,7 @@ import { ProducerAdmission } from "./producer-admission.js";
 import { idempotentHeader, RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
-/** The least timeout: even the leader's own write takes some time, and Kafka accepts requests whose timeout is zero or negative. */
+/** The minimum request timeout. Kafka accepts zero and negative timeouts, but even a local write takes time. */
 const WRITE_MIN_MS = 100;
 /** If a disk does not catch up within this time, each connection may send one more request. */
 const BACKPRESSURE_TIMEOUT_MS = 60_000;
@@ -34,13 +37,13 @@ const ISOLATED_MESSAGE = "this broker hears neither a controller nor a follower:
 
 export interface Appended {
   /**
-   * Settles once every batch has its place in its log or its refusal, and those logs can take more: only then may the same connection's next request begin.
-   * Null when that is so already.
+   * Resolves when every batch has been appended or rejected and the write queues have capacity again. Only then may the
+   * connection's next request start. Null if no wait is required.
    */
   readonly admitted: PromiseLike<void> | null;
   /** One outcome per item, in order. */
   readonly done: Eventually<readonly ProduceOutcome[]>;
-  /** Once true, the items' bytes are the caller's again. */
+  /** Whether the logs have finished with the request's buffers, so that the caller can reuse them. */
   written(): boolean;
 }
 
@@ -52,8 +55,9 @@ interface Batch {
 
 type Pending = {
   readonly outcome: ProduceOutcome;
+  /** The end offset that must be written or replicated before the response. Null if the batch was rejected. */
   readonly wait: { readonly replica: Replica; readonly epoch: number; readonly end: number } | null;
-  /** Set if the batch was out of order for the log that this replica has led in this role. */
+  /** Set if the batch had an out-of-order sequence number: the replica, and its role at the time of the check. */
   readonly outOfOrder?: { readonly replica: Replica; readonly role: Role };
 };
 
@@ -64,7 +68,9 @@ const NOT_TRANSACTIONAL: Admissions = [];
 export class Appender {
   readonly #rejectedSequences: RefusedSequences;
   readonly #producers: ProducerAdmission;
+  /** Confirms this broker's lease with the controller. Concurrent callers share a request. */
   readonly #confirmed: Coalesced<boolean>;
+  /** Detects that this leader has lost contact with both the controller and its followers. */
   readonly #isolation: Isolation;
   readonly #pool: ValidationPool;
 
@@ -112,7 +118,7 @@ export class Appender {
     };
   }
 
-  /** Back-pressure: resolves when the write queues of these logs have room, whatever `acks` is. Null if they have room now. */
+  /** Back-pressure for any `acks`: resolves when the logs' write queues have capacity. Null if they already do. */
   #waitForQueueCapacity(pending: readonly Pending[]): Later<void> | null {
     const isQueueFull = () =>
       pending.some((batch) => batch.wait !== null && batch.wait.replica.log.isWriteQueueFull && !isWritten(batch));
@@ -126,8 +132,8 @@ export class Appender {
   }
 
   /**
-   * Before anything of the request is appended, validates compressed batches, in slices or threads, and asks for the
-   * schemas that topics demand. Other batches are validated as they are appended.
+   * Validates compressed batches, in time slices or worker threads, and looks up the schemas that their topics require.
+   * This finishes before any batch of the request is appended. Other batches are validated as they are appended.
    */
   #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
     const validate = requestValidator(this.world, this.#pool);
@@ -143,12 +149,16 @@ export class Appender {
     );
   }
 
-  /** Returns a promise only if a coordinator has to be asked, which is for the first batch of a transaction in a partition. */
+  /**
+   * Verifies that each batch belongs to an open transaction. Returns a promise only if that requires a request to the
+   * coordinator, as it does for a transaction's first batch in a partition.
+   */
   #admitAll(batches: readonly Batch[], options: ProduceOptions): Admissions | Promise<Admissions> {
     const admissions = batches.map(({ item, leader }): Admission | Promise<Admission> => {
       const { records } = item;
       if (!leader.ok || records === null || checkWritable(leader.replica, options) !== null) return NEEDS_NO_GUARD;
-      // Verification can add the partition to the transaction, whose marker would then create the state anyway.
+      // Check memory first: verification can add the partition to the transaction, and the transaction marker would
+      // then create the producer state regardless of the limit.
       const message = this.#lacksMemory(leader.replica, item, idempotentHeader(records), options);
       if (message !== null) return { ok: false, error: "NOT_ENOUGH_REPLICAS", message };
       return this.gate.admit(leader.replica, records, options);
@@ -158,7 +168,10 @@ export class Appender {
       : (admissions as Admissions);
   }
 
-  /** The reason goes with NOT_ENOUGH_REPLICAS, after which all clients retry the same batch at the same leader. */
+  /**
+   * Returns an error message if no memory is available for a new producer's state, otherwise null. The message is sent
+   * with NOT_ENOUGH_REPLICAS, because all clients then retry the same batch on the same leader.
+   */
   #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, { sender }: ProduceOptions) {
     if (sender === undefined || header === null || header.producerId < 0n) return null;
     if (replica.log.parts.state.producers.has(header.producerId)) return null;
@@ -223,7 +236,7 @@ export class Appender {
     if (!admission.ok) return rejected(admission.error, admission.message);
     if (item.records === null) return rejected("INVALID_RECORD", "the request has no records");
 
-    // This broker has become the leader, or the setting has changed, while the request waited.
+    // Schemas are unchecked if this broker became leader, or validation was enabled, while the request waited.
     const isUnchecked = needsSchemas(replica.rules) && (checked === null || (checked.ok && !checked.schemas));
     const validated = isUnchecked
       ? schemasUnchecked("the batch's schemas have not been looked up yet")
@@ -266,8 +279,9 @@ export class Appender {
   }
 
   /**
-   * A leader that was replaced without knowing it lacks the batches that its successor has taken. For a batch that is out of order, producers give up their sequence or
-   * fail, so they are told that only once the controller has confirmed that this broker leads.
+   * Returns the outcomes, but reports OUT_OF_ORDER_SEQUENCE_NUMBER only after the controller has confirmed that this
+   * broker is still the leader. A stale leader is missing the batches that its successor accepted, and a false error
+   * would make producers reset their sequence or fail.
    */
   #outcomes(pending: readonly Pending[], options: ProduceOptions): Eventually<readonly ProduceOutcome[]> {
     const outcomes = this.#await(pending, options);
@@ -289,7 +303,8 @@ export class Appender {
       this.signal,
     );
     const outcomes = pending.map((batch) => batch.outcome);
-    const open = pending.map((batch) => batch.wait); // null once it is settled
+    // An element becomes null when its batch has a final outcome.
+    const open = pending.map((batch) => batch.wait);
     const tryComplete = () => {
       let isComplete = true;
       for (let i = 0; i < open.length; i++) {
@@ -322,13 +337,13 @@ const isOutOfOrder = ({ outOfOrder }: Pending) => outOfOrder !== undefined;
 
 const needsSchemas = (rules: TopicRules) => rules.keyNeedsSchema || rules.valueNeedsSchema;
 
-/** Whether its checks may have to wait. */
+/** Whether the batch requires asynchronous validation: a schema lookup, compression or decompression. */
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
   if (records === null || !leader.ok) return false;
   return needsSchemas(leader.replica.rules) || needsCodec(records, leader.replica.rules);
 }
 
-/** Refusals that do not depend on the batch. */
+/** Returns a rejection if the partition cannot accept this request regardless of its records, otherwise null. */
 function checkWritable(replica: Replica, options: ProduceOptions): Pending | null {
   const { role, topic } = replica;
   if (!options.internalTopics && isInternalTopic(topic))
@@ -343,7 +358,7 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
   return null;
 }
 
-/** Adds the reason to NOT_ENOUGH_REPLICAS, if that is a follower's disk. */
+/** Adds the cause to a NOT_ENOUGH_REPLICAS message if a follower's disk is full or has failed. */
 function withDiskCause(rejection: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
   const { error, message } = rejection.outcome;
   const p = error === "NOT_ENOUGH_REPLICAS" ? image.topicById(topicId)?.partition(partition) : null;
@@ -366,7 +381,8 @@ export function acknowledgement(
   acks: number,
 ): "waits" | ErrorName {
   const { role, log } = wait.replica;
-  const written = log.writtenEnd >= wait.end; // also on a former leader: its log is not truncated before the requests that wait have looked
+  // This also holds on a former leader, whose log is not truncated until the waiting requests have been checked.
+  const written = log.writtenEnd >= wait.end;
   if (role.name !== "leader" || role.since > wait.epoch)
     return acks !== -1 && written ? "NONE" : "NOT_LEADER_OR_FOLLOWER";
   if (acks !== -1) return written ? "NONE" : "waits";

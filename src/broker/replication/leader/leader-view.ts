@@ -1,6 +1,7 @@
 /**
- * The leader's view of its replicas, and the decisions that rest on it: the high watermark, and which replicas join and leave the ISR (KIP-101, 497, 841, 903 and
- * 966). A follower's fetch offset is its synced end; for the leader its own synced end counts (its written end on non-durable topics).
+ * The leader's view of its replicas, and the decisions based on it: the high watermark, and ISR expansion and shrinking
+ * (KIP-101, 497, 841, 903 and 966). Each replica counts with its synced end offset, or its written end offset on
+ * non-durable topics. A follower reports that offset as its fetch offset.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -10,24 +11,33 @@ import { joinDeadlineMs, type CatchUpRound } from "./join-wait.js";
 
 const NOT_FETCHED = -Infinity;
 
-/** How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay consumers after the death of a leader whose ISR is at its minimum. */
+/**
+ * How long a new high watermark waits to be sent together with records. A longer wait would save messages, but delay
+ * consumers after the death of a leader whose ISR is at its minimum.
+ */
 export const HIGH_WATERMARK_WAIT_MS = 10;
 
 export interface FollowerView {
+  /** The follower's synced end offset, or -1 before its first fetch. */
   end: number;
+  /** The follower's log start offset, or -1 before its first fetch. */
   logStart: number;
+  /** The broker epoch of the follower's last fetch, or -1 before its first fetch. */
   brokerEpoch: bigint;
-  /** When it last was caught up with the leader. */
+  /** The last time at which the follower was caught up with the leader. */
   caughtUpMs: number;
-  /** The last fetch; SILENT: none since it was removed from the ISR. */
+  /** The time of the last fetch, or NOT_FETCHED if the follower has not fetched since its removal from the ISR. */
   fetchedMs: number;
-  /** The leader's end at that fetch. */
+  /** The leader's log end offset at the follower's last fetch. */
   endAtFetch: number;
-  /** The high watermark at that fetch; Infinity before the first fetch of this leader epoch. */
+  /** The high watermark at the follower's last fetch. Infinity before the first fetch of this leader epoch. */
   committedAtFetch: number;
-  /** Outside the ISR: the round that its latest progress completed, or null if it is further behind. */
+  /**
+   * The catch-up round that an out-of-sync follower just completed by reaching the high watermark of its previous
+   * fetch. Null if the follower is further behind or in the ISR.
+   */
   round: CatchUpRound | null;
-  /** Offset and time of its latest fetch, synced or not. Only for reporting progress. */
+  /** The offset and time of the follower's latest fetch, synced or not. Used only to report progress. */
   copiedEnd: number;
   copiedMs: number;
 }
@@ -35,24 +45,32 @@ export interface FollowerView {
 export interface LeaderView {
   readonly self: NodeId;
   readonly epoch: number;
-  /** First offset of this leader epoch. ListOffsets returns no latest offset below it (KIP-207), and a replica needs it to join the ISR (KAFKA-7128). */
+  /**
+   * First offset of this leader epoch. ListOffsets returns no latest offset below it (KIP-207), and a replica needs it
+   * to join the ISR (KAFKA-7128).
+   */
   readonly epochStart: number;
+  /** The version of the partition's metadata, which the controller compares before it applies an ISR proposal. */
   partitionEpoch: number;
-  /** Constant: each change of the assignment begins another leader epoch. */
+  /** The assigned replicas. The list is constant, because every reassignment starts a new leader epoch. */
   readonly replicas: readonly NodeId[];
   readonly replicationFactor: number;
+  /** The ISR that the controller has committed. */
   isr: readonly NodeId[];
   /** The ISR that was proposed to the controller, until it is decided. */
   proposed: readonly NodeId[] | null;
   /** Followers outside the ISR that the high watermark waits for, each with its deadline (join-wait.ts). */
   joining: readonly { readonly id: NodeId; readonly untilMs: number }[];
+  /** The effective min.insync.replicas. */
   minIsr: number;
+  /** Records below this offset are committed. */
   highWatermark: number;
   readonly followers: Map<NodeId, FollowerView>;
+  /** True after an unclean election, until the controller accepts an ISR proposal from this leader. */
   recovering: boolean;
-  /** No proposal before then, after the controller has refused one. */
+  /** The earliest time for the next ISR proposal: a backoff after the controller rejected a proposal. */
   proposeAfterMs: number;
-  /** The wanted ISR may be another one than at the last check, for other reasons than time and the leader's own end. */
+  /** The ISR must be re-evaluated, because something other than the time or the leader's log end has changed. */
   isrMayChange: boolean;
 }
 
@@ -101,7 +119,10 @@ export function makeLeaderView(
   };
 }
 
-/** The union of the current ISR and the proposed one. A record is committed once all of these have it, so it is safe whichever the controller decides on. */
+/**
+ * The union of the current ISR and the proposed one. A record is committed once all of these have it, so it is safe
+ * whichever the controller decides on.
+ */
 export function maximalIsr(view: LeaderView): readonly NodeId[] {
   return view.proposed === null ? view.isr : [...new Set([...view.isr, ...view.proposed])];
 }
@@ -111,12 +132,15 @@ export function isAwaited(view: LeaderView, id: NodeId): boolean {
   return maximalIsr(view).includes(id) || view.joining.some((joiner) => joiner.id === id);
 }
 
-/** Is it behind the high watermark and outside the ISR? Nothing waits for such a replica, so it may be throttled. */
+/**
+ * Whether a follower is outside the ISR and behind the high watermark. No commit waits for such a follower, so it may
+ * be throttled.
+ */
 export function isCatchingUp(view: LeaderView, id: NodeId): boolean {
   return !isAwaited(view, id) && (view.followers.get(id)?.end ?? -1) < view.highWatermark;
 }
 
-/** Raises the high watermark to what all members of the ISR have. It never falls. */
+/** Advances the high watermark to the lowest end offset in the ISR. The high watermark never decreases. */
 export function advanceHighWatermark(view: LeaderView, ownEnd: number): void {
   if (view.isr.length < view.minIsr) return; // KIP-966: below min.insync.replicas nothing is committed
   let mark = ownEnd;
@@ -125,14 +149,17 @@ export function advanceHighWatermark(view: LeaderView, ownEnd: number): void {
   view.highWatermark = Math.max(mark, view.highWatermark);
 }
 
-/** The follower that fetches. `registered` is its broker epoch in the metadata: a fetch of an old connection may arrive after those of a newer one. */
+/**
+ * The follower that fetches. `registered` is its broker epoch in the metadata: a fetch of an old connection may arrive
+ * after those of a newer one.
+ */
 export interface FetchingReplica {
   readonly id: NodeId;
   readonly brokerEpoch: bigint;
   readonly registered: bigint | null;
 }
 
-/** Takes a follower's fetch offset as its synced end. @returns true if more than times have changed */
+/** Records a follower's fetch offset as its synced end. @returns true if anything but timestamps changed */
 export function onFollowerFetch(
   view: LeaderView,
   from: FetchingReplica,
@@ -158,7 +185,8 @@ export function onFollowerFetch(
   follower.committedAtFetch = view.highWatermark;
   follower.copiedEnd = at.offset;
   follower.copiedMs = at.nowMs;
-  if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true; // a fetch makes no member leave
+  // A fetch can only expand the ISR, so a complete ISR requires no check.
+  if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true;
   return changed;
 }
 
@@ -178,7 +206,10 @@ export function onUnsyncedFetch(view: LeaderView, id: NodeId, offset: number, no
   follower.copiedMs = nowMs;
 }
 
-/** The leader has appended records after `before`. A follower that had everything was caught up until now, though it may not have fetched for a while. */
+/**
+ * The leader has appended records after `before`. A follower that had everything was caught up until now, though it may
+ * not have fetched for a while.
+ */
 export function onOwnAppend(view: LeaderView, before: number, nowMs: number): void {
   for (const follower of view.followers.values())
     if (follower.end === before) follower.caughtUpMs = Math.max(follower.caughtUpMs, nowMs);
@@ -190,8 +221,9 @@ export interface Divergence {
 }
 
 /**
- * Where a reader's log diverges from ours (KIP-595); null if it does not. `reader.epoch` is that of its last record, -1 if it has none.
- * An epoch of -1 in the result: the reader's epoch is later than all of ours.
+ * Finds where a fetcher's log diverges from the leader's log (KIP-595), or returns null. `reader.epoch` is the epoch of
+ * the fetcher's last record, or -1 if it has none. The result has epoch -1 if the fetcher's epoch is newer than all of
+ * the leader's epochs.
  */
 export function divergence(
   endOfEpoch: (epoch: number) => Divergence,
@@ -206,10 +238,13 @@ export function divergence(
 export interface IsrRules {
   readonly nowMs: number;
   readonly lagMaxMs: number;
-  /** Records below it may have been reported to clients as deleted. */
+  /** The leader's log start offset. Records below it may have been reported to clients as deleted. */
   readonly leaderStart: number;
   readonly leaderEnd: number;
-  /** The broker epoch of a broker that may be in an ISR; null if it is fenced, shutting down or unknown, or if its disk keeps it out (`mayJoin`). */
+  /**
+   * Returns the broker epoch of a broker that is eligible for the ISR. Returns null if the broker is fenced, shutting
+   * down or unknown, or if the state of its disk makes it ineligible (`mayJoin`).
+   */
   readonly eligible: (id: NodeId) => bigint | null;
 }
 
@@ -218,7 +253,8 @@ export function updateJoining(view: LeaderView, rules: IsrRules): boolean {
   const before = view.joining;
   if (before.length === 0 && view.isr.length === view.replicas.length) return false;
   view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch }]) => {
-    // A wait runs to its deadline. The round that reaches the held high watermark is shorter, and must not end it.
+    // A wait always runs to its deadline. The catch-up round that reaches the paused high watermark is shorter than
+    // earlier rounds, and must not shorten the wait.
     const runningMs = before.find((joiner) => joiner.id === id)?.untilMs ?? -Infinity;
     const untilMs = view.isr.includes(id) ? -Infinity : Math.max(runningMs, joinDeadlineMs(round, rules.lagMaxMs));
     return rules.nowMs < untilMs && rules.eligible(id) === brokerEpoch ? [{ id, untilMs }] : [];
@@ -239,7 +275,8 @@ export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] 
   const joins = (id: NodeId) => {
     const follower = view.followers.get(id);
     if (follower === undefined || follower.end < 0 || follower.fetchedMs === NOT_FETCHED) return false;
-    if (follower.logStart < rules.leaderStart) return false; // as a leader it would bring back deleted records
+    // If this follower became leader, deleted records would reappear.
+    if (follower.logStart < rules.leaderStart) return false;
     return (
       follower.end >= view.highWatermark &&
       follower.end >= view.epochStart &&
@@ -255,8 +292,8 @@ export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] 
 }
 
 /**
- * Records a proposal: from here on both sets count. A new member has everything committed, but maybe not everything written. It gets the same time to catch up as a
- * member that falls behind, or it would be removed again at once.
+ * Records an ISR proposal. Commits now wait for both the current and the proposed ISR. A new member has all committed
+ * records but may be behind the log end, so its lag timer restarts. Otherwise it could be removed again immediately.
  */
 export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number): void {
   view.proposed = isr;
@@ -264,8 +301,9 @@ export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number)
     const follower = view.followers.get(id);
     if (follower !== undefined && !view.isr.includes(id)) follower.caughtUpMs = nowMs;
   }
+  // A removed follower must fetch again before it can rejoin.
   for (const [id, follower] of view.followers)
-    if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = NOT_FETCHED; // only a later fetch lets it join again
+    if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = NOT_FETCHED;
 }
 
 /** When the first ISR member that is behind reaches replica.lag.time.max.ms; null if none is behind. */
@@ -279,12 +317,14 @@ export function lagDeadlineMs(
     if (follower === undefined || follower.end >= rules.leaderEnd) continue;
     first = Math.min(first ?? Infinity, follower.caughtUpMs);
   }
-  return first === null ? null : first + rules.lagMaxMs() + 1; // usually no member is behind, and the setting is not read
+  // Usually no member is behind, and the setting is not read.
+  return first === null ? null : first + rules.lagMaxMs() + 1;
 }
 
 /**
- * Takes an ISR that the controller has decided on. An older or equal partition epoch is ignored: the feed may deliver a change whose response came before, while the next
- * proposal is pending, and that one has to go on counting. A newer partition epoch ends the pending proposal: it was applied, or its compare-and-set can only fail now.
+ * Applies an ISR that the controller has committed. An older or equal partition epoch is ignored: the metadata feed may
+ * repeat an earlier change while the next proposal is pending, and that proposal must stay in effect. A newer partition
+ * epoch ends the pending proposal, which either was applied or can no longer pass its compare-and-set.
  */
 export function settleIsr(
   view: LeaderView,
@@ -299,21 +339,25 @@ export function settleIsr(
 }
 
 /**
- * Ends a proposal that was certainly not applied. After other errors it goes on counting until the metadata shows the outcome: an earlier attempt, whose response
- * was lost, may have been applied. @returns what to do next
+ * Handles an error response to an ISR proposal. The proposal is dropped only if it was certainly not applied. Otherwise
+ * it stays in effect until the metadata shows the outcome, because an earlier attempt whose response was lost may have
+ * succeeded.
+ * @returns the caller's next action
  */
 export function onProposalRefused(
   view: LeaderView,
   partitionEpoch: number,
   error: IsrRefusal,
 ): "retry" | "dropped" | "await-metadata" | "over" {
-  if (view.partitionEpoch !== partitionEpoch || view.proposed === null) return "over"; // the feed was faster
+  // The metadata feed has already delivered the outcome.
+  if (view.partitionEpoch !== partitionEpoch || view.proposed === null) return "over";
   switch (error) {
     case "REQUEST_TIMED_OUT":
     case "NOT_CONTROLLER":
     case "STALE_BROKER_EPOCH":
       return "retry";
-    case "INELIGIBLE_REPLICA": // the controller checks the epochs before these two: nothing was applied
+    // The controller returns these two errors only after checking the epochs, so no earlier attempt was applied.
+    case "INELIGIBLE_REPLICA":
     case "INVALID_REQUEST":
       view.proposed = null;
       return "dropped";
@@ -328,7 +372,7 @@ export function onProposalRefused(
 
 type IsrRefusal = Extract<IsrOutcome, { readonly ok: false }>["error"];
 
-/** Holds between any two events. */
+/** Asserts the invariants that hold between any two events. */
 export function checkLeader(
   view: LeaderView,
   log: { readonly start: number; readonly durableEnd: number; readonly end: number },

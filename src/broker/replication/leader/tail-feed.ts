@@ -25,18 +25,18 @@ import { replicationBytes } from "../transfer-size.js";
 import { RESPONSE_MAX_BYTES } from "./read.js";
 import { InFlight, type TailWindow } from "../tail-window.js";
 
-/** A delivery takes no further partition once it has so much. The rest follows in the next pass. */
+/** No more partitions are added to a delivery of this size. The remaining partitions follow in the next pass. */
 const DELIVERY_BYTES = 1024 * 1024;
 const NO_RECORDS: readonly Uint8Array[] = [];
 
 /** The follower's connection. */
 export interface TailLink {
-  /** Too much waits to be sent. `TailFeed.onDrain` is called when that is over. */
+  /** Whether the send buffer is full. `TailFeed.onDrain` is called when it has drained. */
   isCongested(): boolean;
   send(parts: readonly Uint8Array[], release?: () => void): void;
-  /** Records were sent, so long after the follower's last report. */
+  /** Reports that records were sent, `waitedMs` after the follower's last report. */
   onDelivered(waitedMs: number): void;
-  /** Has the connection shown the session token of this broker? */
+  /** Whether the connection has presented this broker's session token. */
   proves(id: number, brokerEpoch: bigint): boolean;
 }
 
@@ -53,33 +53,40 @@ type Attaching = TailReport["attached"][number];
 interface Slot {
   readonly id: number;
   readonly replica: Replica;
-  /** Another leader epoch has another one. */
+  /** The replica's role when the slot was attached. A different object means that the leader epoch changed. */
   readonly role: Role;
   readonly view: LeaderView;
   readonly from: { readonly id: NodeId; readonly brokerEpoch: bigint };
   readonly follower: FollowerView;
+  /** The follower's log start offset when the slot was attached. */
   readonly logStart: number;
+  /** The size limit for this partition's records in one delivery. */
   readonly maxBytes: number;
   readonly unsubscribe: () => void;
   readonly inFlight: InFlight;
-  /** The end that the follower has reported. Only this counts for the high watermark. */
+  /** The synced end offset that the follower reported. Only this offset counts toward the high watermark. */
   synced: number;
   /** The offset at which the next delivery starts. */
   sent: number;
+  /** The high watermark in the latest delivery, or -1 before the first delivery. */
   sentHighWatermark: number;
 }
 
 export class TailFeed {
+  /** The attached partitions, by the slot id that the follower chose. */
   readonly #slots = new Map<number, Slot>();
-  /** Slots that may have news, longest waiting first. */
+  /** The slots that may have records or a high watermark to send, longest waiting first. */
   readonly #changed = new Set<Slot>();
-  /** Slots whose records wait for the window. */
+  /** The slots that have records to send but no capacity in the follower's window. */
   readonly #blocked = new Set<Slot>();
   readonly #window: TailWindow = { grantedBytes: 0, usedBytes: 0 };
+  /** The slot ids that the next delivery reports as detached. */
   #detached: number[] = [];
-  /** When the high watermarks of those are sent without records. */
+  /** The deadline for sending pending high watermarks if no records arrive to carry them. */
   #dueMs = Infinity;
+  /** The timer for `#dueMs`. */
   #timer: Timer | null = null;
+  /** When the follower's last report arrived. */
   #reportedMs = 0;
   readonly #feedSoon: () => void;
 
@@ -98,7 +105,8 @@ export class TailFeed {
     for (const attachment of attached) this.#attach(attachment);
     for (const { slot: id, end } of synced) {
       const slot = this.#slots.get(id);
-      if (slot === undefined) continue; // its detachment is on the way
+      // The slot was detached, and the follower has not processed that notice yet.
+      if (slot === undefined) continue;
       const wasSent = Number.isInteger(end) && end >= slot.synced && end <= slot.sent;
       if (!wasSent || !isSlotValid(slot) || !this.#recordSyncedEnd(slot, end)) this.#detach(slot);
     }
@@ -109,7 +117,7 @@ export class TailFeed {
     this.#feedSoon();
   }
 
-  /** The connection has ended. */
+  /** Releases all slots after the connection has closed. */
   close(): void {
     for (const slot of this.#slots.values()) this.#removeSlot(slot);
     this.#detached = [];
@@ -138,7 +146,7 @@ export class TailFeed {
     if (!isSlotValid(slot) || !this.#recordSyncedEnd(slot, end)) this.#detach(slot);
   }
 
-  /** @returns false if the follower has registered anew since it has attached */
+  /** Records the follower's synced end. @returns false if its broker epoch changed since the slot was attached */
   #recordSyncedEnd(slot: Slot, end: number): boolean {
     const { replica, from, logStart } = slot;
     const registered = this.parts.registeredEpoch(from.id);
@@ -146,7 +154,8 @@ export class TailFeed {
     const at = { offset: end, logStart, leaderEnd: replica.log.writtenEnd, nowMs: this.#reportedMs };
     onFollowerFetch(slot.view, { id: from.id, brokerEpoch: registered, registered }, at);
     slot.follower.caughtUpMs = Math.max(slot.follower.caughtUpMs, slot.inFlight.release(end));
-    slot.synced = end; // first: the move that follows asks whether the slot holds
+    // This must precede `progressed`, which validates the slot against `synced`.
+    slot.synced = end;
     replica.progressed();
     return true;
   }
@@ -165,7 +174,7 @@ export class TailFeed {
     }
   }
 
-  /** Also records whether the slot waits for the window. */
+  /** Whether the slot has records that may be sent now. Also updates the slot's membership in `#blocked`. */
   #canDeliver(slot: Slot): boolean {
     if (slot.sent >= slot.replica.log.writtenEnd) return false;
     const { maySend } = slot.inFlight;
@@ -174,7 +183,7 @@ export class TailFeed {
     return maySend;
   }
 
-  /** It is not cancelled with each delivery, so it may have been set for an earlier high watermark. */
+  /** Deliveries do not cancel the timer, so it may fire before the current deadline and has to be set again. */
   readonly #onTimer = (): void => {
     this.#timer = null;
     if (this.#dueMs === Infinity) return;
@@ -221,7 +230,7 @@ export class TailFeed {
     });
   }
 
-  /** Null if the records would have to come from the disk, or are not intact. */
+  /** Reads the slot's next records. Returns null if they are not cached or are corrupt. */
   #read(slot: Slot): LentBytes | null {
     const { log } = slot.replica;
     try {
@@ -263,17 +272,24 @@ export class TailFeed {
   }
 }
 
-/** Null unless the follower's log is a beginning of ours, in our leader epoch. */
+/**
+ * Returns the state for a new slot, or null unless the follower is in the current leader epoch and its log is a prefix
+ * of the leader's log.
+ */
 function followedBy(replica: Replica, { replicaId, leaderEpoch, end, lastEpoch }: Attaching) {
   const { role, log } = replica;
   if (role.name !== "leader" || role.view.epoch !== leaderEpoch) return null;
   const follower = role.view.followers.get(nodeId(replicaId));
   if (follower === undefined || !Number.isSafeInteger(end) || end < log.start || end > log.writtenEnd) return null;
-  const diverges = divergence((epoch) => log.endOfEpoch(epoch as Epoch), { offset: end, epoch: lastEpoch }); // only compared
+  // The cast is safe, because the epoch is only compared.
+  const diverges = divergence((epoch) => log.endOfEpoch(epoch as Epoch), { offset: end, epoch: lastEpoch });
   return diverges === null ? { replica, role, view: role.view, follower } : null;
 }
 
-/** A slot lasts while its leader epoch does, the follower is in the ISR and has our log start, and no Fetch has named another end for it. */
+/**
+ * A slot is valid while the leader epoch is unchanged, the follower is in the ISR and has reached the leader's log
+ * start offset, and no Fetch has reported a different end offset.
+ */
 function isSlotValid({ replica, role, view, from, follower, synced, logStart }: Slot): boolean {
   return (
     replica.role === role && follower.end === synced && logStart >= replica.log.start && view.isr.includes(from.id)

@@ -10,8 +10,8 @@
  *   v12 partitions are added to the producer's transaction as they are written (KIP-890)
  *   v13 topics by id (KIP-516)
  *
- * Needs WRITE on each topic, and on the transactional id if there is one. The next request of the connection begins as soon as these batches
- * have their offsets. Versions 0-2 are advertised, and close the connection (KAFKA-18659).
+ * Requires WRITE on each topic, and on the transactional id if there is one. The next request of the connection begins
+ * as soon as these batches have their offsets. Versions 0-2 are advertised, and close the connection (KAFKA-18659).
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { andThen } from "../../../platform/base/later.js";
@@ -37,8 +37,9 @@ const ADMIN_CLIENT = "__admin_client";
 
 export const produce = handler("Produce", (services, request, context) => {
   const { acks, topicData, transactionalId } = request;
+  // The metadata is read when the response is built, so that the response names the current leaders.
   const respond = (outcomes: readonly ProduceOutcome[]) =>
-    responseOf(request, outcomes, services.coordination.image, context); // the newest image, which has the current leaders
+    responseOf(request, outcomes, services.coordination.image, context);
   const rejectAll = (error: ErrorName) =>
     respond(topicData.flatMap(({ partitionData }) => partitionData.map(() => failed(error))));
   if (transactionalId !== null && !context.may("write", "transactional-id", transactionalId))
@@ -113,8 +114,10 @@ function responseOf(
   image: MetadataImage,
   context: RequestContext,
 ): HandlerResult<Input<typeof ProduceResponse>> {
-  if (acks === 0) return { body: null, drop: outcomes.some(({ error }) => error !== "NONE") }; // an error closes the connection
-  const byTopic = new Map<string, TopicResponse>(); // one entry for each topic, however often the request names it
+  // With acks=0 no response is sent, so an error is signalled by closing the connection.
+  if (acks === 0) return { body: null, drop: outcomes.some(({ error }) => error !== "NONE") };
+  // The response has one entry per topic, even if the request lists a topic several times.
+  const byTopic = new Map<string, TopicResponse>();
   let at = 0;
   for (const { name, topicId, partitionData } of topicData) {
     const key = topicId === NO_UUID ? name : topicId;
@@ -133,7 +136,8 @@ function responseOf(
 
 function partitionResponse(index: number, outcome: ProduceOutcome, version: number) {
   const { currentLeader } = outcome;
-  const isUnknown = outcome.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE; // and would not be retried
+  // Older clients do not recognise KAFKA_STORAGE_ERROR and would not retry it.
+  const isUnknown = outcome.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE;
   return {
     index,
     errorCode: errorCode(isUnknown ? "NOT_LEADER_OR_FOLLOWER" : outcome.error),

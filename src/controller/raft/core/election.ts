@@ -1,6 +1,7 @@
 /**
- * Elections: pre-votes, votes, terms. A voter grants one vote a term, durable before it is sent, to a log as complete as its own. The Raft paper, §5.2 and
- * §5.4.1; Ongaro's thesis, §3.10 (leadership transfer) and §9.6 (pre-vote, KIP-996).
+ * Elections: pre-votes, votes and terms. A voter grants one vote per term, only to a candidate whose log is at least as
+ * up to date as its own, and persists the vote before sending it. The Raft paper, §5.2 and §5.4.1; Ongaro's thesis,
+ * §3.10 (leadership transfer) and §9.6 (pre-vote, KIP-996).
  */
 import { isQuorum } from "../members.js";
 import { memberKey, ORIGIN, type MemberKey } from "../types.js";
@@ -19,13 +20,13 @@ import {
   type Raft,
 } from "./state.js";
 
-/** When the leader's process has ended, followers start elections in order of their ids, so far apart that the first usually wins. */
+/** After the leader's process exits, followers campaign in id order at this interval, so the first usually wins. */
 const RANK_MS = 25;
-/** Followers notice that end at most so far apart. */
+/** The maximum expected difference between the times at which followers detect the leader's exit. */
 const NOTICE_MS = 100;
 /** A candidate's timeout doubles with each failed election, up to this factor. */
 const BACKOFF_MAX = 8;
-/** The most election timeouts that are added for slow disks. */
+/** The maximum extension of an election for slow disks, in election timeouts. */
 const DISK_TIMEOUTS_MAX = 10;
 
 /** Starts pre-votes, which find out whether an election could be won without changing any term. */
@@ -50,7 +51,8 @@ function becomeCandidate(raft: Raft, transfer: boolean, out: Out): void {
   raft.votedFor = raft.key;
   raft.leaderRenewalMs = null;
   raft.leader = null;
-  raft.role = { name: "candidate", granted: new Set() }; // its own vote counts once it is durable
+  // The candidate's own vote counts only once it is durable.
+  raft.role = { name: "candidate", granted: new Set() };
   const backoff = Math.min(2 ** raft.candidacies++, BACKOFF_MAX);
   raft.electionAtMs = out.nowMs + backoff * raft.timing.electionMs * (0.5 + 0.5 * raft.draw());
   out.save();
@@ -59,8 +61,8 @@ function becomeCandidate(raft: Raft, transfer: boolean, out: Out): void {
 }
 
 /**
- * Term and vote are durable. The time that this took does not count towards the election timeout. Other members are
- * given twice as long, since they may have to save the term first and then their vote.
+ * Extends the election timeout after the term and vote have been persisted. The extension is the duration of that
+ * write, plus twice that duration for other members, which may have to persist the term and the vote separately.
  */
 export function onVoteSaved(raft: Raft, nowMs: number): void {
   if (raft.leader !== null || raft.votedFor === null) return;
@@ -72,7 +74,7 @@ function votesOf({ role }: Raft): Set<MemberKey> | undefined {
   return role.name === "prospective" ? role.votes : undefined;
 }
 
-/** Counts the votes: after each grant, and once its own vote is durable. */
+/** Counts the votes. Called after each granted vote, and when the candidate's own vote becomes durable. */
 export function countVotes(raft: Raft, out: Out): void {
   if (raft.role.name !== "candidate") return;
   const { granted } = raft.role;
@@ -80,14 +82,15 @@ export function countVotes(raft: Raft, out: Out): void {
   if (granted.has(raft.key) && isQuorum(raft.log.members, (key) => granted.has(key))) becomeLeader(raft, out);
 }
 
-/** Leader stickiness: a member that hears from a leader grants no votes to others. */
+/** Leader stickiness: a member that is in contact with a leader grants no votes to other candidates. */
 function hasLiveLeader(raft: Raft, nowMs: number): boolean {
   return raft.role.name === "leader" || (raft.leader !== null && nowMs < raft.trustUntilMs);
 }
 
-/** @returns whether it is granted */
+/** Responds to a pre-vote request. @returns whether the pre-vote was granted */
 export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-vote">, out: Out): boolean {
-  if (from === raft.leader && request.term > raft.term) replaceLeader(raft, out); // it has stepped down
+  // A pre-vote from the leader means that the leader has stepped down.
+  if (from === raft.leader && request.term > raft.term) replaceLeader(raft, out);
   const granted =
     request.term > raft.term &&
     !hasLiveLeader(raft, out.nowMs) &&
@@ -107,7 +110,7 @@ export function onPreVote(raft: Raft, from: MemberKey, request: MessageOf<"pre-v
 
 export function onVote(raft: Raft, from: MemberKey, request: MessageOf<"vote">, out: Out): void {
   const reject = () => out.send(from, { kind: "vote-answer", term: raft.term, granted: false });
-  // While this member hears from a leader, a candidate must not even change its term, unless the leader itself started a transfer.
+  // While the leader is alive, a candidate must not even raise this member's term, except in a leadership transfer.
   if (request.term > raft.term && hasLiveLeader(raft, out.nowMs) && !request.transfer) return reject();
   if (request.term > raft.term) enterTerm(raft, request.term, out);
   const free = raft.votedFor === null || raft.votedFor === from;
@@ -143,7 +146,7 @@ export function onVoteAnswer(raft: Raft, from: MemberKey, answer: MessageOf<"vot
   countVotes(raft, out);
 }
 
-/** The leader transfers leadership to this member, which becomes a candidate at once, exempt from leader stickiness. */
+/** Handles a leadership transfer: this member becomes a candidate immediately, exempt from leader stickiness. */
 export function onTimeoutNow(raft: Raft, from: MemberKey, out: Out): void {
   if (from !== raft.leader || raft.role.name !== "follower" || !mayCampaign(raft)) return;
   stepDown(raft, out);
@@ -151,8 +154,9 @@ export function onTimeoutNow(raft: Raft, from: MemberKey, out: Out): void {
 }
 
 /**
- * Compares terms first: enters a higher one, and reports the current one to the sender of a lower one.
- * @returns false if the message is outdated
+ * Compares a message's term with the current term. A higher term is adopted, and a leader with a lower term is sent the
+ * current term.
+ * @returns false if the message is stale
  */
 export function settleTerm(
   raft: Raft,
@@ -160,7 +164,8 @@ export function settleTerm(
   message: Exclude<Message, { kind: "vote" | "pre-vote" }>,
   out: Out,
 ): boolean {
-  if (message.kind === "pre-vote-answer" && message.granted) return true; // its term has not begun
+  // A granted pre-vote carries a future term, which must not be adopted.
+  if (message.kind === "pre-vote-answer" && message.granted) return true;
   if (message.term > raft.term) enterTerm(raft, message.term, out);
   if (message.term === raft.term) return true;
   const { term } = raft;
@@ -177,14 +182,16 @@ export function onLeaderGone(raft: Raft, out: Out): void {
   replaceLeader(raft, out);
 }
 
-/** Followers of a leader that is known to lead no more need not wait for an election timeout, and may vote for a successor. */
+/** Forgets a leader that has exited or stepped down, so that this member can vote and campaign without a timeout. */
 function replaceLeader(raft: Raft, out: Out): void {
   const gone = raft.leader;
   raft.leader = null;
   scheduleEarlyElection(raft, gone, out);
-  const early = raft.earlyPreVote; // of a member that has noticed it first
+  // Reconsider the pre-vote of a member that detected the loss of the leader earlier.
+  const early = raft.earlyPreVote;
   if (early === null || out.nowMs - early.atMs > NOTICE_MS || !onPreVote(raft, early.from, early.request, out)) return;
-  raft.electionAtMs = Math.max(raft.electionAtMs, out.nowMs + RANK_MS); // that one goes first, whatever its rank
+  // That member campaigns first, regardless of its rank.
+  raft.electionAtMs = Math.max(raft.electionAtMs, out.nowMs + RANK_MS);
 }
 
 /** Another voter has connected and there is no leader, as when all have just started: an election need not wait. */
@@ -193,7 +200,7 @@ export function onVoterConnected(raft: Raft, out: Out): void {
   scheduleEarlyElection(raft, null, out);
 }
 
-/** A removed member comes last, since it seldom has to lead. */
+/** Schedules an election after a delay based on id order. A removed member is last, because it rarely has to lead. */
 function scheduleEarlyElection(raft: Raft, gone: MemberKey | null, out: Out): void {
   const ranks = raft.log.members.voters
     .map(memberKey)

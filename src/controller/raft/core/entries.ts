@@ -1,13 +1,15 @@
 /**
- * The log in memory: the entries after its base. The snapshot's index is at or after the base, so that followers which are a little behind still get
- * entries. Snapshot and entries determine the membership.
+ * The log in memory: the entries after its base. The snapshot's index is at or after the base, so that followers which
+ * are a little behind still get entries. Snapshot and entries determine the membership.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { decodeMembership } from "../members.js";
 import { NO_MEMBERS, ORIGIN, type Entry, type Index, type LogPoint, type Membership, type Term } from "../types.js";
 
 export class Entries {
+  /** The index and term of the entry that precedes the first entry in memory. */
   #base: LogPoint;
+  /** Consecutive entries: `#list[i]` has the index `#base.index + 1 + i`. */
   #list: Entry[] = [];
   /** Memberships by the index of their entry, ascending; the first is the snapshot's. */
   #members: { readonly index: Index; readonly members: Membership }[];
@@ -30,7 +32,7 @@ export class Entries {
     return entry === undefined ? this.#base : { index: entry.index, term: entry.term };
   }
 
-  /** The newest in the log is in force, committed or not. */
+  /** The effective membership: the newest in the log, whether or not it is committed. */
   get members(): Membership {
     return this.#members.at(-1)?.members ?? NO_MEMBERS;
   }
@@ -44,7 +46,7 @@ export class Entries {
     return this.#members.findLast((change) => change.index <= index)?.members ?? NO_MEMBERS;
   }
 
-  /** Null beyond the log's end and below its base: an unknown term must not be confused with 0. */
+  /** Returns an entry's term, or null outside the log. An unknown term must not be confused with term 0. */
   termAt(index: Index): Term | null {
     if (index === this.#base.index) return this.#base.term;
     return this.#list[index - this.#base.index - 1]?.term ?? null;
@@ -69,7 +71,9 @@ export class Entries {
     return out;
   }
 
-  /** The last index at or before `from` with a term <= `term`, up to which a diverging log may agree. Stops at the base. */
+  /**
+   * The last index at or before `from` with a term <= `term`, up to which a diverging log may agree. Stops at the base.
+   */
   lastWithin(from: Index, term: Term): Index {
     let index = Math.min(from, this.last.index);
     while (index > this.#base.index && (this.termAt(index) ?? 0) > term) index--;
@@ -91,7 +95,7 @@ export class Entries {
     while (this.#members.length > 1 && this.membersIndex >= from) this.#members.pop();
   }
 
-  /** Drops entries up to here; a snapshot covers them. */
+  /** Discards the entries up to and including `to`, which a snapshot covers. */
   compact(to: LogPoint): void {
     assert(to.index >= this.#base.index, "a base only rises");
     assert(this.termAt(to.index) === to.term, "a snapshot agrees with the log");
@@ -104,7 +108,7 @@ export class Entries {
       : later;
   }
 
-  /** Starts again at a leader's snapshot. */
+  /** Discards all entries, and restarts the log after a snapshot from the leader. */
   reset(to: LogPoint, members: Membership): void {
     this.#list = [];
     this.#base = to;

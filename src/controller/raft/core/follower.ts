@@ -1,4 +1,4 @@
-/** A follower's part: entries and snapshots from the leader. The Raft paper, §5.3 and §7. */
+/** The follower role: accepts entries and snapshots from the leader. The Raft paper, §5.3 and §7. */
 import { assert } from "../../../platform/base/assert.js";
 import { ORIGIN, type Index, type LogPoint, type MemberKey, type Snapshot } from "../types.js";
 import type { MessageOf } from "./messages.js";
@@ -51,7 +51,7 @@ export function onAppend(raft: Raft, from: MemberKey, append: MessageOf<"append"
   const answer = (match: Index) =>
     ({ kind: "append-answer", term: raft.term, ok: true, previous: end, match, hint: ORIGIN, round }) as const;
   const durable = raft.writing.durable;
-  // Heartbeats are acknowledged at once, with what is durable already: otherwise a slow disk would look like a lost follower.
+  // Heartbeats are acknowledged immediately with the durable index, so that a slow disk does not look like a failure.
   if (agreed <= durable || append.entries.length === 0) out.send(from, answer(Math.min(agreed, durable)));
   if (agreed > durable) out.promise(from, answer(agreed));
 }
@@ -68,8 +68,9 @@ function hintFor(raft: Raft, previous: LogPoint): LogPoint {
 }
 
 /**
- * After damage: finds how far the log must reach before this member may vote again. The leader's commit index counts only once it is of the leader's own term: only
- * then does it cover all commits of earlier terms, which may have relied on entries that this member lost.
+ * After log corruption, determines the index that the log must reach before this member may vote again. The leader's
+ * commit index is used only once it points to an entry of the leader's own term. Only then does it cover all commits of
+ * earlier terms, which may have relied on entries that this member lost.
  */
 function learnRepair(raft: Raft, append: MessageOf<"append">, agreed: Index, out: Out): void {
   const { repair } = raft;
@@ -90,7 +91,7 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
   const { point, total, position, chunk, round } = message;
   const answer = (next: number, done: boolean) =>
     out.send(from, { kind: "snapshot-answer", term: raft.term, index: point.index, next, done, round });
-  // This log has all of it, committed. If it is not durable yet, the next append reports it.
+  // The log already has all entries of the snapshot. If they are not durable yet, a later append response reports them.
   if (point.index <= Math.min(raft.commit, raft.writing.durable)) return answer(total, true);
   if (point.index <= raft.commit) return;
 
@@ -102,14 +103,16 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
     known.total !== total ||
     known.from !== from
   ) {
-    if (known !== null && known.bytes === known.total) return; // the previous snapshot is being verified: one at a time
+    // The previous snapshot is still being verified, and only one is installed at a time.
+    if (known !== null && known.bytes === known.total) return;
     if (position !== 0) return answer(0, false);
     raft.incoming = { index: point.index, term: point.term, from, total, bytes: 0, round };
   }
   const incoming = raft.incoming;
   assert(incoming !== null, "an incoming snapshot was started");
   incoming.round = round;
-  if (incoming.bytes === total) return; // complete, and being verified
+  // The snapshot is complete and is being verified.
+  if (incoming.bytes === total) return;
   if (position !== incoming.bytes || position + chunk.length > total || chunk.length === 0)
     return answer(incoming.bytes, false);
   incoming.bytes += chunk.length;
@@ -118,12 +121,13 @@ export function onSnapshot(raft: Raft, from: MemberKey, message: MessageOf<"snap
   out.push({ do: "install", point, total });
 }
 
-/** The snapshot is verified and durable. Events since then may have passed it, so it never lowers an index. */
+/** Adopts a verified, durable snapshot. The log may have advanced in the meantime, so no index is ever lowered. */
 export function onInstalled(raft: Raft, snapshot: Snapshot, out: Out): void {
   const incoming = raft.incoming;
   assert(incoming !== null && incoming.index === snapshot.index, "the installed snapshot is the incoming one");
   raft.incoming = null;
-  if (raft.role.name === "leader") return; // elected meanwhile, so its log has everything in the snapshot
+  // This member was elected in the meantime, so its log already covers the snapshot.
+  if (raft.role.name === "leader") return;
   const agrees = raft.log.termAt(snapshot.index) === snapshot.term;
   if (snapshot.index > (raft.snapshot?.index ?? 0)) {
     raft.previousSnapshot = raft.snapshot;
@@ -151,5 +155,6 @@ export function onInstalled(raft: Raft, snapshot: Snapshot, out: Out): void {
 }
 
 export function onInstallFailed(raft: Raft, point: LogPoint): void {
-  if (raft.incoming?.index === point.index && raft.incoming.term === point.term) raft.incoming = null; // the leader starts over
+  // The leader will send the snapshot again from the start.
+  if (raft.incoming?.index === point.index && raft.incoming.term === point.term) raft.incoming = null;
 }

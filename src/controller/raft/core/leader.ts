@@ -1,6 +1,6 @@
 /**
- * A leader's part: opens its term, appends proposals, processes responses, commits by quorum, and steps down when it cannot lead. The Raft paper, §5.4.2
- * (commits); Ongaro's thesis, §3.10 (leadership transfer) and §4.2.2 (a leader that removes itself).
+ * The leader role: opens the term, appends proposals, processes responses, commits by quorum, and steps down. The Raft
+ * paper, §5.4.2 (commits); Ongaro's thesis, §3.10 (leadership transfer) and §4.2.2 (a leader that removes itself).
  */
 import { assert } from "../../../platform/base/assert.js";
 import { decodeMembership, isVoter, quorumValue } from "../members.js";
@@ -13,7 +13,7 @@ import { confirmReads } from "./reads.js";
 import { beginRound } from "./renewal.js";
 import { stepDown, type LeaderRole, type Out, type Progress, type Raft } from "./state.js";
 
-/** While later entries wait for their commit, followers get a new commit index after this time at the latest. */
+/** The maximum delay before followers are sent a new commit index while later entries are still uncommitted. */
 const COMMIT_NOTICE_MS = 5;
 
 export function becomeLeader(raft: Raft, out: Out): void {
@@ -34,11 +34,12 @@ export function becomeLeader(raft: Raft, out: Out): void {
   raft.role = role;
   raft.leader = raft.key;
   raft.trustUntilMs = nowMs + raft.timing.electionMs;
-  raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs); // it may have led itself until now
+  // This member may itself have renewed leases until now, as an earlier leader.
+  raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs);
   trackMembers(raft, role, nowMs);
   const before = role.progress.get(raft.heardFrom ?? "");
   if (before !== undefined && silentSinceMs > -Infinity) {
-    // The previous leader was silent before this election, unless it has voted in it.
+    // Keep the previous leader's last contact time, unless it voted in this election and is therefore alive.
     before.heardMs = silentSinceMs;
     before.lastContactMs = Math.max(silentSinceMs, raft.lastContactMs);
   }
@@ -50,8 +51,10 @@ export function becomeLeader(raft: Raft, out: Out): void {
 function appendOwn(raft: Raft, role: LeaderRole, what: Pick<Entry, "kind" | "payload">, out: Out): void {
   out.append([{ index: raft.log.last.index + 1, term: raft.term, kind: what.kind, payload: what.payload }]);
   role.uncommittedBytes += what.payload.length;
-  if (what.kind === "members") trackMembers(raft, role, out.nowMs); // in force from now on
-  for (const key of role.progress.keys()) replicate(raft, role, key, out); // followers write while the leader does
+  // A membership takes effect as soon as it is appended.
+  if (what.kind === "members") trackMembers(raft, role, out.nowMs);
+  // The followers write the entry in parallel with the leader.
+  for (const key of role.progress.keys()) replicate(raft, role, key, out);
 }
 
 /** Whether a proposal would be accepted. The driver checks it first. */
@@ -84,7 +87,8 @@ export function propose(
 
 export function onLeaderTick(raft: Raft, role: LeaderRole, out: Out): void {
   const { nowMs } = out;
-  if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null; // the successor was not elected in time
+  // Abort a leadership transfer whose target was not elected in time.
+  if (role.transfer !== null && nowMs >= role.transfer.untilMs) role.transfer = null;
   if (nowMs < role.heartbeatAtMs) return;
   role.heartbeatAtMs = nowMs + raft.timing.heartbeatMs;
   beginRound(raft, role, nowMs);
@@ -113,12 +117,14 @@ function onAppendAccepted(
   answer: MessageOf<"append-answer">,
   out: Out,
 ): void {
-  if (Math.max(answer.match, answer.previous) > raft.log.last.index) return; // of another leader's log
+  // The response refers to another leader's log.
+  if (Math.max(answer.match, answer.previous) > raft.log.last.index) return;
   arrived(progress, answer.match);
   if (progress.state === "probe" && answer.previous >= progress.next - 1) {
     progress.state = "stream";
     progress.next = Math.max(progress.match, answer.previous) + 1;
-    announceCommitSoon(role, out); // heartbeats during the probe could not tell it the commit index
+    // Heartbeats could not advance the follower's commit index during the probe.
+    announceCommitSoon(role, out);
   }
   progress.next = Math.max(progress.next, progress.match + 1);
   if (progress.match >= progress.goal) {
@@ -131,8 +137,10 @@ function onAppendAccepted(
 }
 
 function onAppendRejected(raft: Raft, progress: Progress, answer: MessageOf<"append-answer">): void {
-  if (answer.previous <= progress.match || progress.state === "snapshot") return; // outdated
-  if (progress.state === "probe" && answer.previous !== progress.next - 1) return; // for an earlier probe
+  // The rejection is stale.
+  if (answer.previous <= progress.match || progress.state === "snapshot") return;
+  // The rejection belongs to an earlier probe.
+  if (progress.state === "probe" && answer.previous !== progress.next - 1) return;
   probe(progress);
   progress.reported = Math.min(progress.reported, answer.hint.index);
   const agreed = raft.log.lastWithin(Math.min(answer.hint.index, answer.previous - 1), answer.hint.term);
@@ -165,7 +173,7 @@ export function onSnapshotAnswer(raft: Raft, from: MemberKey, answer: MessageOf<
     sendChunk(raft, role, from, progress, answer.next, out);
 }
 
-/** Commits what a quorum has on disk, up to an entry of this term only. */
+/** Commits the entries that a quorum has on disk, but only if the last of them belongs to the current term. */
 export function tryCommit(raft: Raft, out: Out): void {
   const { role } = raft;
   if (role.name !== "leader") return;
@@ -188,7 +196,7 @@ function announceCommitSoon(role: LeaderRole, out: Out): void {
   role.heartbeatAtMs = Math.min(role.heartbeatAtMs, out.nowMs + COMMIT_NOTICE_MS);
 }
 
-/** The leader's own removal is committed: the most advanced voter stands for election at once. */
+/** Steps down after the leader's own removal is committed, and makes the most up-to-date voter campaign. */
 function leave(raft: Raft, role: LeaderRole, out: Out): void {
   const successor = mostAdvanced(raft, role);
   if (successor !== null) out.send(successor, { kind: "timeout-now", term: raft.term });
@@ -210,7 +218,10 @@ export function onPeerLost(role: LeaderRole, peer: MemberKey): void {
   progress.state = "lost";
 }
 
-/** Starts a leadership transfer: no more proposals, and the successor stands for election as soon as it has the whole log. */
+/**
+ * Starts a leadership transfer: no more proposals, and the successor stands for election as soon as it has the whole
+ * log.
+ */
 export function onTransfer(raft: Raft, to: MemberKey | null, out: Out): void {
   const { role } = raft;
   if (role.name !== "leader" || role.transfer !== null) return;

@@ -1,11 +1,14 @@
-/** Rules for membership changes: one voter at a time, by a log entry that is in force when appended. Ongaro's thesis, §4.1, as he corrected it on raft-dev in 2015. */
+/**
+ * Rules for membership changes: one voter at a time, by a log entry that is in force when appended. Ongaro's thesis,
+ * §4.1, as he corrected it on raft-dev in 2015.
+ */
 import { votersChanged } from "../members.js";
 import { memberKey, type Membership } from "../types.js";
 import type { Raft } from "./state.js";
 
 /**
- * The previous change must be committed, and so must an entry of this term: otherwise two leaders in a row could each change one voter of the
- * same membership, and their majorities might not overlap.
+ * The previous change must be committed, and so must an entry of this term: otherwise two leaders in a row could each
+ * change one voter of the same membership, and their majorities might not overlap.
  */
 export function mayChange(raft: Raft, to: Membership): boolean {
   const { role, log } = raft;

@@ -3,12 +3,12 @@ import type { LeaderLossCause } from "../../../platform/base/events.js";
 import type { Entry, HardState, Index, LogPoint, MemberKey, Snapshot, Term } from "../types.js";
 
 export type Message =
-  /** `term`: the term of the possible election. A grant promises nothing, and no term changes. */
+  /** `term` is the term of the prospective election. A granted pre-vote is not binding and changes no term. */
   | { readonly kind: "pre-vote"; readonly term: Term; readonly last: LogPoint }
   | { readonly kind: "pre-vote-answer"; readonly term: Term; readonly granted: boolean }
   /** `transfer`: the leader itself started this election. */
   | { readonly kind: "vote"; readonly term: Term; readonly last: LogPoint; readonly transfer: boolean }
-  /** `renewalMs`: for how much longer an earlier leader may renew leases, as far as this voter has let it. */
+  /** `renewalMs` is how much longer an earlier leader may renew leases, based on this voter's acknowledgements. */
   | { readonly kind: "vote-answer"; readonly term: Term; readonly granted: boolean; readonly renewalMs?: number }
   | {
       readonly kind: "append";
@@ -17,12 +17,12 @@ export type Message =
       readonly entries: readonly Entry[];
       readonly commit: Index;
       readonly round: number;
-      /** In heartbeats: for how long after it has sent a round that a majority acknowledges the leader renews leases. */
+      /** Set in heartbeats: how long the leader renews leases after sending a round that a majority acknowledges. */
       readonly renewalMs?: number;
     }
   /**
-   * ok: the logs agree up to `previous`, and the follower's disk has them up to `match`. Not ok: they differ at `previous`, and `hint` is the
-   * last point where they may agree.
+   * ok: the logs agree up to `previous`, and the follower's disk has them up to `match`. Not ok: they differ at
+   * `previous`, and `hint` is the last point where they may agree.
    */
   | {
       readonly kind: "append-answer";
@@ -58,14 +58,14 @@ export type MessageOf<Kind extends Message["kind"]> = Extract<Message, { kind: K
 export type Event =
   | { readonly kind: "message"; readonly from: MemberKey; readonly message: Message }
   | { readonly kind: "tick" }
-  /** A timer was so late. */
+  /** The process was paused: a timer fired `forMs` late. */
   | { readonly kind: "held-up"; readonly forMs: number }
   /** All write effects up to this count are on the disk. */
   | { readonly kind: "synced"; readonly writes: number }
   | { readonly kind: "propose"; readonly entry: { readonly kind: "data" | "members"; readonly payload: Uint8Array } }
   | { readonly kind: "read"; readonly id: number }
   | { readonly kind: "transfer"; readonly to: MemberKey | null }
-  /** A new stream to that member: earlier messages will get no response. */
+  /** A new stream to the peer is open. Messages sent on earlier streams will get no response. */
   | { readonly kind: "connected"; readonly peer: MemberKey }
   /** `refused`: a new connection was refused, so the process has ended. */
   | { readonly kind: "disconnected"; readonly peer: MemberKey; readonly refused: boolean }
@@ -75,14 +75,14 @@ export type Event =
   | { readonly kind: "compacted"; readonly snapshot: Snapshot }
   /** A leader's snapshot is complete, verified and durable. */
   | { readonly kind: "installed"; readonly snapshot: Snapshot }
-  /** It could not be stored, or was corrupt. */
+  /** The leader's snapshot could not be stored or was corrupt. */
   | { readonly kind: "install-failed"; readonly point: LogPoint };
 
-/** In order. Those that write (save, append, truncate, reset, compact) count as one write each. */
+/** The driver performs effects in sequence. Each save, append, truncate, reset or compact counts as one write. */
 export type Effect =
   | { readonly do: "save"; readonly state: HardState }
   | { readonly do: "append"; readonly entries: readonly Entry[] }
-  /** `term`: of the entry before `from`. */
+  /** `term` is the term of the entry before `from`. */
   | { readonly do: "truncate"; readonly from: Index; readonly term: Term }
   /** The log restarts after a snapshot that is durable already. */
   | { readonly do: "reset"; readonly to: LogPoint }
@@ -99,7 +99,7 @@ export type Effect =
       readonly term: Term;
       readonly round: number;
     }
-  /** Position 0 starts over. */
+  /** Stores a chunk of an incoming snapshot. Position 0 starts a new file. */
   | { readonly do: "store-chunk"; readonly point: LogPoint; readonly position: number; readonly chunk: Uint8Array }
   /** Verifies the stored chunks and makes them durable. Leads to "installed" or "install-failed". */
   | { readonly do: "install"; readonly point: LogPoint; readonly total: number }
@@ -111,27 +111,30 @@ export type Effect =
       readonly term: Term;
       readonly self: boolean;
       readonly ready: boolean;
-      /** Why the leader before is no longer this member's. */
+      /** Why this member no longer recognises the previous leader. */
       readonly cause?: LeaderLossCause;
     }
   | { readonly do: "read-ready"; readonly id: number; readonly index: Index }
   | { readonly do: "read-failed"; readonly id: number }
-  /** The log is repaired. */
+  /** The log has recovered all entries that corruption may have removed, so this member may vote again. */
   | { readonly do: "repaired" };
 
 export interface Timing {
-  /** Silence before a pre-vote is from half to twice as long: timeouts.ts. */
+  /** The base election timeout. The effective timeout is between half and twice this value (timeouts.ts). */
   readonly electionMs: number;
   readonly heartbeatMs: number;
-  /** Unacknowledged appends to one follower. */
+  /** The maximum number of unacknowledged appends per follower. */
   readonly inflightMax: number;
   readonly inflightMaxBytes: number;
   readonly batchMaxBytes: number;
   readonly chunkBytes: number;
-  /** Uncommitted payload above which proposals are refused. */
+  /** Proposals are rejected if uncommitted payloads would exceed this size. */
   readonly uncommittedMaxBytes: number;
   readonly readsMax: number;
-  /** How long a wiped voter must be caught up, and its old disk silent, before it replaces that disk: it may only have failed to mount. */
+  /**
+   * How long a voter's new disk must be caught up, and its old disk absent, before the new disk replaces the old one.
+   * The delay allows for an old disk that only failed to mount.
+   */
   readonly replaceAfterMs: number;
 }
 
@@ -149,12 +152,12 @@ export const TIMING: Timing = {
 
 const LEADER_TIMEOUT_MIN_MS = 750;
 
-/** The shortest silence after which a leader is replaced. */
+/** The minimum time without a message from the leader before followers replace it. */
 export function minLeaderTimeoutMs({ electionMs }: Pick<Timing, "electionMs">): number {
   return Math.max(electionMs / 2, Math.min(electionMs, LEADER_TIMEOUT_MIN_MS));
 }
 
-/** By default at least three heartbeats in that time, so that two in a row may be lost. */
+/** Fills in defaults. At least three heartbeats fit in the minimum leader timeout, so two in a row may be lost. */
 export function timingOf({
   electionMs = TIMING.electionMs,
   heartbeatMs = Math.min(electionMs / 4, minLeaderTimeoutMs({ electionMs }) / 3),

@@ -31,7 +31,10 @@ export function trackMembers(raft: Raft, role: LeaderRole, nowMs: number): void 
   }
 }
 
-/** After a reconnect: messages in flight are lost, and its disk may have been damaged. So the leader probes again from the end of its log. */
+/**
+ * Resets a follower's progress after a reconnect. Messages in flight are lost, and the follower may have lost entries
+ * to corruption, so the leader probes again from the end of its log.
+ */
 export function restart(raft: Raft, progress: Progress): void {
   progress.match = 0;
   progress.goal = raft.commit;
@@ -72,7 +75,7 @@ export function replicate(raft: Raft, role: LeaderRole, key: MemberKey, out: Out
   }
 }
 
-/** @returns false if it started a snapshot instead */
+/** Sends one append. @returns false if the entries were compacted and a snapshot transfer was started instead */
 function sendEntries(raft: Raft, role: LeaderRole, key: MemberKey, progress: Progress, out: Out): boolean {
   const previous = progress.next - 1;
   const term = raft.log.termAt(previous);
@@ -116,7 +119,8 @@ export function sendChunk(
   const sending = progress.snapshot;
   assert(sending !== null, "a snapshot is being sent");
   const { of } = sending;
-  if (of !== raft.snapshot && of !== raft.previousSnapshot) return beginSnapshot(raft, role, key, progress, out); // its file was removed
+  // The file of the snapshot being sent was deleted, so start again with the newest snapshot.
+  if (of !== raft.snapshot && of !== raft.previousSnapshot) return beginSnapshot(raft, role, key, progress, out);
   sending.position = position;
   sending.sentMs = out.nowMs;
   sending.follows = null;
@@ -131,26 +135,34 @@ export function sendChunk(
   });
 }
 
-/** A heartbeat that checks nothing, since all logs agree before their first entry: it may be sent between any two messages. Null if this member does not lead. */
+/**
+ * Builds a heartbeat that always passes the log consistency check, so that it can be sent between any two messages.
+ * Returns null if this member is not the leader.
+ */
 export function heartbeat({ term, commit, role }: Raft): MessageOf<"append"> | null {
   return role.name === "leader"
     ? { kind: "append", term, previous: ORIGIN, entries: [], commit, round: role.round }
     : null;
 }
 
-/** Sends an empty append to all members, with round and commit index. It also checks that the logs agree up to the last sent entry. */
+/**
+ * Sends an empty append to all members, with round and commit index. It also checks that the logs agree up to the last
+ * sent entry.
+ */
 export function announce(raft: Raft, role: LeaderRole, out: Out): void {
   for (const [key, progress] of role.progress) {
     if (progress.state === "lost") continue;
     const term = raft.log.termAt(progress.next - 1);
     if (term === null && progress.state !== "snapshot") {
-      beginSnapshot(raft, role, key, progress, out); // compacted since the last probe
+      // The follower's next entry was compacted since the last probe.
+      beginSnapshot(raft, role, key, progress, out);
       continue;
     }
     const sending = progress.state === "snapshot" ? progress.snapshot : null;
-    const isSent = sending !== null && out.nowMs - sending.sentMs >= raft.timing.heartbeatMs; // the chunk is read from the disk first, and this append may overtake it
+    // A chunk is read from disk before it is sent, so this append could overtake a very recent chunk.
+    const isSent = sending !== null && out.nowMs - sending.sentMs >= raft.timing.heartbeatMs;
     if (isSent) sending.follows ??= ++role.round;
-    // Checks nothing while chunks are in flight: all logs agree before their first entry.
+    // During a snapshot transfer, ORIGIN skips the consistency check: all logs agree before their first entry.
     const previous = progress.state === "snapshot" || term === null ? ORIGIN : { index: progress.next - 1, term };
     out.send(key, {
       kind: "append",
@@ -161,7 +173,7 @@ export function announce(raft: Raft, role: LeaderRole, out: Out): void {
       round: role.round,
       renewalMs: renewalMs(raft.timing),
     });
-    // The chunk or its response was lost. While it may still arrive, another one would only add load.
+    // Resend a chunk only if the chunk or its response was lost. Resending one that is in flight would only add load.
     const isOverdue = sending !== null && out.nowMs - sending.sentMs >= raft.timing.electionMs / 2;
     if (isOverdue && progress.round >= (sending.follows ?? Infinity))
       sendChunk(raft, role, key, progress, sending.position, out);

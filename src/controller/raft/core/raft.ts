@@ -1,11 +1,11 @@
 /**
- * Raft as a pure core: `step` takes one event and returns effects. Their order matters for safety.
- * The files of this folder name sections of the Raft paper ("In Search of an Understandable Consensus Algorithm", extended version) and of Ongaro's thesis
- * ("Consensus: Bridging Theory and Practice").
+ * Raft as a state machine without I/O: `step` takes one event and returns effects, whose order matters for safety. The
+ * files in this directory cite the Raft paper ("In Search of an Understandable Consensus Algorithm", extended version)
+ * and Ongaro's thesis ("Consensus: Bridging Theory and Practice").
  *
- *   follower ──silence──▶ prospective ──pre-votes──▶ candidate ──votes──▶ leader ──quorum silent, disk stalled──▶ follower
+ *   follower ─timeout─▶ prospective ─pre-votes─▶ candidate ─votes─▶ leader ─quorum lost, disk stalled─▶ follower
  *
- * Imports within: state ◀ patience renewal ◀ membership progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
+ * Import order: state ◀ timeouts, renewal ◀ membership, progress ◀ reads ◀ leader, follower ◀ election ◀ raft.
  */
 import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { LeaderLossCause } from "../../../platform/base/events.js";
@@ -117,14 +117,14 @@ function onTick(raft: Raft, out: Out): void {
     if (out.nowMs >= raft.electionAtMs) startElection(raft, out);
   } else if (checkQuorum(raft, role, out.nowMs)) onLeaderTick(raft, role, out);
   else {
-    // There may be another leader already. Its pre-vote tells followers that still hear it that they need not wait.
+    // Another leader may already exist. The pre-vote signals to reachable followers that this leader has stepped down.
     stepDown(raft, out);
     startElection(raft, out);
   }
 }
 
 function onMessage(raft: Raft, from: MemberKey, message: Message, out: Out): void {
-  // A pre-vote is no sign of life: a member that hears nobody sends them for ever, and its broker is of no use.
+  // A pre-vote does not count as contact: a node that cannot receive sends them forever, but its broker is unusable.
   if (message.kind === "pre-vote") return void onPreVote(raft, from, message, out);
   const progress = raft.role.name === "leader" ? raft.role.progress.get(from) : undefined;
   if (progress !== undefined) progress.lastContactMs = out.nowMs;
@@ -163,7 +163,7 @@ function onSynced(raft: Raft, writes: number, out: Out): void {
 
   const held = writing.held;
   writing.held = held.filter((pending) => pending.count > writes);
-  // Promises of an earlier term are outdated.
+  // Messages that were deferred in an earlier term are stale, and are dropped.
   for (const pending of held)
     if (pending.count <= writes && pending.message.term === raft.term) out.send(pending.to, pending.message);
 
@@ -175,7 +175,8 @@ function onSynced(raft: Raft, writes: number, out: Out): void {
 /** Keeps entries since the previous snapshot, so that a follower that is a little behind needs no snapshot. */
 function onCompacted(raft: Raft, snapshot: Snapshot, out: Out): void {
   assert(snapshot.index <= raft.applied, "a snapshot has only applied entries");
-  if (snapshot.index <= (raft.snapshot?.index ?? 0)) return; // a leader's newer one was installed meanwhile
+  // A newer snapshot from the leader was installed in the meantime.
+  if (snapshot.index <= (raft.snapshot?.index ?? 0)) return;
   raft.previousSnapshot = raft.snapshot;
   raft.snapshot = snapshot;
   const keep = raft.previousSnapshot;

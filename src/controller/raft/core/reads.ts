@@ -1,4 +1,7 @@
-/** Linearizable reads without clocks: the commit index, once a quorum has confirmed that this member still led after the read began. Ongaro's thesis, §6.4. */
+/**
+ * Linearizable reads without clocks (ReadIndex). A read returns the commit index once a quorum has confirmed that this
+ * member was still the leader after the read began. Ongaro's thesis, §6.4.
+ */
 import { isQuorum } from "../members.js";
 import { announce } from "./progress.js";
 import type { Out, Raft } from "./state.js";

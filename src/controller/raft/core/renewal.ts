@@ -1,19 +1,20 @@
 /**
- * Until when a leader may renew brokers' leases without asking, and how its successor knows that. Ongaro's thesis, §6.4.1.
+ * Determines how long a leader may renew brokers' leases without consulting the quorum, and how its successor learns
+ * that deadline. Ongaro's thesis, §6.4.1.
  *
- * A leader renews only for a stated time after it sent a round that a majority has acknowledged. Each follower counts
- * that time from its last message, and passes what is left of it on with its vote. The majority that elects a successor
- * has a member in common with that of each earlier round, so the latest of its voters' times covers all earlier leaders.
- * This compares no clocks, but needs them to run at about the same rate.
+ * A leader renews leases only for an announced period after sending a heartbeat round that a majority acknowledges.
+ * Each follower measures that period from the leader's last message, and includes the remainder in its vote. The
+ * majority that elects a successor overlaps the majority of every earlier round, so the latest deadline among the votes
+ * covers all earlier leaders. Clocks need not be synchronized, but must run at about the same rate.
  */
 import { quorumValue } from "../members.js";
 import { minLeaderTimeoutMs, type Timing } from "./messages.js";
 import type { LeaderRole, Raft } from "./state.js";
 
-/** The leader's clock may run slower than a follower's by so much. */
+/** The leader's clock may run slower than a follower's clock by this factor. */
 const DRIFT = 1.15;
 
-/** What a leader states in its heartbeats. */
+/** The renewal period that a leader announces in its heartbeats. */
 export const renewalMs = (timing: Timing): number => Math.round(minLeaderTimeoutMs(timing));
 
 /** Begins a round of heartbeats. */
@@ -32,19 +33,19 @@ export function mayRenew(raft: Raft, nowMs: number): boolean {
   return role.rounds.some(({ round, sentMs }) => round <= acknowledged && nowMs - sentMs < renewalMs(raft.timing));
 }
 
-/** A leader of an older build states nothing, and has stepped down after two election timeouts. */
+/** The renewal period assumed for older builds, which announce none and step down within two election timeouts. */
 export const unstatedMs = ({ electionMs }: Timing): number => 2 * electionMs;
 
-/** This follower is about to acknowledge a round. */
+/** Extends the leader's renewal deadline as this follower tracks it. Called before a round is acknowledged. */
 export function extendRenewal(raft: Raft, nowMs: number): void {
   const forMs = raft.leaderRenewalMs === null ? unstatedMs(raft.timing) : raft.leaderRenewalMs * DRIFT;
   raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs + forMs);
 }
 
-/** What a vote says. It is at least 1, since 0 is left out on the wire. */
+/** The remaining renewal period to include in a vote. It is at least 1, because the wire format omits 0. */
 export const renewalLeftMs = (raft: Raft, nowMs: number): number => Math.max(1, Math.ceil(raft.renewedUntilMs - nowMs));
 
-/** @param leftMs by a vote that this candidate got; voters of older builds leave it out */
+/** Records the remaining renewal period from a received vote. @param leftMs undefined in votes of older builds */
 export function learnRenewal(raft: Raft, leftMs: number | undefined, nowMs: number): void {
   raft.renewedUntilMs = Math.max(raft.renewedUntilMs, nowMs + (leftMs ?? unstatedMs(raft.timing)));
 }

@@ -1,4 +1,7 @@
-/** The state of one member, and the changes that all decisions share: entering a term, stepping down, writing, promising. */
+/**
+ * The state of one Raft member, and the operations that all roles share: entering a term, stepping down, writing, and
+ * deferring messages until writes are durable.
+ */
 import { assert } from "../../../platform/base/assert.js";
 import { isVoter } from "../members.js";
 import {
@@ -21,48 +24,65 @@ export interface Raft {
   readonly timing: Timing;
   /** A random number in [0, 1). */
   readonly draw: () => number;
+  /** The current term. It is persisted and never decreases. */
   term: Term;
+  /** The candidate that received this member's vote in the current term. It is persisted with the term. */
   votedFor: MemberKey | null;
   readonly log: Entries;
-  /** The newest, and the one before it, which may still be on its way to a follower. */
+  /** The newest snapshot, or null if none exists. */
   snapshot: Snapshot | null;
+  /** The snapshot before the newest, which is kept because a follower may still be receiving it. */
   previousSnapshot: Snapshot | null;
+  /** The highest index known to be committed. */
   commit: Index;
+  /** The highest index passed to the state machine. It never exceeds `commit`. */
   applied: Index;
   role: Role;
+  /** The current term's leader, or null if it is unknown or considered lost. */
   leader: MemberKey | null;
-  /** When the last message from the leader arrived; -Infinity without one, and once its process is known to have ended. */
+  /**
+   * When the last message from the leader arrived; -Infinity without one, and once its process is known to have ended.
+   */
   heardMs: number;
-  /** The sender of that message; null once this member has led itself. */
+  /** The leader whose message set `heardMs`. Reset to null when this member becomes leader. */
   heardFrom: MemberKey | null;
-  /** The last message other than a pre-vote from that member, which may have stepped down since. */
+  /** When `heardFrom`, which may have stepped down since, last sent a message other than a pre-vote. */
   lastContactMs: number;
-  /** When this log last had all that the leader had committed; -Infinity if never. */
+  /** When this log last contained all of the leader's committed entries; -Infinity if it never has. */
   caughtUpMs: number;
+  /** When this member starts its next pre-vote, unless it is the leader. */
   electionAtMs: number;
   /** Elections that this member has started since it last saw a commit. */
   candidacies: number;
-  /** Until then a follower keeps to its leader, and a leader counts on its majority. */
+  /** For a follower, the end of leader stickiness. For a leader, the check-quorum deadline. */
   trustUntilMs: number;
-  /** Until then it is patient, because it has seen a delay. */
+  /** Until this time, the member uses longer timeouts because it has observed a delay. */
   overloadedUntilMs: number;
-  /** What the leader of this term has stated; null if nothing. */
+  /** The lease renewal period that this term's leader announced, or null if it announced none. */
   leaderRenewalMs: number | null;
-  /** Until then other leaders may renew leases, as far as this member knows. Once it is elected, that covers all earlier ones. */
+  /**
+   * The latest known time until which another leader may renew leases. Once this member is elected, the value covers
+   * all earlier leaders.
+   */
   renewedUntilMs: number;
-  /** The last pre-vote that came while this member heard from a leader. */
+  /** The last pre-vote rejected because of leader stickiness. It is reconsidered if the leader is lost soon after. */
   earlyPreVote: { readonly from: MemberKey; readonly request: MessageOf<"pre-vote">; readonly atMs: number } | null;
   readonly writing: Writing;
-  /** A sync takes far too long: this member must not lead. */
+  /** True while an fsync is taking far too long. A stalled member must not be leader. */
   stalled: boolean;
-  /** Set while the log may lack acknowledged entries; `upTo` is where it must reach, once a leader has reported that. */
+  /**
+   * Set while the log may be missing acknowledged entries. `upTo` is the index to recover, once a leader reports it.
+   */
   repair: { upTo: Index | null } | null;
+  /** The snapshot that is being received or verified. */
   incoming: Incoming | null;
 }
 
 export type Role =
   | { readonly name: "follower" }
-  /** Collects pre-votes, without changing terms. `votes`: of its election in this term, which late votes can still win. */
+  /**
+   * Collects pre-votes. `votes` holds the votes of an earlier candidacy in this term, which late votes can still win.
+   */
   | { readonly name: "prospective"; readonly granted: Set<MemberKey>; readonly votes?: Set<MemberKey> }
   | { readonly name: "candidate"; readonly granted: Set<MemberKey> }
   | LeaderRole;
@@ -71,23 +91,29 @@ export interface LeaderRole {
   readonly name: "leader";
   /** The no-op that opened this term: reads and decisions wait until it is applied. */
   readonly firstIndex: Index;
+  /** The replication state of every other member, including learners. */
   readonly progress: Map<MemberKey, Progress>;
+  /** When the next heartbeat is due. */
   heartbeatAtMs: number;
-  /** Numbers the messages, so that a response proves that this member still led when it sent them. */
+  /** A counter that followers echo, so that a response proves that this member was leader when the round was sent. */
   round: number;
   /** The recent rounds that began with a heartbeat. */
   rounds: readonly { readonly round: number; readonly sentMs: number }[];
+  /** The linearizable reads that are waiting for a quorum, oldest first. */
   readonly reads: PendingRead[];
+  /** The target and deadline of a leadership transfer. Proposals are rejected while it is set. */
   transfer: { readonly to: MemberKey; readonly untilMs: number } | null;
+  /** The payload size of this term's uncommitted entries. */
   uncommittedBytes: number;
 }
 
 /** The leader's view of one follower. */
 export interface Progress {
-  /** Up to here its disk has the leader's log. */
+  /** The highest index that is known to be durable on the follower and to match the leader's log. */
   match: Index;
   /** The last reported `match`. A reconnect resets `match` to 0 but not this, which is only for display. */
   reported: Index;
+  /** The index of the next entry to send. */
   next: Index;
   /** probe: one append at a time until the logs agree; stream: a pipeline; snapshot: chunks; lost: no connection. */
   state: "probe" | "stream" | "snapshot" | "lost";
@@ -95,48 +121,64 @@ export interface Progress {
   paused: boolean;
   /** Unacknowledged appends, by last index and size. */
   readonly inflight: { readonly last: Index; readonly bytes: number }[];
+  /** The total size of `inflight`. */
   inflightBytes: number;
+  /** When the follower last responded to an append or a snapshot chunk. */
   heardMs: number;
-  /** When any message other than a pre-vote came from it. */
+  /** When the last message other than a pre-vote arrived from the follower. */
   lastContactMs: number;
+  /** The highest round that the follower has acknowledged. */
   round: number;
-  /** The commit index at its last response. With steady writes a follower never has the current one. */
+  /**
+   * The commit index at the follower's last response. Reaching this index counts as caught up, because under steady
+   * writes a follower may never have the current commit index.
+   */
   goal: Index;
-  /** When it last reached `goal`, and since when it has done so without a gap of an election timeout. */
+  /** When the follower last reached `goal`. */
   caughtUpMs: number;
+  /** Since when the follower has kept reaching `goal` at least once per election timeout. */
   caughtUpSinceMs: number;
-  /** `follows`: the first round after the chunk was sent; null without one. A follower that has acknowledged it has received the chunk. */
+  /**
+   * The snapshot transfer in progress. `follows` is the first round started after the current chunk was sent, or null.
+   * Once the follower acknowledges that round, the chunk is no longer in flight.
+   */
   snapshot: { readonly of: Snapshot; position: number; sentMs: number; follows: number | null } | null;
 }
 
 export interface PendingRead {
   readonly id: number;
-  /** Null until an entry of this term is committed: before that the commit index may be behind. */
+  /**
+   * The read index. Null until an entry of this term is committed, because the commit index may be stale until then.
+   */
   index: Index | null;
+  /** The round that a quorum must acknowledge before the read completes. */
   round: number;
 }
 
 /** A snapshot that the leader is sending. */
 export interface Incoming extends LogPoint {
   readonly from: MemberKey;
+  /** The snapshot's size in bytes. */
   readonly total: number;
+  /** The number of bytes received so far. */
   bytes: number;
+  /** The round of the latest chunk, which the final response echoes. */
   round: number;
 }
 
 /** Progress of writes to the disk, and messages that wait for them. */
 export interface Writing {
-  /** Write effects so far. */
+  /** The number of write effects issued so far. */
   count: number;
-  /** Number of these on the disk. */
+  /** The number of write effects that are durable. */
   synced: number;
   /** `count` at the last save of term and vote. */
   savedAt: number;
-  /** When that save began. */
+  /** When the last save of the term and vote began. */
   savedMs: number;
-  /** Log ends by the `count` that makes them durable, ascending. */
+  /** For each pending append, in ascending order: the log is durable up to `index` once `count` writes are synced. */
   marks: { readonly count: number; index: Index }[];
-  /** Up to here the log is on the disk. */
+  /** The highest log index that is durable. */
   durable: Index;
   /** Messages that promise durability, held until the writes are on the disk. */
   held: { readonly count: number; readonly to: MemberKey; readonly message: Message }[];
@@ -144,7 +186,7 @@ export interface Writing {
 
 export interface Restored {
   readonly hard: HardState;
-  /** Durable, all of it. */
+  /** The recovered log. All its entries are durable. */
   readonly log: Entries;
   readonly snapshot: Snapshot | null;
   readonly previousSnapshot: Snapshot | null;
@@ -156,6 +198,8 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
   const { log, snapshot } = restored;
   const applied = snapshot?.index ?? 0;
   assert(log.base.index <= applied, "a snapshot covers everything before the log");
+  // Before the restart, this member may have just acknowledged a leader's heartbeat.
+  // Pre-votes do not disturb a leader, so the first one need not wait long.
   return {
     self,
     key: memberKey(self),
@@ -174,12 +218,12 @@ export function makeRaft(self: Member, restored: Restored, timing: Timing, draw:
     heardFrom: null,
     lastContactMs: -Infinity,
     caughtUpMs: -Infinity,
-    electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7), // pre-votes do not disturb a leader, so the first one need not wait long
+    electionAtMs: nowMs + timing.electionMs * (0.3 + draw() * 0.7),
     candidacies: 0,
     trustUntilMs: -Infinity,
     overloadedUntilMs: -Infinity,
     leaderRenewalMs: null,
-    renewedUntilMs: restored.hard.term === 0 ? nowMs : nowMs + 2 * timing.electionMs, // an earlier process may have followed a leader just now
+    renewedUntilMs: restored.hard.term === 0 ? nowMs : nowMs + 2 * timing.electionMs,
     earlyPreVote: null,
     writing: { count: 0, synced: 0, savedAt: 0, savedMs: nowMs, marks: [], durable: log.last.index, held: [] },
     stalled: false,
@@ -205,7 +249,7 @@ export class Out {
     this.effects.push({ do: "send", to, message });
   }
 
-  /** Sent once all writes so far are durable. */
+  /** Sends a message once all writes issued so far are durable. */
   promise(to: MemberKey, message: Message): void {
     const { writing } = this.raft;
     if (writing.count <= writing.synced) return this.send(to, message);
@@ -222,7 +266,7 @@ export class Out {
     writing.held.push({ count: writing.count, to, message });
   }
 
-  /** Term and vote, as one record. */
+  /** Persists the term and the vote atomically. */
   save(): void {
     const { raft } = this;
     raft.writing.count++;
@@ -312,17 +356,20 @@ export function mayCampaign(raft: Raft): boolean {
   return mayVote(raft) && !raft.stalled && (isVoter(raft.log.members, raft.key) || mayStillBeNeeded(raft));
 }
 
-/** Its removal may not be committed: if only its log has that entry, no other member can win, and it must lead until they have it too. Ongaro's thesis, §4.2.2. */
+/**
+ * Whether this member's removal is still uncommitted. If only its log has that entry, possibly no other member can win,
+ * so it must be able to lead until the entry is replicated. Ongaro's thesis, §4.2.2.
+ */
 function mayStillBeNeeded({ log, commit, key }: Raft): boolean {
   return log.membersIndex > commit && isVoter(log.membersAt(log.membersIndex - 1), key);
 }
 
-/** When `tick` should come next. */
+/** The time at which the driver should deliver the next `tick` event. */
 export function nextTickMs(raft: Raft): number {
   return raft.role.name === "leader" ? Math.min(raft.role.heartbeatAtMs, raft.trustUntilMs) : raft.electionAtMs;
 }
 
-/** Holds between any two events. */
+/** Asserts the invariants that hold between any two events. */
 export function checkRaft(raft: Raft): void {
   const { log, writing, role } = raft;
   assert(log.base.index <= (raft.snapshot?.index ?? 0), "compacted entries are in a snapshot");

@@ -1,18 +1,22 @@
 /**
- * How long a leader and its followers bear each other's silence. Where messages have come on time, silence means that a
- * machine is gone, and they give up as soon as a controller gives up on a broker. Where they have not, the machines are
- * crowded, and silence means little. Nothing here is needed for safety: that is in renewal.ts.
+ * Adaptive election and check-quorum timeouts. If messages have been arriving on time, missing heartbeats indicate a
+ * failed machine, and members time out about as quickly as the controller fails over a broker. After recent delays, the
+ * machines are considered overloaded and the timeouts are longer. Safety does not depend on these timeouts: see
+ * renewal.ts.
  */
 import { quorumValue } from "../members.js";
 import { minLeaderTimeoutMs } from "./messages.js";
 import { restartElectionTimer, type LeaderRole, type Raft } from "./state.js";
 
-/** After a delay, members are patient for so long. */
+/** How long a member uses the longer timeouts after it has observed a delay. */
 const OVERLOADED_MS = 60_000;
-/** These are in election timeouts: the patience on crowded machines, and the delay that is an outage instead. */
+/** In election timeouts: the timeout under overload, and the delay that counts as an outage instead of overload. */
 const OVERLOADED_TIMEOUTS = 1.5;
 const OUTAGE_TIMEOUTS = 2;
-/** All followers have lost their patience before the first one asks, and two seldom ask at once. */
+/**
+ * The delay between a follower's leader timeout and its pre-vote. The minimum lets the other followers time out too,
+ * and the jitter makes simultaneous pre-votes unlikely.
+ */
 const PRE_VOTE_DELAY = { minMs: 20, jitterMs: 80 };
 
 const isOverloaded = (raft: Raft, nowMs: number): boolean => nowMs < raft.overloadedUntilMs;
@@ -21,7 +25,10 @@ export function noteDelay(raft: Raft, delayMs: number, nowMs: number): void {
   if (delayMs < OUTAGE_TIMEOUTS * raft.timing.electionMs) raft.overloadedUntilMs = nowMs + OVERLOADED_MS;
 }
 
-/** A follower hears from its leader. An election after a silence counts as a delay too, so that another does not follow as quickly. */
+/**
+ * Restarts a follower's timeouts on a message from the leader. The gap during a failover also counts as a delay, so
+ * that a second election does not follow as quickly.
+ */
 export function trustLeader(raft: Raft, nowMs: number): void {
   const gapMs = nowMs - raft.heardMs;
   if (gapMs > (raft.timing.heartbeatMs + minLeaderTimeoutMs(raft.timing)) / 2) noteDelay(raft, gapMs, nowMs);
@@ -52,21 +59,26 @@ export function checkQuorum(raft: Raft, role: LeaderRole, nowMs: number): boolea
   const timeoutMs = isOverloaded(raft, nowMs) ? OVERLOADED_TIMEOUTS * timing.electionMs : minLeaderTimeoutMs(timing);
   raft.trustUntilMs = Math.max(raft.trustUntilMs, heardMs + timeoutMs);
   if (nowMs < raft.trustUntilMs || heardMs === nowMs) return true;
-  raft.overloadedUntilMs = nowMs + OVERLOADED_MS; // if it is elected again, its voters were only late
+  // If this member is re-elected, its voters were only slow, so it should use the longer timeouts.
+  raft.overloadedUntilMs = nowMs + OVERLOADED_MS;
   return false;
 }
 
-/** This member did not run for so long: what others sent meanwhile is still to be read, and they may have stood still too. */
+/**
+ * Extends the timeouts after this process was paused for `forMs`. Messages from other members may still be unread, and
+ * those members may have been paused too.
+ */
 export function onProcessPause(raft: Raft, forMs: number, nowMs: number): void {
   const { role } = raft;
   const wasOverloaded = isOverloaded(raft, nowMs);
   noteDelay(raft, forMs, nowMs);
   if (role.name === "leader") {
-    if (forMs >= OUTAGE_TIMEOUTS * raft.timing.electionMs) return; // it has probably been replaced
+    // After such a long pause, the leader has probably been replaced.
+    if (forMs >= OUTAGE_TIMEOUTS * raft.timing.electionMs) return;
     checkQuorum(raft, role, nowMs);
   } else if (raft.leader === null) return;
   else if (!wasOverloaded && isOverloaded(raft, nowMs)) awaitLeader(raft, raft.heardMs, nowMs);
-  // A follower may have read its leader's messages since, and then counts from there already.
+  // A follower that has received a message since the pause has already restarted its timeouts.
   const extensionMs = role.name === "leader" ? forMs : Math.min(forMs, nowMs - raft.heardMs);
   raft.trustUntilMs += extensionMs;
   raft.electionAtMs += extensionMs;

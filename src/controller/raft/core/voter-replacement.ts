@@ -1,7 +1,8 @@
 /**
- * A voter whose disk was wiped comes back as another member (KIP-853): it must not vote as the old one, whose votes it has lost. It follows as a learner. Once it has been
- * caught up for a while, and its old disk silent as long, two single-server changes replace the old voter: it is removed, then the learner is promoted. The log records which
- * voter a learner replaces, so that a new leader can finish this.
+ * A voter whose disk was wiped rejoins as a new member (KIP-853), because it has lost the record of its votes. It
+ * starts as a learner. Once the learner has been caught up and the old disk absent for `replaceAfterMs`, two
+ * single-server changes remove the old voter and promote the learner. The log records which voter a learner replaces,
+ * so that a new leader can finish the replacement.
  */
 import { memberKey, type Member, type Membership } from "../types.js";
 import { mayChange } from "./membership.js";
@@ -10,7 +11,10 @@ import type { LeaderRole, Raft } from "./state.js";
 export interface VoterReplacement {
   readonly members: Membership;
   readonly who: Member;
-  /** remove-old-voter: the wiped disk loses its vote. promote-learner: the new disk gets one. drop-learner: the old disk is back, and the new one is not needed. */
+  /**
+   * remove-old-voter: the wiped disk loses its vote. promote-learner: the new disk gets one. drop-learner: the old disk
+   * is back, and the new one is not needed.
+   */
   readonly step: "remove-old-voter" | "promote-learner" | "drop-learner";
 }
 
@@ -34,7 +38,8 @@ export function nextReplacement(raft: Raft, nowMs: number): VoterReplacement | n
 }
 
 function replacementOf(raft: Raft, role: LeaderRole, who: Member, nowMs: number): VoterReplacement | null {
-  if (who.replaces === undefined || who.id === raft.self.id) return null; // another node with this leader's id must not remove it
+  // Another node with this leader's id must not remove it.
+  if (who.replaces === undefined || who.id === raft.self.id) return null;
   const { voters, learners } = raft.log.members;
   const { electionMs, replaceAfterMs } = raft.timing;
   const progress = role.progress.get(memberKey(who));

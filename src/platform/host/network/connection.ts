@@ -1,6 +1,6 @@
 /**
- * One TCP connection. All connections of a thread read into one shared buffer, since the greatest cost of receiving in Node is the allocation of a buffer for
- * each read. Writes of one turn of the event loop are collected and leave in one writev, in the pass at its end.
+ * One TCP connection. All connections of a thread read into one shared buffer, because allocating a buffer per read is
+ * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end (pass.ts).
  */
 import type * as net from "node:net";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../world/network.js";
@@ -20,7 +20,7 @@ interface Batch {
 }
 
 const KEEPALIVE_MS = 30_000;
-/** So few bytes are cheaper to copy than to pass to Node in parts. They fit its shared slab. */
+/** Up to this size, concatenating is cheaper than passing Node several parts. The copy fits Node's buffer pool. */
 const JOINED_MAX_BYTES = 4000;
 const noop = () => undefined;
 
@@ -34,22 +34,34 @@ export class HostConnection implements Connection {
   #onFinish: () => void = noop;
   #onEnd: (end: ConnectionEnd) => void = noop;
   #onDrain: () => void = noop;
-  #parts: Uint8Array[] = []; // written in this turn
+  /** The buffers written in this event loop turn, which have not been passed to Node yet. */
+  #parts: Uint8Array[] = [];
+  /** The total size of `#parts`. */
   #partsBytes = 0;
+  /** Callbacks that return the buffers in `#parts` to their owners. */
   #releases: (() => void)[] = [];
   #isFlushScheduled = false;
   readonly #flushSoon: () => void;
-  readonly #sent: Batch[] = []; // passed to Node, oldest first
+  /** The writes that Node has not completed yet, oldest first. */
+  readonly #sent: Batch[] = [];
+  /** Sends file ranges with sendfile (zero-copy). Null if the socket does not support that. */
   readonly #files: FileSender | null;
+  /** Splits large TLS writes. Null on a plaintext connection. */
   readonly #pieces: TlsSender | null;
+  /** The bytes accepted by `write` whose socket write has not completed. */
   #queuedBytes = 0;
+  /** Back-pressure: `#queuedBytes` exceeded the high-water mark and is not yet below the low-water mark. */
   #aboveHigh = false;
+  /** No more writes are accepted, and the socket is half-closed once pending bytes are sent. */
   #finishing = false;
+  /** This side is closing a TLS connection, and ignores further data and errors. */
   #dropped = false;
+  /** The socket is closed. */
   #ended = false;
+  /** The first socket error, which determines the reason that `onEnd` reports. */
   #error: Error | null = null;
 
-  /** @param descriptor the socket's, for sendfile; -1 if that is not possible */
+  /** @param descriptor the socket's file descriptor for sendfile, or -1 if sendfile cannot be used */
   constructor(
     private readonly life: Life,
     private readonly socket: net.Socket,
@@ -78,7 +90,7 @@ export class HostConnection implements Connection {
     return this.#files !== null && canSendFiles();
   }
 
-  /** From the socket's reader; `chunk` is lent until it returns. */
+  /** Receives bytes from the socket's reader. `chunk` is valid only until this method returns. */
   deliver(chunk: Uint8Array): void {
     if (this.#ended) return;
     this.life.run(() => this.#onData(chunk));
@@ -104,7 +116,8 @@ export class HostConnection implements Connection {
     this.life.check();
     if (this.#ended || this.#finishing || this.socket.destroyed) {
       if (release !== undefined) setImmediate(() => this.life.run(release));
-      return true; // nothing is queued; the end is or will be reported
+      // Nothing was queued, and `onEnd` reports the closed connection.
+      return true;
     }
     for (const part of parts) {
       if (part.length === 0) continue;
@@ -161,7 +174,7 @@ export class HostConnection implements Connection {
     const socket = this.socket;
     if (this.#pieces === null || this.#pieces.isBusy || socket.writableLength > 0 || socket.writableEnded)
       return void socket.destroy();
-    // Nothing is truncated, and close_notify says so: without it, the other side must suspect an attack (RFC 8446, 6.1).
+    // No data is pending, so send close_notify. Otherwise the peer must assume a truncation attack (RFC 8446, 6.1).
     this.#dropped = true;
     this.#finishing = true;
     this.#onData = this.#onFinish = this.#onDrain = noop;
@@ -176,7 +189,8 @@ export class HostConnection implements Connection {
 
   #flush(): void {
     this.#isFlushScheduled = false;
-    if (this.life.halted || this.#dropped || this.socket.destroyed) return; // #close releases what was lent
+    // `#close` releases the callers' buffers.
+    if (this.life.halted || this.#dropped || this.socket.destroyed) return;
     const parts = this.#parts;
     const batch: Batch = { bytes: this.#partsBytes, releases: this.#releases };
     this.#parts = [];
@@ -216,12 +230,12 @@ export class HostConnection implements Connection {
     if (error === null || error === undefined) this.#written();
   };
 
-  /** Node would close the connection before bytes that still wait for the end of this turn, or for room in the kernel. */
+  /** Half-closes the socket after `finish`, but only once all pending bytes have been passed to Node or the kernel. */
   #endIfDone(): void {
     if (this.#finishing && !this.#isFlushScheduled && (this.#files ?? this.#pieces)?.isBusy !== true) this.socket.end();
   }
 
-  /** Writes complete in order, so it is the oldest batch. */
+  /** Completes the oldest batch, because Node completes writes in the order of their submission. */
   #written(): void {
     const batch = this.#sent.shift();
     if (batch === undefined) return;
@@ -233,7 +247,7 @@ export class HostConnection implements Connection {
     }
   }
 
-  /** The handle is closed: the kernel no longer looks at any lent buffer. */
+  /** Releases all borrowed buffers. The socket is closed, so the kernel no longer reads from them. */
   #close(): void {
     if (this.#ended) return;
     this.#ended = true;
