@@ -173,8 +173,8 @@ function logUnexpectedSasl(
 ): void {
   const { protocol } = connection;
   if (protocol.startsWith("SASL_")) return;
-  const detail = `this listener has no SASL: set ${clientSettings({ protocol, mechanisms: [] })}`;
-  logRefusal({ api, version, detail }, "SASL handshake refused");
+  const detail = `this listener does not use SASL: set ${clientSettings({ protocol, mechanisms: [] })}`;
+  logRefusal({ api, version, detail }, "SASL handshake rejected");
 }
 
 /** After version 0 of SaslHandshake, tokens are sent without headers, and a failure only closes the connection. */

@@ -232,7 +232,8 @@ export class ClusterClient {
         const error = errorName(found?.errorCode ?? -1);
         const isAbsent = error === "UNKNOWN_TOPIC_OR_PARTITION" || (error === "NONE" && found?.topicId !== topicId);
         absent = isAbsent ? absent + 1 : 0;
-        if (absent >= TOPIC_MISSING_MAX_ATTEMPTS) throw new TopicGone(`topic ${topic} was deleted meanwhile`);
+        if (absent >= TOPIC_MISSING_MAX_ATTEMPTS)
+          throw new TopicGone(`topic ${topic} was deleted during the operation`);
         if (isAbsent) throw new Retriable(`topic ${topic} is unknown`);
       }
       return attempt();
@@ -243,7 +244,9 @@ export class ClusterClient {
     const attempt = async () => {
       const address = await coordinatorOf(await this.#connections.any(), group);
       const coordinator = await this.#connections.toAddress(address, this.#timeoutMs).catch((error: unknown) => {
-        throw error instanceof Retriable ? error.prepend(`the coordinator of group ${group} does not answer: `) : error;
+        throw error instanceof Retriable
+          ? error.prepend(`the coordinator of group ${group} is not responding: `)
+          : error;
       });
       return closing(coordinator, requests);
     };

@@ -11,7 +11,7 @@ export type FaultFormatter = (fault: ConnectionFault, formatCommand: CommandForm
 
 /** The advice for a broker that does not respond. */
 const checkAdvice = (formatCommand: CommandFormatter) =>
-  `"${formatCommand("kontiki check")}" shows whether it is down or clients get a wrong address`;
+  `run "${formatCommand("kontiki check")}" to see whether the broker is down or advertises the wrong address`;
 export const CHECK_ADVICE = checkAdvice(unchangedCommand);
 /** The short form of CHECK_ADVICE. */
 export const SEE_CHECK = 'see "kontiki check"';
@@ -19,10 +19,10 @@ export const SEE_CHECK = 'see "kontiki check"';
 export function faultText(fault: ConnectionFault, formatCommand = unchangedCommand): string {
   switch (fault.code) {
     case "no-broker":
-      return `no broker answers: ${fault.attempts.map((attempt) => faultText(attempt)).join("; ")}`;
+      return `no broker is responding: ${fault.attempts.map((attempt) => faultText(attempt)).join("; ")}`;
     case "advertised": {
       const { from, attempt } = fault;
-      const where = attempt.where === from ? from : `${from} sends clients to ${attempt.where}`;
+      const where = attempt.where === from ? from : `${from} directs clients to ${attempt.where}`;
       return `${where}: ${predicateOf(attempt)}; ${checkAdvice(formatCommand)}`;
     }
     default:
@@ -35,42 +35,42 @@ function predicateOf(fault: BrokerFault): string {
     case "unreachable":
       return fault.why;
     case "no-response":
-      return `did not answer ${fault.detail}`;
+      return `did not respond ${fault.detail}`;
     case "not-kafka":
-      return "does not speak Kafka's protocol";
+      return "does not use the Kafka protocol";
     case "is-controller":
       return "is a controller, not a broker";
     case "not-serving":
-      return `does not serve yet: ${fault.troubles.join("; ") || "it was not let into its cluster"}`;
+      return `is not ready yet: ${fault.troubles.join("; ") || "it has not joined its cluster"}`;
     case "closed":
-      return `ended the connection (${fault.reason})`;
+      return `closed the connection (${fault.reason})`;
     case "speaks-tls":
-      return "speaks TLS";
+      return "requires TLS";
     case "no-tls":
-      return "ended the connection before it spoke TLS";
+      return "closed the connection during the TLS handshake";
     case "client-untrusted":
-      return "requires a client certificate that it trusts";
+      return "requires a trusted client certificate";
     case "broker-untrusted":
-      return `has failed the TLS handshake: ${fault.why}`;
+      return `failed the TLS handshake: ${fault.why}`;
     case "login-refused":
       return refusalText(fault.refusal);
     case "unsupported-api":
-      return `does not support API ${fault.key} in a version that this command knows`;
+      return `does not support API ${fault.key} in any version that this command can use`;
   }
 }
 
 function refusalText(refusal: LoginRefusal): string {
   switch (refusal.kind) {
     case "unsupported":
-      return "is too old for a login by SASL";
+      return "is too old to support SASL authentication";
     case "no-such-mechanism":
-      return `does not offer this mechanism but ${refusal.offered.join(", ") || "nothing"}`;
+      return `does not support this SASL mechanism (enabled: ${refusal.offered.join(", ") || "none"})`;
     case "not-wanted":
-      return "does not accept logins";
+      return "does not use SASL authentication";
     case "bad-server":
-      return `has failed the login: ${refusal.message}`;
+      return `sent an invalid SASL response: ${refusal.message}`;
     case "bad-credentials":
-      return `refuses the login${refusal.message ? `: ${refusal.message}` : ""}`;
+      return `rejected the credentials${refusal.message ? `: ${refusal.message}` : ""}`;
   }
 }
 
@@ -88,7 +88,7 @@ export function silenceText({ clients, cluster }: Reached, consequence = ""): st
     isFenced || clients.has(brokerId) ? [] : [brokerId],
   );
   if (silent.length === 0) return null;
-  return `${named("broker", silent)} ${silent.length === 1 ? "does" : "do"} not answer${consequence === "" ? "" : `, ${consequence}`}: ${SEE_CHECK}`;
+  return `${named("broker", silent)} ${silent.length === 1 ? "is" : "are"} not responding${consequence === "" ? "" : `, ${consequence}`}: ${SEE_CHECK}`;
 }
 
 /** @deprecated Use `CommandFormatter`. */

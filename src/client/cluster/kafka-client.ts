@@ -136,7 +136,7 @@ export class KafkaClient {
     const { clock } = reach;
     reach.lease?.check();
     const slow = clock.after(SLOW_MS, () =>
-      note(`no broker has answered yet, still trying ${addresses.map(addressText).join(", ")}`),
+      note(`no broker has responded yet, still trying ${addresses.map(addressText).join(", ")}`),
     );
     const untilMs = clock.nowMs() + Math.min(timeoutMs, HANDSHAKE_TIMEOUT_MS);
     const headStartMs = Math.min(HEAD_START_MS, HANDSHAKE_TIMEOUT_MS / 2 / addresses.length);

@@ -40,7 +40,7 @@ export async function coordinatorOf(client: KafkaClient, group: string): Promise
   if (error.fault?.code !== "refused" || error.fault.error !== "COORDINATOR_NOT_AVAILABLE") throw error;
   const detail = error.fault.detail === null ? "" : ` (${error.fault.detail})`;
   throw new Retriable(
-    `group ${group} has no coordinator now; if this lasts, "${client.aim("kontiki status")}" shows why${detail}`,
+    `group ${group} has no coordinator available${detail}; if this persists, run "${client.aim("kontiki status")}" to find the cause`,
     error.fault,
   );
 }

@@ -58,7 +58,7 @@ export class TopicLeaders {
         throw refusalOf(this.topic, topic, permissionFor(this.first, this.use, this.topic));
       const near = await this.cluster.anyBroker((broker) => didYouMeanTopic(broker, this.topic), 0);
       throw new UnknownTopic(
-        `topic ${this.topic} does not exist${near || `; "kontiki topics create ${this.topic}" creates it`}`,
+        `topic ${this.topic} does not exist${near || `; create it with "kontiki topics create ${this.topic}"`}`,
       );
     }
   }

@@ -135,24 +135,24 @@ export function checkProduce(bytes: Uint8Array, rules: ProduceRules, zstd?: Zstd
   const second = nextSize(b, first);
   if (typeof second === "number") return reject("INVALID_RECORD", "more than one batch for a partition");
   if (second !== null) return second;
-  if (first < HEADER_BYTES) return reject("CORRUPT_MESSAGE", "a batch smaller than its header");
+  if (first < HEADER_BYTES) return reject("CORRUPT_MESSAGE", "the batch is smaller than a batch header");
 
   const batch = b.subarray(0, first);
   const header = readBatchHeader(batch);
   if (header.transactional && !rules.transactional)
     return reject(
       "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-      "a transactional batch in a request without a transactional id",
+      "a transactional batch requires a transactional id in the request",
     );
   if (CODECS[header.codec] === "zstd" && !rules.zstd)
-    return reject("UNSUPPORTED_COMPRESSION_TYPE", "zstd needs Produce version 7");
+    return reject("UNSUPPORTED_COMPRESSION_TYPE", "zstd requires Produce version 7 or later");
   if (header.baseOffset !== 0) return reject("INVALID_RECORD", "the base offset must be 0: the broker assigns offsets");
   if (first > rules.maxMessageBytes)
     return reject(
       "MESSAGE_TOO_LARGE",
       `the batch has ${first} bytes, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
-  if (!isIntact(batch, 0, first)) return reject("CORRUPT_MESSAGE", "the batch has a wrong checksum");
+  if (!isIntact(batch, 0, first)) return reject("CORRUPT_MESSAGE", "the batch has an invalid checksum");
   return checkHeader(header, rules) ?? checkRecords(batch, header, rules, zstd);
 }
 
@@ -165,10 +165,10 @@ function nextSize(b: Buffer, at: number): number | null | Refused {
   if (left < LOG_OVERHEAD_BYTES) return null;
   const size = sizeAt(b, at);
   if (size < LOG_OVERHEAD_BYTES + LENGTH_MIN)
-    return reject("CORRUPT_MESSAGE", `a batch length of ${size - LOG_OVERHEAD_BYTES}`);
+    return reject("CORRUPT_MESSAGE", `invalid batch length ${size - LOG_OVERHEAD_BYTES}`);
   if (left < UP_TO_MAGIC_BYTES) return null;
   const magic = b.readInt8(at + UP_TO_MAGIC_BYTES - 1);
-  if (magic < 0 || magic > MAGIC) return reject("CORRUPT_MESSAGE", `there is no message format ${magic}`);
+  if (magic < 0 || magic > MAGIC) return reject("CORRUPT_MESSAGE", `unknown message format ${magic}`);
   return left < size ? null : size;
 }
 
@@ -177,10 +177,10 @@ function checkHeader(header: BatchHeader, rules: ProduceRules): Refused | null {
     return reject("INVALID_RECORD", "record count and last offset do not match");
   if (header.control) return reject("INVALID_RECORD", "clients must not send control batches");
   if (header.producerId < -1n || (header.producerId >= 0n && (header.producerEpoch < 0 || header.baseSequence < 0)))
-    return reject("INVALID_RECORD", "a producer needs an id, an epoch and a sequence");
+    return reject("INVALID_RECORD", "the batch has an invalid producer id, producer epoch or sequence number");
   if (header.transactional && header.producerId < 0n)
-    return reject("INVALID_RECORD", "a transactional batch without a producer id");
-  if (header.codec >= CODECS.length) return reject("UNKNOWN_SERVER_ERROR", `codec ${header.codec} does not exist`);
+    return reject("INVALID_RECORD", "a transactional batch requires a producer id");
+  if (header.codec >= CODECS.length) return reject("UNKNOWN_SERVER_ERROR", `unknown compression codec ${header.codec}`);
   if (header.logAppendTime && (rules.logAppendTime || header.maxTimestamp === -1))
     return reject("INVALID_TIMESTAMP", "clients must not set the log append time");
   return null;
@@ -232,7 +232,7 @@ function checkSection(section: Uint8Array, header: BatchHeader, rules: ProduceRu
   if (rebuilt.length > rules.maxMessageBytes)
     return reject(
       "MESSAGE_TOO_LARGE",
-      `the batch has ${rebuilt.length} bytes in the topic's compression, max.message.bytes allows ${rules.maxMessageBytes}`,
+      `the batch has ${rebuilt.length} bytes after conversion to the topic's compression.type, max.message.bytes allows ${rules.maxMessageBytes}`,
     );
   return { ok: true, bytes: header.bytes, stamp: null, rebuilt, schemas };
 }

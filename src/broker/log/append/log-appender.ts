@@ -43,7 +43,7 @@ export class LogAppender {
       return {
         ok: false,
         error: "RECORD_LIST_TOO_LARGE",
-        message: `a batch of ${batch.length} bytes does not fit into a segment of ${this.state.settings.segmentBytes} (segment.bytes)`,
+        message: `a batch of ${batch.length} bytes exceeds segment.bytes (${this.state.settings.segmentBytes})`,
       };
     }
     const check = this.state.producers.judge(clientHeader, options);

@@ -330,8 +330,14 @@ export class LogWriter implements SyncTarget, JournalMember {
     }
     await this.services.journal.leave(this);
     await this.#latest.roll;
-    if (this.state.abandoned) throw new LogError("closed", `${this.state.key} was moved away`);
-    if (!isSettled) throw new DiskFault("full", this.#writing.file.path, "batches wait for disk space");
+    if (this.state.abandoned)
+      throw new LogError("closed", `${this.state.key} was closed because its directory was moved or deleted`);
+    if (!isSettled)
+      throw new DiskFault(
+        "full",
+        this.#writing.file.path,
+        "queued batches cannot be written until disk space is freed",
+      );
   }
 
   #isSettled(): boolean {

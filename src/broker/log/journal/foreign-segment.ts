@@ -30,11 +30,12 @@ export async function whyForeign(
   const size = file.size();
   const cursor = { position: 0 };
   for (const write of writes) {
-    if (size < write.position && !isCorrupt) return `it has ${size} bytes, and ${write.position} were synced`;
+    if (size < write.position && !isCorrupt)
+      return `the segment has only ${size} bytes, but ${write.position} were synced`;
     const found = await bytesAt(file, write.position, write.bytes.length);
     if (found.every((byte, i) => byte === 0 || byte === write.bytes[i])) continue;
     const at = await findOtherBatch(file, cursor, write);
-    if (at !== null) return `it has other records at byte ${at}`;
+    if (at !== null) return `the segment contains different records at byte ${at}`;
   }
   return null;
 }

@@ -77,7 +77,7 @@ export class JournalFile {
     if (end > this.#frame.length || this.#position + end > this.maxBytes) return false;
     const into = this.#frame.subarray(beginEntry(this.#frame, this.#frameBytes, range), end);
     if (range.file.readAt(range.position, into) < range.bytes)
-      throw new DiskFault("failed", range.file.path, "the file is shorter than what was written to it");
+      throw new DiskFault("failed", range.file.path, "the file is shorter than the data that was written to it");
     this.#frameBytes = end;
     return true;
   }

@@ -124,7 +124,7 @@ export function decodeJournal(file: Buffer, from = HEAD_BYTES): FoundJournal {
   const head = file.subarray(0, HEAD_BYTES);
   const header = orCorrected(0, head, () => singleByteCorrections(head).filter(isKnown)) ?? untornHeader(file);
   if (header === null) return { ...empty, isCorrupt: true };
-  assert(isKnown(header), "the journal was written by a newer build: run that one");
+  assert(isKnown(header), "the journal was written by a newer build: start that build to replay it");
   const generation = header.subarray(0, GENERATION_ID_BYTES);
   let [end, isTorn] = [from, false];
   for (let at = from; at >= 0 && at + HEAD_BYTES <= file.length;) {

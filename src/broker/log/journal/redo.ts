@@ -46,12 +46,12 @@ export async function redoJournal({ disk, logger }: Pick<World, "disk" | "logger
   if (isCorrupt)
     logger.error(
       { path: kept },
-      "journal is damaged: the logs of this folder may lack their newest records, and fetch them from other replicas",
+      "journal is corrupt: replicas in this log directory may be missing their newest records and will fetch them from other replicas",
     );
   for (const [log, detail] of replaced)
     logger.error(
       { path: kept, log, detail },
-      "log folder was replaced or removed since the journal was written: not replayed, so the log may lack its newest records, and fetches them from other replicas",
+      "partition directory was replaced or removed since the journal was written: skipping replay; the replica may be missing its newest records and will fetch them from other replicas",
     );
   for (const half of halves.toReversed()) {
     await disk.rename(half.path, await keptName(half.path));
@@ -67,7 +67,7 @@ async function readHalves({ disk, logger }: Pick<World, "disk" | "logger">, dire
     if (bytes === null) continue;
     const found = decodeJournal(asBuffer(bytes));
     if (found.corrected.length > 0)
-      logger.warn({ path, positions: found.corrected }, "journal has wrong bytes: corrected by their checksums");
+      logger.warn({ path, positions: found.corrected }, "corrected corrupt bytes in the journal using its checksums");
     halves.push({ ...found, path });
   }
   return halves;
@@ -102,7 +102,8 @@ async function findReplaced(
 ): Promise<ReadonlyMap<string, string>> {
   const check = async ([segment, writes]: Segment) => {
     const file = openUnlessMissing(disk, `${directory}/${segment}`);
-    const why = file === null ? "it is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
+    const why =
+      file === null ? "the segment is missing" : await whyForeign(file, writes, journal).finally(() => file.close());
     return why === null ? [] : [[parentFolder(segment), `${segment}: ${why}`] as const];
   };
   const found: (readonly [string, string])[] = [];

@@ -33,7 +33,8 @@ import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transact
 const WRITE_MIN_MS = 100;
 /** If a disk does not catch up within this time, each connection may send one more request. */
 const BACKPRESSURE_TIMEOUT_MS = 60_000;
-const ISOLATED_MESSAGE = "this broker hears neither a controller nor a follower: another one may lead by now";
+const ISOLATED_MESSAGE =
+  "this broker has lost contact with the controller and all followers, and may no longer be the leader";
 
 export interface Appended {
   /**
@@ -214,7 +215,7 @@ export class Appender {
       pending = this.#appendTo(current.replica, item, options, { checked, admission });
     } catch (error) {
       if (!this.parts.directories.absorbs(current.replica.log, error)) throw error;
-      pending = rejected("KAFKA_STORAGE_ERROR", "the disk of this partition has failed");
+      pending = rejected("KAFKA_STORAGE_ERROR", "the disk that stores this partition has failed");
     }
     this.#rejectedSequences.settle(item, topicId, pending.outcome.error);
     traffic.produceRequests++;
