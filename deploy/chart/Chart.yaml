@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kontiki
-description: A Kafka-compatible distributed log. No operator, no custom resources, no rights in the cluster.
+description: A Kafka-compatible distributed log. No operator, no custom resources, no RBAC permissions.
 type: application
 version: 0.4.0
 appVersion: 0.4.0

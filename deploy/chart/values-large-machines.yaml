@@ -6,4 +6,4 @@ controller: {combined: false}
 broker: {replicas: 9} # machines times brokersPerMachine
 scheduling: {antiAffinity: hard, brokersPerMachine: 3}
 rack: {from: value, value: "{hostIP}"}
-pdb: {maxUnavailable: 1} # a budget counts pods, so a larger one would allow evictions on two machines
+pdb: {maxUnavailable: 1} # a PodDisruptionBudget counts pods, so a larger value would allow evictions on two machines

@@ -1,7 +1,7 @@
-# All values, with their defaults. Unknown names are refused.
+# All values, with their defaults. Unknown keys are rejected.
 
 image:
-  repository: kontiki # built from deploy/Dockerfile: there is no public image
+  repository: kontiki # build it from deploy/Dockerfile: no public image is published
   tag: "" # the chart's appVersion if empty; quote it, since YAML reads 1.0 as 1
   digest: "" # sha256:...; takes precedence over the tag
   pullPolicy: IfNotPresent
@@ -30,7 +30,7 @@ controller:
   storage:
     size: 10Gi
     className: "" # the cluster's default if empty
-    # More volumes for each node's partitions: [{name: b, size: 1Ti, className: hdd}]; size and class are those above if left out. The volume above holds the metadata.
+    # Additional data volumes for each node (JBOD): [{name: b, size: 1Ti, className: hdd}]. Size and class default to the values above. The main volume holds the metadata.
     additional: [] # to change this list in a running release see "Several disks" in deploy/README.md
 
 # Nodes 100, 101, 102, ...: brokers only. At least one is needed if controllers are not combined.
@@ -42,38 +42,38 @@ broker:
     className: ""
     additional: []
 
-# Kafka settings for all nodes: {log.retention.hours: 24}. A change restarts the nodes, one at a time.
+# Kafka settings for all nodes: {log.retention.hours: 24}. A change causes a rolling restart.
 config: {}
 
-# As in a file for `kontiki apply`, see docs/operate/apply.md. Checked before each install and upgrade, and applied after it; no node restarts. What is not named is left alone.
+# Same format as a cluster file for `kontiki apply`, see docs/operate/apply.md. Validated before each install or upgrade and applied afterwards, without a restart. Resources that are not listed are left unchanged.
 topics: {} # orders: {partitions: 12, replicas: 3, config: {retention.ms: 7d}}
 users: {} # shop: {passwordFrom: {secret: NAME, key: password}}
-acls: [] # {allow: shop, produce: orders}; needs auth.acl.enabled
+acls: [] # {allow: shop, produce: orders}; requires auth.acl.enabled
 quotas: [] # {user: shop, producer_byte_rate: 10MiB}
 apply:
-  deleteRecords: false # true allows a retention or a cleanup policy that deletes records at once
+  deleteRecords: false # true allows retention or cleanup policy changes that delete existing records immediately
 
 # The web console, see docs/operate/console.md. It listens on the loopback interface of each broker's pod: open it with `kubectl port-forward`. A change restarts the brokers.
 console:
   enabled: false
-  changes: true # false: it only shows
+  changes: true # false makes the console read-only
 
-# The schema registry, see docs/develop/schemas.md: port 8081 of the Service FULLNAME-schemas. If any listener has logins it has them too, over HTTPS. A change restarts the brokers.
+# The schema registry, see docs/develop/schemas.md: port 8081 of the Service FULLNAME-schemas. If any listener authenticates clients, the registry requires authentication and uses HTTPS. A change restarts the brokers.
 schemas:
   enabled: false
 
-# Takes over the claims of Bitnami's Kafka chart, see docs/start/takeover.md. Listeners, logins, ACLs and `config` then follow Kafka's settings.
+# Takes over the PersistentVolumeClaims of Bitnami's Kafka chart, see docs/start/takeover.md. Listeners, authentication, ACLs and `config` are then derived from Kafka's settings.
 takeover:
   settings: "" # the text of the controllers' server.properties: --set-file takeover.settings=FILE
-  brokerSettings: "" # that of the brokers, if Kafka has separate ones
+  brokerSettings: "" # the brokers' server.properties, if Kafka has dedicated brokers
   without: [] # the ids of nodes whose disks are lost
-  acceptLoss: [] # losses that the takeover has named and that you accept, such as retention:orders
-  run: "" # in a release of its own, Jobs in place of nodes: dry-run, undo-dry-run, undo
+  acceptLoss: [] # data losses that the takeover has reported and that you accept, such as retention:orders
+  run: "" # dry-run, undo-dry-run or undo: runs that step as Jobs instead of starting nodes; use a separate release
 
 logLevel: info # debug, info, warn, error
 
 # Protocols: PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL. Empty means PLAINTEXT, but once any listener authenticates its
-# clients, every enabled listener needs an explicit protocol.
+# clients, every enabled listener requires an explicit protocol.
 listeners:
   internal:
     port: 9092
@@ -98,10 +98,10 @@ listeners:
 
 # Certificates. You or cert-manager create the Secrets, never the chart. Changes to them are loaded without a restart.
 tls:
-  existingSecret: "" # with tls.crt, tls.key and ca.crt; deploy/README.md lists the DNS names that it needs
+  existingSecret: "" # with tls.crt, tls.key and ca.crt; deploy/README.md lists the required DNS names
   caSecret: "" # trust the ca.crt of this Secret instead, which can have two CA certificates while you replace the CA
-  # Mutual TLS between nodes: plain (none), both (during the migration), only. If empty, an upgrade keeps the running
-  # mode, and an install uses `only` if clients authenticate, else `plain`. With authentication, `helm template` needs it.
+  # mTLS between nodes: plain (none), both (during the migration), only. If empty, an upgrade keeps the running
+  # mode, and an install uses `only` if clients authenticate, else `plain`. With authentication, `helm template` requires an explicit value.
   nodes: ""
   clientAuth: none # client certificates: none, requested, required
 
@@ -116,55 +116,55 @@ auth:
 # Secrets to mount, for use in `config`: {ssl.key.password: "${dir:/etc/kontiki-secrets/NAME:KEY}"}.
 secrets: []
 
-# Racks over which replicas are spread: the zone label that Kubernetes 1.35 sets on each pod, or `value`, which can contain placeholders such as {ordinal}.
+# Rack awareness. The rack is the zone label that Kubernetes 1.35 sets on each pod, or `value`, which can contain placeholders such as {ordinal}.
 rack:
   from: podLabel # podLabel, value, none
   value: ""
 
-# Before a node stops, it waits until nothing depends on it.
+# Before a node shuts down, it waits until no partition and no quorum depends on it.
 stop:
   waitSeconds: 90
   graceSeconds: 120 # after that Kubernetes kills the node; at least waitSeconds + 30
 
-# Jobs around `helm upgrade` and `helm rollback`: they drain brokers before they are removed, and remove and add voters.
+# Hook Jobs for `helm upgrade` and `helm rollback`. They drain brokers before removal, and add and remove voters.
 scaling:
-  hooks: true # false: nothing is checked, and nothing is moved
-  rebalanceOnScaleUp: false # true: new brokers get partitions at once
-  throttle: 50MiB # per second, for moving partitions
+  hooks: true # false disables these Jobs: no safety checks, and no partition reassignment
+  rebalanceOnScaleUp: false # true reassigns partitions to new brokers immediately
+  throttle: 50MiB # bytes per second, for partition reassignment
   wait: 4m # how long to wait for new nodes and for an unhealthy cluster; keep it below Helm's --timeout, or Helm does not show the reason
-  # For these Jobs and `helm test`; all but resources for backups too:
+  # These values apply to the hook Jobs and `helm test`, and except for `resources` also to backups:
   resources: {} # small requests and the nodes' limits if empty
-  podAnnotations: {} # override those of the nodes
+  podAnnotations: {} # override the nodes' pod annotations
   podLabels: {}
   sidecarQuitUrl: "" # called at the end if a service mesh's proxy would keep the pod running: http://localhost:15020/quitquitquit for Istio
 
-# A CronJob that runs `kontiki backup`, see docs/operate/backup.md. Set s3.url or existingClaim. No node restarts for these values.
+# A CronJob that runs `kontiki backup`, see docs/operate/backup.md. Set s3.url or existingClaim. Changing these values does not restart any node.
 backup:
   enabled: false
   schedule: "17 2 * * *"
-  timeZone: "" # such as Europe/Oslo; that of Kubernetes' control plane if empty
-  suspend: false # true: no backup starts
+  timeZone: "" # such as Europe/Oslo; the time zone of the Kubernetes control plane if empty
+  suspend: false # true suspends scheduled backups
   existingClaim: "" # a PersistentVolumeClaim that you create
-  folder: "" # on that volume, which is mounted at /backup; the release's full name if empty
+  folder: "" # a directory on that volume, which is mounted at /backup; the release's full name if empty
   s3:
     url: "" # s3://bucket/prefix
-    endpoint: "" # at Amazon https://s3.REGION.amazonaws.com
-    region: "" # that of Amazon's endpoint, or else us-east-1, if empty
-    addressing: "" # path or virtual; if empty, virtual at Amazon and else path
-    secret: "" # a Secret with a credentials file as AWS's tools read it, whose profile is `default`
+    endpoint: "" # on AWS: https://s3.REGION.amazonaws.com
+    region: "" # if empty, the region of an AWS endpoint, otherwise us-east-1
+    addressing: "" # path or virtual; if empty, virtual on AWS, otherwise path
+    secret: "" # a Secret with an AWS credentials file that has the profile `default`
     credentialsKey: credentials # the file's key in that Secret
     caSecret: "" # trust the ca.crt of this Secret
-    roleArn: "" # in place of a Secret: a role that trusts the service account FULLNAME-backup
-    stsEndpoint: "" # for the role; at Amazon https://sts.REGION.amazonaws.com
-    audience: sts.amazonaws.com # of the service account's token
+    roleArn: "" # instead of a Secret: an IAM role that trusts the service account FULLNAME-backup
+    stsEndpoint: "" # required with roleArn; on AWS: https://sts.REGION.amazonaws.com
+    audience: sts.amazonaws.com # the audience of the service account token
   topics: [] # all if empty
-  without: [] # groups, users, acls, quotas, settings. Users are also left out, with a note, if listeners.internal has no login
-  # After each good backup, those of this cluster that neither of these keeps are removed. With 0 and "" none is.
-  keep: 7 # the newest ones
+  without: [] # parts to exclude: groups, users, acls, quotas, settings. Users are also excluded, with a warning, if listeners.internal has no authentication
+  # After each successful backup, this cluster's backups are deleted unless `keep` or `keepWithin` retains them. With 0 and "", all backups are kept.
+  keep: 7 # the number of most recent backups to keep
   keepWithin: "" # such as 30d
-  verify: false # true: each backup is read back whole
+  verify: false # true reads each backup back in full to verify it
   throttle: "" # per second, such as 50MiB
-  deadlineSeconds: 82800 # a backup that takes longer is stopped; 0: never
+  deadlineSeconds: 82800 # a backup that takes longer is stopped; 0 means no limit
   resources:
     requests: {cpu: 100m, memory: 512Mi}
     limits: {memory: 1Gi}
@@ -177,7 +177,7 @@ pdb:
 
 scheduling:
   antiAffinity: soft # spread nodes over machines: soft, hard, none
-  brokersPerMachine: 1 # more: brokers fill machines in groups of this size, see values-large-machines.yaml
+  brokersPerMachine: 1 # above 1, brokers are scheduled onto machines in groups of this size, see values-large-machines.yaml
   zoneSpread: true
   nodeSelector: {}
   tolerations: []
@@ -197,7 +197,7 @@ service:
   ipFamilies: [] # IPv4, IPv6
   headlessPerPool: false # true: pods have the DNS names of Bitnami's chart, POD.FULLNAME-controller-headless. It cannot be changed later
 
-commonLabels: {} # for all objects; for pods only:
+commonLabels: {} # added to all objects; the next two values apply only to pods
 podAnnotations: {}
 podLabels: {}
 

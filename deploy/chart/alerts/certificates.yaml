@@ -15,4 +15,4 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.pod }} cannot load the new certificate for listener {{ $labels.listener }}'
-          runbook: 'The previous certificate stays in use until it expires, and the node would not start again. The log of the pod shows what is wrong with the files in the Secret.'
+          runbook: 'The previous certificate stays in use until it expires, but the node would fail to restart. The log of the pod shows what is wrong with the files in the Secret.'

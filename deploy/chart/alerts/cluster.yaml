@@ -7,7 +7,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Node {{ $labels.pod }} is down: its metrics cannot be scraped'
-          runbook: 'See its events and last log lines with kubectl describe pod and kubectl logs --previous. The cluster keeps working while the others are healthy, so do not stop another node now.'
+          runbook: 'Check the events and last log lines of the pod with kubectl describe pod and kubectl logs --previous. The cluster keeps working while the other nodes are healthy, so do not stop another node now.'
 
       - alert: KontikiNoController
         expr: sum(kafka_controller_kafkacontroller_activecontrollercount{job="JOB"}) != 1 or absent(kafka_controller_kafkacontroller_activecontrollercount{job="JOB"})
@@ -15,7 +15,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The cluster does not have exactly one active controller: topics and leaders cannot change'
-          runbook: 'kontiki voters lists the missing voters; start them until a majority is running. Only if their disks are lost for good, see kontiki quorum recover.'
+          runbook: 'kontiki voters lists the missing voters; start them until a majority is running. Use kontiki quorum recover only if their disks are permanently lost.'
 
       - alert: KontikiPartitionsOffline
         expr: sum(kafka_controller_kafkacontroller_offlinepartitionscount{job="JOB"}) > 0
@@ -23,14 +23,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} partitions are offline: they have no leader'
-          runbook: 'kontiki status lists the partitions and the brokers that they wait for; start those on their disks. An unclean leader election loses records: use it as a last resort.'
+          runbook: 'kontiki status lists the partitions and the missing brokers; start those brokers with their existing disks. An unclean leader election loses records: use it as a last resort.'
 
       - alert: KontikiWritesRefused
         expr: sum(kafka_server_replicamanager_underminisrpartitioncount{job="JOB"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} partitions are under min.insync.replicas and refuse writes with acks=all'
+          summary: '{{ $value }} partitions are under min.insync.replicas and reject writes with acks=all'
           runbook: 'kontiki status lists the missing brokers; start them. Lowering min.insync.replicas allows writes, with fewer replicas of each record.'
 
       - alert: KontikiPartitionsStalled
@@ -38,8 +38,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} partitions led by {{ $labels.pod }} are stalled: records wait, and the high watermark does not advance'
-          runbook: 'kontiki status names the disk or follower that they wait for. Check that volume and the network between the brokers.'
+          summary: '{{ $value }} partitions led by {{ $labels.pod }} are stalled: records are waiting to be committed, but the high watermark is not advancing'
+          runbook: 'kontiki status shows the disk or follower that blocks the partitions. Check that volume and the network between the brokers.'
 
       # The leader sees no progress while one large response crosses a slow link. The follower reports that case.
       - alert: KontikiCatchUpStalled
@@ -70,15 +70,15 @@ groups:
         expr: min_over_time(sum(increase(kafka_server_replicamanager_isrshrinks_total{job="JOB"}[5m]))[30m:5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Replicas keep leaving and rejoining the ISR for half an hour'
-          runbook: 'A broker is too slow to keep up: compare event loop lag and disk of the nodes on the dashboard, and give the slow one more CPU or a faster volume.'
+          summary: 'Replicas have been leaving and rejoining the ISR for half an hour'
+          runbook: 'A broker is too slow to keep up: compare the event loop lag and disk metrics of the nodes on the dashboard, and give the slow broker more CPU or a faster volume.'
 
       - alert: KontikiUncleanElection
         expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total{job="JOB"}[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: 'Unclean leader election: acknowledged records may be lost'
-          runbook: 'The log of the active controller names the partitions. Compare important data with its source, and set unclean.leader.election.enable=false to prevent it.'
+          runbook: 'The log of the active controller names the partitions. Compare important data with its source, and set unclean.leader.election.enable=false to prevent further unclean elections.'
 
       # What retention frees in steps must not look like a trend, so the long view has a window of hours. The offsets wait for enough samples after a start.
       - alert: KontikiDiskFillsUp
@@ -86,38 +86,38 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'At the rate of the last hours, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is full within two days'
-          runbook: 'Producers are refused then, unless retention frees room first. Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows.'
+          summary: 'At the growth rate of the last 6 hours, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} will be full within two days'
+          runbook: 'Writes will be rejected when the volume is full, unless retention frees disk space first. Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows.'
 
       - alert: KontikiDiskFillsUpFast
         expr: predict_linear(kontiki_log_dir_free_bytes{job="JOB"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="JOB"} and kontiki_log_dir_free_bytes{job="JOB"} offset 5m and kontiki_log_dir_full{job="JOB"} == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'At the rate of the last minutes, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is full within four hours'
-          runbook: 'Producers are refused then. kontiki top shows which topics grow: slow their producers, lower their retention.ms or retention.bytes, or enlarge the volume.'
+          summary: 'At the growth rate of the last 30 minutes, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} will be full within four hours'
+          runbook: 'Writes will be rejected when the volume is full. kontiki top shows which topics are growing: throttle their producers, lower their retention.ms or retention.bytes, or enlarge the volume.'
 
       - alert: KontikiDiskNearlyFull
         expr: kontiki_log_dir_free_bytes{job="JOB"} / (kontiki_log_dir_free_bytes{job="JOB"} + kontiki_log_dir_log_bytes{job="JOB"}) < 0.15
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has {{ $value | humanizePercentage }} left'
-          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. At its reserve producers are refused.'
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has {{ $value | humanizePercentage }} free disk space left'
+          runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. Writes are rejected when free disk space falls below the disk reserve.'
 
       - alert: KontikiDiskFull
         expr: kontiki_log_dir_full{job="JOB"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} is below its reserve and takes no records'
-          runbook: 'kontiki status shows what takes the room. Enlarge the volume, lower the retention of a topic, or delete one; writes return without a restart.'
+          summary: 'Free disk space on the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is below the disk reserve: writes are rejected'
+          runbook: 'kontiki status shows what uses the disk space. Enlarge the volume, lower the retention of a topic, or delete a topic; writes resume without a restart.'
 
       - alert: KontikiDeletedUnderPressure
         expr: sum by (pod, logdirectory) (increase(kontiki_deleted_under_pressure_bytes_total{job="JOB"}[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.pod }} has deleted {{ $value | humanize1024 }}B of records before their time within an hour, to keep {{ $labels.logdirectory }} from filling up'
+          summary: '{{ $labels.pod }} has deleted {{ $value | humanize1024 }}B of unexpired records in the last hour, to keep {{ $labels.logdirectory }} from filling up'
           runbook: 'kontiki status names the topics. Enlarge the volume, or set retention.bytes. kontiki.retention.under.pressure=keep protects a topic.'
 
       - alert: KontikiDiskFailed
@@ -126,7 +126,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has failed'
-          runbook: 'Other brokers lead its partitions. Mount an empty volume there and run kontiki disks replace, as kontiki status shows; if the old one works again, delete the pod.'
+          runbook: 'Leadership of its partitions has moved to other brokers. Mount an empty volume at the same path and run kontiki disks replace, as kontiki status shows; if the old volume works again, delete the pod.'
 
       - alert: KontikiDiskHangs
         expr: kontiki_disk_silent_seconds{job="JOB"} > 10
@@ -134,7 +134,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The disk of {{ $labels.pod }} has not responded for {{ $value | humanizeDuration }}'
-          runbook: 'Other brokers have taken over its leaderships. Check the volume and its machine, and delete the pod once the volume responds or has moved.'
+          runbook: 'Partition leadership has moved to other brokers. Check the volume and its machine, and delete the pod once the volume responds or has moved.'
 
       - alert: KontikiMemoryShareFull
         expr: increase(kontiki_memory_rejections_total{job="JOB"}[5m]) > 0
@@ -142,7 +142,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.pod }} rejects requests, because its memory for {{ $labels.share }} is exhausted'
-          runbook: 'kontiki status names the client responsible, and says how to free memory. Or raise the memory limit of every broker.'
+          runbook: 'kontiki status shows the client responsible and how to free memory. Alternatively, raise the memory limit of every broker.'
 
       - alert: KontikiVoterMissing
         expr: sum(kafka_server_raftmetrics_current_state{job="JOB",current_state!="observer"}) < max(kontiki_raft_voters{job="JOB"})
@@ -150,14 +150,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A voter is missing: only {{ $value }} voters of the metadata quorum are running'
-          runbook: 'kontiki voters shows which one; start it before you stop any other node, since metadata cannot change without a majority.'
+          runbook: 'kontiki voters shows the missing voter; start it before you stop any other node, since metadata cannot change without a majority.'
 
       - alert: KontikiGroupFallsBehind
         expr: sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"}) > 1000 and sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"}) > 1.1 * sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"} offset 30m)
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Group {{ $labels.consumergroup }} has a lag of {{ $value }} records on {{ $labels.topic }}, and it is growing'
+          summary: 'Group {{ $labels.consumergroup }} has a consumer lag of {{ $value }} records on {{ $labels.topic }}, and the lag is growing'
           runbook: 'kontiki groups describe shows its members and the lag of each partition. Check whether a member has failed, or add members up to the number of partitions.'
 
       - alert: KontikiShareGroupFallsBehind
@@ -165,24 +165,24 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Share group {{ $labels.group }} has {{ $value }} records to do on {{ $labels.topic }}, and they are getting more'
-          runbook: 'kontiki groups describe shows what is held and by whom. One record that is held for long stops its partition at share.partition.max.record.locks; otherwise add members.'
+          summary: 'Share group {{ $labels.group }} has a backlog of {{ $value }} records on {{ $labels.topic }}, and the backlog is growing'
+          runbook: 'kontiki groups describe shows which members have acquired records. One record that stays unacknowledged blocks its partition once share.partition.max.record.locks is reached. If no record is stuck, add members.'
 
       - alert: KontikiShareStateNotWritten
         expr: sum by (pod) (increase(kontiki_share_state_write_failures_total{job="JOB"}[2m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.pod }} cannot store the state of share groups, and delivers no records of the partitions concerned'
-          runbook: 'Its log names a group and the cause. kontiki status shows whether partitions of __share_group_state lack a leader or in-sync replicas; start the missing brokers.'
+          summary: '{{ $labels.pod }} cannot store the state of share groups, and delivers no records from the affected partitions'
+          runbook: 'The log of the pod shows a group and the cause. kontiki status shows whether partitions of __share_group_state lack a leader or in-sync replicas; start the missing brokers.'
 
       - alert: KontikiDeadLettersBlocked
         expr: sum by (pod) (kontiki_dead_letters_blocked_partitions{job="JOB"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.pod }} cannot write the dead letters of {{ $value }} partitions, which will stop at their in-flight limit'
-          runbook: 'kontiki groups describe says what is in the way, such as a dead-letter topic that does not exist. No record is lost meanwhile.'
+          summary: '{{ $labels.pod }} cannot write the dead letters of {{ $value }} partitions, so delivery from those partitions will stop at their in-flight limit'
+          runbook: 'kontiki groups describe shows the cause, such as a dead-letter topic that does not exist. No record is lost meanwhile.'
 
       - alert: KontikiNodeOverloaded
         expr: max by (pod, thread) (nodejs_eventloop_lag_p99_seconds{job="JOB"}) > 0.25

@@ -69,8 +69,8 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- if and (or (not $listener.protocol) $mayBeOldDefault) (include "kontiki.authenticates" $) (not (and $isMigrating (eq $kind "internal"))) -}}
 {{- $advice := printf "Set %s=SASL_SSL to require authentication, or %s=PLAINTEXT to leave it open. If this listener already runs, it uses PLAINTEXT" $value $value -}}
 {{- if $now }}{{ $advice = printf "It uses %s now. Set %s=%s to keep its clients connected" $now $value $now }}{{ end -}}
-{{- $reuse := ternary " Use --reset-then-reuse-values: with --reuse-values the previous chart's default cannot be told from your own value." "" $mayBeOldDefault -}}
-{{- fail (printf "%s: another listener authenticates its clients, but port %d would accept anyone.%s %s; see \"Close open ports\" in deploy/README.md" $value (int $listener.port) $reuse $advice) -}}
+{{- $reuse := ternary " Use --reset-then-reuse-values: with --reuse-values the previous chart's default cannot be distinguished from your own value." "" $mayBeOldDefault -}}
+{{- fail (printf "%s: another listener authenticates its clients, but port %d would accept unauthenticated connections.%s %s; see \"Close open ports\" in deploy/README.md" $value (int $listener.port) $reuse $advice) -}}
 {{- end -}}
 {{- end -}}
 {{- $_ := set $listener "protocol" ($listener.protocol | default "PLAINTEXT") -}}
@@ -101,9 +101,9 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- /* The Jobs that undo a takeover open no port. */ -}}
 {{- if and $tls.isUndecided (not (hasPrefix "undo" ((.Values.takeover | default dict).run | default ""))) -}}
 {{- if $tls.existingSecret -}}
-{{- fail "tls.nodes: clients authenticate, so nodes should too, but Helm cannot see whether this cluster is already running. For a new cluster set tls.nodes=only. For a running one set the mode that it uses (plain if its node.properties has CONTROLLER:PLAINTEXT), then see \"Close open ports\" in deploy/README.md" -}}
+{{- fail "tls.nodes: clients authenticate, so nodes should too, but Helm cannot determine whether this cluster is already running. For a new cluster set tls.nodes=only. For a running cluster set the mode that it uses (plain if its node.properties has CONTROLLER:PLAINTEXT), then see \"Close open ports\" in deploy/README.md" -}}
 {{- end -}}
-{{- fail "tls.nodes: clients authenticate, but ports 9091 and 9093 would accept anyone, because nodes authenticate with certificates. For a new cluster set tls.existingSecret and tls.nodes=only; clients can still use SASL_PLAINTEXT. For a running one, or to rely on the network policy alone, set tls.nodes=plain" -}}
+{{- fail "tls.nodes: clients authenticate, but ports 9091 and 9093 would accept unauthenticated connections, because nodes authenticate with certificates. For a new cluster set tls.existingSecret and tls.nodes=only; clients can still use SASL_PLAINTEXT. For a running cluster, or to rely on the network policy alone, set tls.nodes=plain" -}}
 {{- end -}}
 {{- if and (eq $tls.nodes "both") (or .Values.auth.acl.enabled (include "kontiki.authenticates" .)) (include "kontiki.isFirstInstall" .) -}}
 {{- fail "tls.nodes: \"both\" lets any broker join at port 9093, and is only a step in securing a running cluster. Install with tls.nodes=only" -}}
@@ -112,7 +112,7 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- if and (ne (.Values.service.type | default "ClusterIP") "ClusterIP") (ne ($levels.external | default "none") "none") -}}
 {{- range $kind, $level := $levels -}}
 {{- if eq $level "none" -}}
-{{- fail (printf "service.type: external clients authenticate, but a %s Service would also expose listeners.%s, which accepts anyone. Set service.type=ClusterIP until that listener authenticates; external clients can bootstrap from any broker's external address" $.Values.service.type $kind) -}}
+{{- fail (printf "service.type: external clients authenticate, but a %s Service would also expose listeners.%s, which accepts unauthenticated connections. Set service.type=ClusterIP until that listener authenticates; external clients can bootstrap from any broker's external address" $.Values.service.type $kind) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

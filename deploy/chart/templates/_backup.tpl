@@ -85,10 +85,10 @@ volumes:
 {{- end -}}
 {{- if $s3.url -}}
 {{- if $backup.folder -}}
-{{- fail "backup.folder: it is a folder on backup.existingClaim; in S3 add the prefix to backup.s3.url" -}}
+{{- fail "backup.folder: this value applies only to backup.existingClaim; for S3, add the prefix to backup.s3.url" -}}
 {{- end -}}
 {{- if not $s3.endpoint -}}
-{{- fail "backup.s3.endpoint: set the URL of the S3 server, which at Amazon is https://s3.REGION.amazonaws.com" -}}
+{{- fail "backup.s3.endpoint: set the URL of the S3 server, which on AWS is https://s3.REGION.amazonaws.com" -}}
 {{- end -}}
 {{- if and $s3.secret $s3.roleArn -}}
 {{- fail "backup.s3: set either secret or roleArn" -}}
@@ -96,10 +96,10 @@ volumes:
 {{- $names := list -}}
 {{- range $backup.extraEnv }}{{ $names = append $names .name }}{{ end -}}
 {{- if not (or $s3.secret $s3.roleArn (has "AWS_ACCESS_KEY_ID" $names)) -}}
-{{- fail "backup.s3.secret: name a Secret with an AWS credentials file, or set backup.s3.roleArn; deploy/README.md shows both" -}}
+{{- fail "backup.s3.secret: specify a Secret with an AWS credentials file, or set backup.s3.roleArn; deploy/README.md shows both" -}}
 {{- end -}}
 {{- if and $s3.roleArn (not $s3.stsEndpoint) -}}
-{{- fail "backup.s3.stsEndpoint: set the URL that exchanges the pod's token for keys, which at Amazon is https://sts.REGION.amazonaws.com" -}}
+{{- fail "backup.s3.stsEndpoint: set the URL of the service that exchanges the pod's token for credentials, which on AWS is https://sts.REGION.amazonaws.com" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

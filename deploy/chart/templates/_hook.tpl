@@ -67,7 +67,7 @@ refused here, with the command that fixes it. A manager that owns the replicas a
 {{- range $i, $one := $managed -}}
 {{- $spec := dig "fieldsV1" "f:spec" dict $one -}}
 {{- if and (hasKey $spec "f:replicas") (not (hasKey $spec "f:template")) -}}
-{{- fail (printf "%s.replicas: %s has set the number of replicas of StatefulSet %s to %d, so Kubernetes would refuse Helm's change after data has been moved. Nothing has been changed. Return the field to Helm, then upgrade again:\n\n  kubectl -n %s patch statefulset %s --type=json -p '[{\"op\":\"remove\",\"path\":\"/metadata/managedFields/%d\"}]'\n" $.pool $one.manager $name (int $live.spec.replicas) $.root.Release.Namespace $name $i) -}}
+{{- fail (printf "%s.replicas: %s has set the number of replicas of StatefulSet %s to %d, so Kubernetes would reject Helm's change after data has been moved. Nothing has been changed. Return ownership of the field to Helm, then upgrade again:\n\n  kubectl -n %s patch statefulset %s --type=json -p '[{\"op\":\"remove\",\"path\":\"/metadata/managedFields/%d\"}]'\n" $.pool $one.manager $name (int $live.spec.replicas) $.root.Release.Namespace $name $i) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -28,16 +28,16 @@
 {{- if hasKey $settings "zookeeper.connect" }}{{ fail (printf "takeover.%s: this Kafka uses ZooKeeper. %s" $value $other) }}{{ end -}}
 {{- $folders := get $settings "log.dirs" | default (get $settings "log.dir") -}}
 {{- if and $settings (or (not (regexMatch "^[^,]*/data$" $folders)) (not (has (get $settings "metadata.log.dir") (list "" $folders)))) -}}
-{{- fail (printf "takeover.%s: give the text of Kafka's server.properties, with --set-file. It must have Bitnami's one folder for all data, such as log.dir=/bitnami/kafka/data. %s" $value $other) -}}
+{{- fail (printf "takeover.%s: pass the contents of Kafka's server.properties with --set-file. The file must use Bitnami's single log directory for all data, such as log.dir=/bitnami/kafka/data. %s" $value $other) -}}
 {{- end -}}
 {{- end -}}
 {{- $roles := get .controller "process.roles" -}}
 {{- $name := include "kontiki.kafkaName" .controller -}}
 {{- if not (and $name (contains "controller" $roles)) -}}
-{{- fail (printf "takeover.settings: give the server.properties of Bitnami's pods NAME-controller-N. %s" $other) -}}
+{{- fail (printf "takeover.settings: pass the server.properties of Bitnami's pods NAME-controller-N. %s" $other) -}}
 {{- end -}}
 {{- $voters := get .controller "controller.quorum.voters" | default (get .controller "controller.quorum.bootstrap.servers") | nospace | splitList "," -}}
-{{- $ids := "This chart numbers controllers from 0 and brokers from 100, and a node keeps its id: move the records with \"kontiki copy\" instead" -}}
+{{- $ids := "This chart numbers controllers from 0 and brokers from 100, and a takeover cannot change node ids: migrate the data with \"kontiki copy\" instead" -}}
 {{- range $i, $voter := $voters -}}
 {{- if and (contains "@" $voter) (not (hasPrefix (printf "%d@%s-controller-%d" $i $name $i) $voter)) }}{{ fail (printf "takeover.settings: Kafka has the voter %s. %s" $voter $ids) }}{{ end -}}
 {{- end -}}
@@ -48,9 +48,9 @@
 {{- if ne (len $voters) (int $values.controller.replicas) }}{{ if .root.Release.IsInstall }}{{ $wanted = append $wanted (printf "controller.replicas=%d" (len $voters)) }}{{ end }}{{ end -}}
 {{- if ne (contains "broker" $roles) $values.controller.combined }}{{ $wanted = append $wanted (printf "controller.combined=%t" (contains "broker" $roles)) }}{{ end -}}
 {{- if and (or .broker (not (contains "broker" $roles))) (not $values.broker.replicas) .root.Release.IsInstall }}{{ $wanted = append $wanted "broker.replicas=NUMBER" }}{{ end -}}
-{{- with $wanted }}{{ fail (printf "takeover.settings: the nodes must be those that Kafka had, to find its claims: add --set %s" (join "," .)) }}{{ end -}}
+{{- with $wanted }}{{ fail (printf "takeover.settings: the nodes must match Kafka's nodes in order to use their PersistentVolumeClaims: add --set %s" (join "," .)) }}{{ end -}}
 {{- if and $values.broker.replicas (ne (get .broker "process.roles") "broker") (or .broker .root.Release.IsInstall) -}}
-{{- fail (printf "takeover.brokerSettings: give the server.properties of the pods %s-broker-N too, with --set-file" $name) -}}
+{{- fail (printf "takeover.brokerSettings: pass the server.properties of the pods %s-broker-N too, with --set-file" $name) -}}
 {{- end -}}
 {{- end -}}
 
@@ -88,11 +88,11 @@ prove who they are. Takes the brokers' settings.
 {{- range $clients | default $all -}}
 {{- $kind := ternary "external" "internal" (and (eq .name "EXTERNAL") (gt (len $clients) 1)) -}}
 {{- if or (hasKey $found $kind) (not (regexMatch "^(PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$" .protocol)) -}}
-{{- fail (printf "takeover.settings: this chart has no place for Kafka's listener %s (%s, port %d). Move its clients to another one, and remove it from `listeners` in the file" .name .protocol .port) -}}
+{{- fail (printf "takeover.settings: this chart has no equivalent of Kafka's listener %s (%s, port %d). Move its clients to another listener, and remove this listener from `listeners` in the file" .name .protocol .port) -}}
 {{- end -}}
 {{- $_ := set $found $kind . -}}
 {{- end -}}
-{{- if not $found.internal }}{{ fail "takeover.settings: `listeners` has none for clients" }}{{ end -}}
+{{- if not $found.internal }}{{ fail "takeover.settings: `listeners` has no client listener" }}{{ end -}}
 {{- toJson $found -}}
 {{- end -}}
 
@@ -128,7 +128,7 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 {{- if and .broker $given.controller.combined -}}
 {{- range $name := keys $carried $ofControllers | sortAlpha -}}
 {{- if and (ne (get $carried $name) (get $ofControllers $name)) (not (hasKey $given.config $name)) -}}
-{{- fail (printf "takeover.brokerSettings: %s differs from takeover.settings, and here all nodes have the same settings: choose one in `config`" $name) -}}
+{{- fail (printf "takeover.brokerSettings: %s differs from takeover.settings, but this chart uses the same settings for all nodes: choose a value in `config`" $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -140,9 +140,9 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 {{- $isSecret := regexMatch "jaas\\.config$|password|secret|\\.key$" $name -}}
 {{- if hasKey $given.config $name -}}
 {{- else if and $isSecret (contains "-placeholder" $value) -}}
-{{- fail (printf "takeover.settings: %s has placeholders, and there is no Secret %s-user-passwords with their passwords. Create it again, or give the file of a pod of Kafka's: /opt/bitnami/kafka/config/server.properties" $name (include "kontiki.kafkaName" $.controller)) -}}
+{{- fail (printf "takeover.settings: %s has placeholders, but no Secret %s-user-passwords with their passwords was found. Recreate the Secret, or pass the file from a Kafka pod: /opt/bitnami/kafka/config/server.properties" $name (include "kontiki.kafkaName" $.controller)) -}}
 {{- else if or (contains "\\" $value) (contains "${" $value) -}}
-{{- fail (printf "takeover.settings: %s has an escape or a reference that the chart does not read: set it in `config`" $name) -}}
+{{- fail (printf "takeover.settings: %s has an escape sequence or a variable reference that the chart cannot resolve: set it in `config`" $name) -}}
 {{- else if $isSecret -}}
 {{- $_ := set $secret $name (replace "\x01" "\\" $value) -}}
 {{- $_ := set $config $name (printf "${dir:/etc/kontiki-secrets/%s:%s}" $secretName $name) -}}
@@ -158,7 +158,7 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 {{- with get $listeners $kind -}}
 {{- $own := get $given.listeners $kind -}}
 {{- if not (has (printf "%s %d" ($own.protocol | default "PLAINTEXT") (int $own.port)) (list $default (printf "%s %d" .protocol (int .port)))) -}}
-{{- fail (printf "listeners.%s: Kafka's clients use %s on port %d. Leave this value out, and change it once takeover.settings is removed" $kind .protocol (int .port)) -}}
+{{- fail (printf "listeners.%s: Kafka's clients use %s on port %d. Omit this value, and change it once takeover.settings is removed" $kind .protocol (int .port)) -}}
 {{- end -}}
 {{- if and (eq $kind "external") (not $own.enabled) -}}
 {{- fail "listeners.external: Kafka has an EXTERNAL listener, whose addresses are not in its file. Enable it here with the same addresses, or remove it from `listeners` in the file" -}}
@@ -187,7 +187,7 @@ unless it is weaker. Takes (dict "root" $ "controller" SETTINGS "broker" SETTING
 
 {{- $authorizer := get $kafka "authorizer.class.name" | default (get .controller "authorizer.class.name") -}}
 {{- if $authorizer -}}
-{{- if ne $authorizer "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }}{{ fail (printf "takeover.settings: the authorizer %s is Java code, which cannot run here. Change Kafka to its StandardAuthorizer first" $authorizer) }}{{ end -}}
+{{- if ne $authorizer "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }}{{ fail (printf "takeover.settings: the authorizer %s is Java code, which Kontiki cannot run. Switch Kafka to its StandardAuthorizer first" $authorizer) }}{{ end -}}
 {{- $superUsers := $given.auth.acl.superUsers -}}
 {{- range printf "%s;%s" (get $kafka "super.users") (get .controller "super.users") | splitList ";" }}{{ with trim . }}{{ $superUsers = append $superUsers . }}{{ end }}{{ end -}}
 {{- $_ := set $values.auth "acl" (dict "enabled" true "superUsers" (uniq $superUsers)) -}}

@@ -30,7 +30,7 @@
 {{- define "kontiki.schemasSettings" -}}
 {{- if include "kontiki.hasSchemas" . }}
 {{- if and (eq (include "kontiki.schemasScheme" .) "https") (not .Values.tls.existingSecret) }}
-{{- fail "schemas.enabled: the registry takes the cluster's passwords only over HTTPS: name a Secret with a certificate in tls.existingSecret" }}
+{{- fail "schemas.enabled: the registry accepts passwords only over HTTPS: specify a Secret with a certificate in tls.existingSecret" }}
 {{- end }}
 kontiki.schemas.listener={{ include "kontiki.schemasScheme" . }}://:8082
 kontiki.schemas.login.listener={{ include "kontiki.schemasLogin" . | splitList " " | first }}

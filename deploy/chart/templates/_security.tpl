@@ -168,12 +168,12 @@ running, and not if Helm only renders templates.
 {{- $port := splitList " " . | last -}}
 {{- $before := regexFind (printf "[A-Z_]+://:%s(,|\n)" $port) $now -}}
 {{- if and $before (ne (splitList ":" $before | first) $protocol) -}}
-{{- fail (printf "listeners: port %s speaks %s now, and clients would lose their connection when it changes to %s. Open a second port with listeners.next, and move your clients there first" $port (splitList ":" $before | first) $protocol) -}}
+{{- fail (printf "listeners: port %s uses %s now, and clients would lose their connection when it changes to %s. Open a second port with listeners.next, and move your clients there first" $port (splitList ":" $before | first) $protocol) -}}
 {{- end -}}
 {{- end -}}
 {{- $inside := .Values.listeners.internal.protocol -}}
 {{- if not (regexMatch (printf "[=,]%s://" $inside) $now) -}}
-{{- fail (printf "listeners.internal.protocol: no port speaks %s yet, and clients would lose their connection while the nodes restart. Open a second port with listeners.next, and move your clients there first" $inside) -}}
+{{- fail (printf "listeners.internal.protocol: no port uses %s yet, and clients would lose their connection while the nodes restart. Open a second port with listeners.next, and move your clients there first" $inside) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -202,17 +202,17 @@ either Helm is about to create the namespace, or it only renders templates, and 
 {{- range $wanted -}}
 {{- if and .name (not $hasNamespace) -}}
 {{- if lookup "v1" "Namespace" "" "kube-system" -}}
-{{- fail (printf "%s: there is no Secret %s, since namespace %s does not exist yet. Create the namespace, and then the Secret:\n\n  kubectl create namespace %s\n" .value .name $.Release.Namespace $.Release.Namespace) -}}
+{{- fail (printf "%s: Secret %s was not found, because namespace %s does not exist yet. Create the namespace, and then the Secret:\n\n  kubectl create namespace %s\n" .value .name $.Release.Namespace $.Release.Namespace) -}}
 {{- end -}}
 {{- else if and .name (not (and (include "kontiki.takesOver" $) (eq .name (include "kontiki.takeoverName" $)))) -}}
 {{- $secret := lookup "v1" "Secret" $.Release.Namespace .name -}}
 {{- if not $secret -}}
-{{- fail (printf "%s: there is no Secret %s in namespace %s; create it first" .value .name $.Release.Namespace) -}}
+{{- fail (printf "%s: Secret %s was not found in namespace %s; create it first" .value .name $.Release.Namespace) -}}
 {{- end -}}
 {{- $value := . -}}
 {{- range .keys -}}
 {{- if not (dig "data" . "" $secret) -}}
-{{- fail (printf "%s: Secret %s has no %s, or an empty one" $value.value $value.name .) -}}
+{{- fail (printf "%s: Secret %s has no key %s, or its value is empty" $value.value $value.name .) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

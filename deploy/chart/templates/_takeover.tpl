@@ -39,7 +39,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $_ := set .Values.service "type" "ClusterIP" -}}
 {{- end -}}
 {{- else if $takeover.run -}}
-{{- fail "takeover.run: it needs takeover.settings" -}}
+{{- fail "takeover.run: this value requires takeover.settings" -}}
 {{- else -}}
 {{- include "kontiki.checkTakeoverValues" . -}}
 {{- end -}}
@@ -63,7 +63,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $whole := deepCopy $now -}}
 {{- include "kontiki.addValues" (dict "to" $whole "values" $before) -}}
 {{- if ne (toJson $whole) (toJson $now) -}}
-{{- fail (printf "takeover.settings: without it the nodes would lose Kafka's settings, such as its retention and its logins. Nothing has been changed. Keep the value, or keep the values for which it stands, by -f taken-over.yaml; change them in a later upgrade:\n\n  kubectl -n %s get configmap %s -o jsonpath='{.data.values\\.yaml}' > taken-over.yaml\n" $.Release.Namespace $name) -}}
+{{- fail (printf "takeover.settings: without this value the nodes would lose Kafka's settings, such as retention and authentication. Nothing has been changed. Keep the value, or export the equivalent chart values with the command below and pass -f taken-over.yaml; change those values only in a later upgrade:\n\n  kubectl -n %s get configmap %s -o jsonpath='{.data.values\\.yaml}' > taken-over.yaml\n" $.Release.Namespace $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -76,9 +76,9 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $service := include "kontiki.poolService" (dict "root" $ "pool" $pool) -}}
 {{- $isKafkas := eq (dig "spec" "selector" "matchLabels" "app.kubernetes.io/part-of" "" $live) "kafka" -}}
 {{- if and $live ($.Values.takeover | default dict).run -}}
-{{- fail (printf "takeover.run: it needs a release of its own, with another name than that of StatefulSet %s, and no fullnameOverride" $name) -}}
+{{- fail (printf "takeover.run: this value requires a separate release: use a different name from the release of StatefulSet %s, and no fullnameOverride" $name) -}}
 {{- else if or $isKafkas (ne (dig "spec" "serviceName" $service $live) $service) -}}
-{{- fail (printf "StatefulSet %s %s, which Kubernetes cannot change. Nothing has been changed. Uninstall its release, which keeps the claims unless their retention policy is Delete, and install this one: docs/start/takeover.md" $name (ternary "is that of Bitnami's chart" (printf "has the Service %s, and these values need %s (takeover.settings, service.headlessPerPool)" $live.spec.serviceName $service) $isKafkas)) -}}
+{{- fail (printf "StatefulSet %s %s, which Kubernetes cannot change. Nothing has been changed. Uninstall its release, which keeps the PersistentVolumeClaims unless their retention policy is Delete, and then install this release; see docs/start/takeover.md" $name (ternary "has the selector of Bitnami's chart" (printf "has the Service %s, but these values require %s (takeover.settings, service.headlessPerPool)" $live.spec.serviceName $service) $isKafkas)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -92,7 +92,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $claim := printf "data-%s-%s-%d" $.name $pool $i -}}
 {{- $id := add $first $i | toString -}}
 {{- if not (or (has $id (toStrings $.root.Values.takeover.without)) (lookup "v1" "PersistentVolumeClaim" $namespace $claim)) -}}
-{{- fail (printf "takeover.settings: there is no claim %s in namespace %s. Check the namespace and %s.replicas; if the disk of node %s is lost, add --set 'takeover.without={%s}'" $claim $namespace $pool $id $id) -}}
+{{- fail (printf "takeover.settings: PersistentVolumeClaim %s was not found in namespace %s. Check the namespace and %s.replicas; if the disk of node %s is lost, add --set 'takeover.without={%s}'" $claim $namespace $pool $id $id) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -112,7 +112,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $signed := genSignedCert "kontiki" nil $names 3650 $authority -}}
 {{- $found = dict "tls.crt" $signed.Cert "tls.key" $signed.Key "ca.crt" $authority.Cert -}}
 {{- else -}}
-{{- fail "tls.existingSecret: Kafka's nodes logged in to each other, and these do so by a certificate. The chart makes one only where Helm sees the namespace, or it would make another each time: check the namespace, use --dry-run=server, or name a Secret of your own (deploy/README.md, \"Secure\")" -}}
+{{- fail "tls.existingSecret: Kafka's nodes authenticated to each other, so Kontiki's nodes require a certificate for mTLS. The chart generates a certificate only if Helm can read the namespace, because it would otherwise generate a new one on every run: check the namespace, use --dry-run=server, or specify your own Secret (deploy/README.md, \"Secure\")" -}}
 {{- end -}}
 {{- toJson $found -}}
 {{- end -}}
