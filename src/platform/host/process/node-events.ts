@@ -38,6 +38,12 @@ const HIDDEN: ReadonlySet<string> = new Set([
 ]);
 /** The same for all nodes of a machine: only the first is shown. */
 const SHOWN_ONCE: ReadonlySet<unknown> = new Set(["runtime-outdated"] satisfies EventName[]);
+/** These events name the voter even if it is the node that logs them. */
+const ABOUT_A_VOTER: ReadonlySet<unknown> = new Set([
+  "voter-added",
+  "voter-removed",
+  "voter-returned",
+] satisfies EventName[]);
 const TOGETHER_MS = 500;
 
 export class NodeEvents {
@@ -74,7 +80,7 @@ export class NodeEvents {
     const isAudit = fields["log"] === "access"; // denied requests are not summarized: their number is already limited
     if (!isAudit && ("partition" in fields || "log" in fields) && this.#isMore(head)) return;
     const about =
-      words !== undefined && (fields["node"] !== node || words.includes("voter"))
+      words !== undefined && (fields["node"] !== node || ABOUT_A_VOTER.has(fields["event"]))
         ? [`node=${String(fields["node"])}`]
         : []; // the node that the line is about comes last
     const facts = [

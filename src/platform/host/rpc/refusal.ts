@@ -2,7 +2,6 @@
  * Sends a rejected node the reason, once its connection is encrypted: by a GOAWAY frame (RFC 9113, 6.8) in place of the SETTINGS with which an HTTP/2 server begins. Only
  * TLS clients are sent one, never plaintext ones.
  */
-import type { NetworkFault } from "../../world/network.js";
 import { subjectOfChain } from "../tls/subject.js";
 
 const HEADER_BYTES = 9;
@@ -10,15 +9,6 @@ const FIXED_BYTES = 8;
 const GOAWAY = 7;
 const INADEQUATE_SECURITY = 0xc;
 const REASON_MAX_BYTES = 500;
-
-/** A fault's message without its code, which the log line already has. */
-export function reasonOf({ code, message }: NetworkFault): string {
-  return withoutCode(message, code);
-}
-
-function withoutCode(message: string, code: string): string {
-  return message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
-}
 
 /** Why a trusted certificate is not accepted, and what to do. @param own  this node's certificate chain */
 export function notANodeReason(subject: string | null, own: string | undefined): string {
@@ -29,7 +19,7 @@ export function notANodeReason(subject: string | null, own: string | undefined):
 }
 
 export function refusalFrame(reason: string): Buffer {
-  const text = Buffer.from(withoutCode(reason, "untrusted"), "utf8").subarray(0, REASON_MAX_BYTES);
+  const text = Buffer.from(reason, "utf8").subarray(0, REASON_MAX_BYTES);
   const frame = Buffer.alloc(HEADER_BYTES + FIXED_BYTES);
   frame.writeUIntBE(FIXED_BYTES + text.length, 0, 3);
   frame.writeUInt8(GOAWAY, 3);

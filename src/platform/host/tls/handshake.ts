@@ -186,7 +186,7 @@ function handshake(
     socket.off("end", left);
     const peer = verifyPeer(socket, serving);
     if (peer instanceof NetworkFault) {
-      if (lastWords !== undefined) socket.resume().end(lastWords(peer.message));
+      if (lastWords !== undefined) socket.resume().end(lastWords(peer.detail));
       else if (alert === null) socket.destroy();
       else alert.send(errorCode(peer.cause));
       return done(peer, true);

@@ -39,7 +39,7 @@ export async function testIdentity(identity: TlsIdentity, host: string | null): 
   }
 }
 
-const reasonOf = (error: unknown) => tlsFault(error).message.replace(/^(untrusted|failed): /, "");
+const reasonOf = (error: unknown) => tlsFault(error).detail;
 
 function pipeTo(other: () => Duplex): Duplex {
   return new Duplex({

@@ -65,11 +65,14 @@ export function loadSchema(source: SchemaSource, how: "strict" | "lenient"): Pro
       loaded.set(path, imported);
       return imported;
     } catch (error) {
-      if (!(error instanceof SchemaError) || error.message.startsWith("In the import")) throw error;
-      throw new SchemaError(`In the import ${path}: ${error.message}`);
+      if (!(error instanceof SchemaError) || error instanceof ImportError) throw error;
+      throw new ImportError(`In the import ${path}: ${error.message}`);
     }
   }
 }
+
+/** Already names the invalid import, so the files that import it pass the error on unchanged. */
+class ImportError extends SchemaError {}
 
 /** Text with any declaration in it has a semicolon or a brace, and so is never base64. */
 function read(text: string): ProtoFile {

@@ -109,6 +109,8 @@ describe("imports", () => {
       "M.c: the type c.C is not declared; the schema has no reference for the import a.proto",
     );
     expect(() => parse(user, { "a.proto": "message {" })).toThrow("In the import a.proto: Invalid Protobuf at line 1");
+    const nested = { "a.proto": 'import "b.proto";', "b.proto": "message {" };
+    expect(() => parse(user, nested)).toThrow(/^In the import b.proto: Invalid Protobuf at line 1/);
     expect(() => parse(user, { "a.proto": 'import "a.proto";' })).toThrow("a.proto imports itself");
   });
 
