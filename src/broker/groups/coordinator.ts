@@ -128,7 +128,7 @@ export class GroupCoordinator {
     this.#offsetsTopic = new InternalTopicCreation(world, coordination, {
       name: OFFSETS_TOPIC,
       contents: COMMITTED_OFFSETS,
-      consequence: "groups have no coordinator",
+      consequence: "group coordinator is unavailable",
       partitions: settings.number("offsets.topic.num.partitions"),
       replicationFactor: settings.number("offsets.topic.replication.factor"),
       factorSetting: "offsets.topic.replication.factor",

@@ -31,7 +31,7 @@ export class LogCloser {
     const { key, services, end, durableEnd } = this.state;
     services.world.logger.warn(
       { log: key, end, durableEnd },
-      "log closed on a full disk: the next start recovers it as after a crash",
+      "log closed while the disk was full: log recovery will run at the next startup",
     );
     await this.abandon();
     this.stop();

@@ -47,7 +47,7 @@ export class LogLane {
     } catch (cause) {
       if (!isFull(cause)) throw cause;
       await this.giveUp();
-      throw new LogError("closed", `${this.state.key} was closed while it waited for room`, undefined, { cause });
+      throw new LogError("closed", `${this.state.key} was closed while waiting for disk space`, undefined, { cause });
     } finally {
       this.#isWaiting = false;
     }

@@ -73,7 +73,7 @@ export class DiskPressure {
     if (layer?.source !== "default") return;
     this.world.logger.warn(
       { event: "deletes-by-default" },
-      `this cluster deletes the oldest records, read or not, when a disk is nearly full: "kontiki brokers alter --config ${UNDER_PRESSURE}=keep" makes producers wait instead`,
+      `this cluster deletes the oldest records when a disk is nearly full, even if they have not been consumed: to block producers instead, run "kontiki brokers alter --config ${UNDER_PRESSURE}=keep"`,
     );
   }
 
@@ -154,8 +154,8 @@ class PressedDisk {
     this.#wasFull = isFull;
     const { events, logger } = this.world;
     const facts = { path: this.directory.path, freeBytes, reserveBytes };
-    if (isFull) logger.warn({ event: "disk-full", ...facts }, "disk has reached its reserve: it takes no records");
-    else logger.info({ event: "disk-has-room", ...facts }, "disk takes records again");
+    if (isFull) logger.warn({ event: "disk-full", ...facts }, "free disk space is below the reserve: rejecting writes");
+    else logger.info({ event: "disk-has-room", ...facts }, "disk space is available again: accepting writes");
     events.note({ kind: isFull ? "disk-full" : "disk-has-room", ...facts });
   }
 
@@ -246,7 +246,7 @@ class PressedDisk {
     const ageMs = Math.max(0, Math.round(this.world.clock.wallMs() - lastAppendMs));
     this.world.logger.warn(
       { event: "deleted-under-pressure", log: log.key, path: this.directory.path, from, to, bytes, ageMs },
-      `disk is near its reserve: oldest segment deleted before its time (${UNDER_PRESSURE}=delete)`,
+      `disk is nearly full: deleted the oldest segment before its retention expired (${UNDER_PRESSURE}=delete)`,
     );
   }
 
@@ -263,8 +263,8 @@ class PressedDisk {
         logBytes: this.#logBytes(),
       },
       this.#freed.isInVain
-        ? "disk is near its reserve, and deleting segments has freed no room: a snapshot may keep them. Nothing more is deleted until room appears"
-        : 'disk is near its reserve, and nothing may be deleted: "kontiki status" shows what takes the room',
+        ? "disk is nearly full, and deleting segments freed no disk space: a file system snapshot may still reference them. Early deletion is paused until free space increases"
+        : 'disk is nearly full, and no segment is eligible for deletion: run "kontiki status" to see what uses the disk space',
     );
   }
 

@@ -202,10 +202,10 @@ export class LocalReplicas {
       const partition = image.topicById(log.topicId)?.partition(log.partition);
       if (partition?.replicas.includes(self) === true) continue;
       this.#found.delete(key);
-      this.#moveStray(log, "log is not assigned to this broker: moved to stray folder");
+      this.#moveStray(log, "log is not assigned to this broker: renamed with the suffix -stray");
     }
     for (const log of this.#duplicates.splice(0))
-      this.#moveStray(log, "log has a newer copy in another directory: moved to stray folder");
+      this.#moveStray(log, "log has a newer copy in another log directory: renamed with the suffix -stray");
   }
 
   #moveStray(log: PartitionLog, why: string): void {

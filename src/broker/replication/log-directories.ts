@@ -88,12 +88,12 @@ export class LogDirectories {
     const other = online.find((one) => one.clusterId !== null && one.clusterId !== clusterId);
     if (other !== undefined)
       throw new LogDirectoryRefused(
-        `${other.path} belongs to cluster ${other.clusterId}, and another folder of log.dirs to cluster ${clusterId}: give this node the folders of one cluster`,
+        `${other.path} belongs to cluster ${other.clusterId}, but another log directory belongs to cluster ${clusterId}: all directories in log.dirs must belong to the same cluster`,
       );
     const copy = online.find((one, i) => online.findIndex((first) => first.directoryId === one.directoryId) < i);
     if (copy !== undefined)
       throw new LogDirectoryRefused(
-        `${copy.path} has the directory.id of another folder of log.dirs, so one is a copy of the other: remove one of them from log.dirs`,
+        `${copy.path} has the same directory.id as another log directory, so one is a copy of the other: remove one of them from log.dirs`,
       );
   }
 
@@ -209,7 +209,7 @@ export class LogDirectories {
     if (path === null)
       return refuse("LOG_DIR_NOT_FOUND", `${text} is not in log.dirs: ${this.options.paths.join(", ")}`);
     if (this.byPath(path) !== null || this.#replacing.has(path))
-      return refuse("INVALID_REQUEST", `${path} has not failed, or has been replaced already`);
+      return refuse("INVALID_REQUEST", `${path} has not failed, or has already been replaced`);
     this.#replacing.add(path);
     try {
       const entry = (await this.world.disk.list(path)).find(
@@ -218,7 +218,7 @@ export class LogDirectories {
       if (entry !== undefined)
         return refuse(
           "INVALID_REQUEST",
-          `${path} is not empty, it has ${entry.name}: mount an empty disk there. If this is the disk that was in use last, restart the node instead`,
+          `${path} is not empty (it contains ${entry.name}): mount an empty disk at this path. If you remounted the original disk, restart the node instead`,
         );
       const slot = this.#slot(path, this.clusterId);
       await this.#open(slot);
@@ -246,7 +246,7 @@ export class LogDirectories {
         return this.world.halt("all log directories have failed", cause);
       this.world.logger.error(
         { event: "disk-failed", path, detail: errorMessage(cause) },
-        'log directory is offline: other brokers lead its partitions. If the disk is not mounted or can be repaired, mount it and restart this node. Otherwise mount an empty one and run "kontiki disks replace"',
+        'log directory is offline: leadership of its partitions moves to other brokers. If the disk is unmounted or can be repaired, mount it and restart this node. Otherwise mount an empty disk and run "kontiki disks replace"',
       );
       this.world.events.note({ kind: "disk-failed", path }); // without the error, which may name a topic
       if (slot.directory !== null) this.world.own(noteFailure(this, slot), "noting the failure of a disk");

@@ -126,7 +126,10 @@ export class LogMoves {
     if (replica === undefined || source === null) {
       this.#prefer(folderName(topic, partition), path);
       const error = exists ? "REPLICA_NOT_AVAILABLE" : "UNKNOWN_TOPIC_OR_PARTITION";
-      return refuse(error, `this broker has no such replica: if it gets one, it creates it in ${path}`);
+      return refuse(
+        error,
+        `this broker does not host the replica: if it is assigned later, it will be created in ${path}`,
+      );
     }
 
     const before = this.#moves.get(replica.key);
@@ -206,7 +209,7 @@ export class LogMoves {
     } else if (move.isCancelled || !this.#closed) {
       const isFailure = !move.isCancelled && failure !== null;
       if (isFailure) this.#failures.set(replica, failure);
-      if (isFailure) this.world.logger.warn({ ...fields, detail: failure }, "move of a replica to another disk failed");
+      if (isFailure) this.world.logger.warn({ ...fields, detail: failure }, "failed to move replica to another disk");
       move.isCancelled = true;
       await this.world.clock.yield(); // a disk that has just failed is offline by then
       await attempt(() => work.discard());

@@ -51,7 +51,9 @@ export async function openWithRetries(
       if (!logged)
         world.logger.error(
           { topic: which.topic, partition: which.partition, detail: error.message },
-          isCrowded ? "log not opened, retrying: too many open files" : "log not opened, retrying: folder is in use",
+          isCrowded
+            ? "cannot open log, retrying: too many open files"
+            : "cannot open log, retrying: directory is in use",
         );
       await world.clock.sleep(RETRY_MS);
     }

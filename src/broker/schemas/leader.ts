@@ -28,7 +28,7 @@ import { RegistryState } from "./state/state.js";
 const LARGE_BYTES = 64 * 1024;
 const DECISIONS_MAX = 5;
 const WARNINGS_MAX = 10;
-const NOT_LEADER = "This broker no longer leads the registry. Nothing was written: try again.";
+const NOT_LEADER = "This broker is no longer the schema registry leader. Nothing was written: try again.";
 
 export function createRegistryLeader(world: World, log: RegistryLog): RegistryLeader {
   return new Leader(world, log);
@@ -47,7 +47,7 @@ class Call implements PendingCall {
   readonly pause = (): Promise<void> => (this.bytes < LARGE_BYTES ? Promise.resolve() : this.clock.yield());
 
   readonly checkWanted = (): void => {
-    if (this.isAnswered) refuse("timeOut", "The call has been answered");
+    if (this.isAnswered) refuse("timeOut", "The request has already timed out or completed");
   };
 }
 
@@ -80,7 +80,7 @@ class Leader implements RegistryLeader {
     const reason = this.#state.replay(keyText, value === null ? null : asBuffer(value).toString());
     this.#count();
     if (reason === null || ++this.#warnings > WARNINGS_MAX) return;
-    this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "record of _schemas skipped");
+    this.world.logger.warn({ key: keyText.slice(0, 200), reason }, "skipped a record in _schemas");
   }
 
   answer({ method, target, body }: RegistryCall, may: Rights): Promise<RegistryResponse> {
@@ -139,7 +139,7 @@ class Leader implements RegistryLeader {
     }
     refuse(
       "store",
-      "Another client keeps writing to the topic _schemas. Nothing was written: try again when it has ended.",
+      "Another client keeps writing to the topic _schemas. Nothing was written: try again after that client has finished.",
     );
   }
 
@@ -162,7 +162,7 @@ class Leader implements RegistryLeader {
     memoryBudget.shares.schemas.noteRejection(client);
     refuse(
       "tooLarge",
-      `The registry is full: it takes ${this.#state.bytes} bytes, this change needs ${bytes}, and the memory of the ` +
+      `The registry is full: it uses ${this.#state.bytes} bytes, this change requires ${bytes}, and the memory of the ` +
         `smallest broker allows ${stateBytes}. Delete versions permanently, or give every broker more memory. ` +
         `Raising ${BYTES_MAX_SETTING} does not help.`,
     );
@@ -197,7 +197,7 @@ class Leader implements RegistryLeader {
   /** A fault in a route has changed nothing, since the state changes by `replay` alone. So the node goes on. */
   #responseTo(error: unknown): RegistryResponse {
     if (error instanceof RegistryRefusal) return registryError(error.code, error.message);
-    this.world.logger.error({ cause: error }, "call of the schema registry failed");
+    this.world.logger.error({ cause: error }, "schema registry request failed");
     return registryError(500, "Internal Server Error");
   }
 }

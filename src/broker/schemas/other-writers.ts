@@ -62,14 +62,14 @@ export class OtherWriters {
     const [group] = this.#groups;
     if (group !== undefined)
       return (
-        `Another schema registry runs on this cluster: the group ${JSON.stringify(group)} has members. Two would give ` +
-        `one id to two schemas, so this one only reads. Register with the other one, or stop all its instances and try again.`
+        `Another schema registry runs on this cluster: the group ${JSON.stringify(group)} has members. To prevent duplicate ` +
+        `schema ids, this registry is read-only. Use the other registry, or stop all its instances and try again.`
       );
     const leftMs = this.#quietFromMs - this.clock.nowMs();
     if (leftMs <= 0) return null;
     return (
-      `Another program has just written to the topic ${SCHEMAS_TOPIC}: a registry, a copy or a restore. ` +
-      `If it has ended, try again in ${Math.ceil(leftMs / 1_000)} s. Otherwise wait for it, or stop it.`
+      `Another program (a registry, a copy or a restore) recently wrote to the topic ${SCHEMAS_TOPIC}. ` +
+      `If that program has finished, try again in ${Math.ceil(leftMs / 1_000)} s. Otherwise wait for it to finish, or stop it.`
     );
   }
 }

@@ -26,7 +26,7 @@ export class CallQueue {
 
   async run<T>(call: PendingCall, work: () => Promise<T>): Promise<T> {
     if (this.#calls >= REGISTRY_LIMITS.waitingCalls || (this.#calls > 0 && this.#bytes + call.bytes > this.bytesMax))
-      refuse("busy", `Too many requests wait to ${this.purpose}. Try again later.`);
+      refuse("busy", `Too many requests are waiting to ${this.purpose}. Try again later.`);
     this.#calls++;
     this.#bytes += call.bytes;
     try {

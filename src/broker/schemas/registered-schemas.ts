@@ -34,7 +34,7 @@ interface Lookup {
   askers: number;
 }
 
-const NO_ANSWER = { why: `it has not answered within ${REGISTERED_LIMITS.waitMs} ms` };
+const NO_ANSWER = { why: `no response within ${REGISTERED_LIMITS.waitMs} ms` };
 const SCHEMA_NOT_FOUND = 40403;
 
 export class RegisteredSchemas implements SchemaVerifier {
@@ -66,9 +66,11 @@ export class RegisteredSchemas implements SchemaVerifier {
       const waitMs = this.#isStalled() ? 0 : Math.max(0, untilMs - clock.nowMs());
       const answer = await within(clock, waitMs, this.#lookUp(key, subject, id), NO_ANSWER);
       if (answer === "registered") continue;
-      if (answer !== "not-registered") return schemasUnchecked(`the schema registry cannot be asked: ${answer.why}`);
-      const off = this.isOn() ? "" : "; this broker's registry is off (kontiki.schemas.listener), and it asks no other";
-      const message = `the ${part} names schema ${id}, which is not registered under the subject ${subject}, as ${validationSetting(part)} demands${off}`;
+      if (answer !== "not-registered") return schemasUnchecked(`the schema registry is unavailable: ${answer.why}`);
+      const off = this.isOn()
+        ? ""
+        : "; this broker's schema registry is disabled (kontiki.schemas.listener), and external registries are not queried";
+      const message = `the ${part} uses schema ${id}, which is not registered under the subject ${subject}, as ${validationSetting(part)} requires${off}`;
       return { ok: false, error: "INVALID_RECORD", message, recordErrors: [{ index, message }] };
     }
     return null;
@@ -87,7 +89,7 @@ export class RegisteredSchemas implements SchemaVerifier {
   async #lookUp(key: string, subject: string, id: SchemaId): Promise<Answer> {
     let lookup = this.#lookups.get(key);
     if (lookup === undefined) {
-      if (this.#lookups.size >= REGISTERED_LIMITS.lookups) return { why: "too many schemas are being looked up" };
+      if (this.#lookups.size >= REGISTERED_LIMITS.lookups) return { why: "too many pending schema lookups" };
       const begun: Lookup = { question: new Coalesced(() => this.#ask(begun, key, subject, id)), sentMs: 0, askers: 0 };
       this.#lookups.set(key, (lookup = begun));
     }

@@ -96,7 +96,7 @@ export class RegistryRouter implements SchemaRegistry {
     if (shard === null) return notRun(`Broker ${nodeId} does not lead the topic ${SCHEMAS_TOPIC}.`);
     if (!(await shard.catchUp(CATCH_UP_MS)))
       return notRun(
-        shard.damage ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waits for its replicas.`,
+        shard.damage ?? `Broker ${nodeId} is loading the topic ${SCHEMAS_TOPIC}, or waiting for its replicas.`,
       );
     const response = await access.check(caller, (may) => shard.leader.answer(call, may));
     if (!shard.leading) return { why: `The leader of the topic ${SCHEMAS_TOPIC} has changed.`, mayHaveRun: true };
@@ -156,7 +156,8 @@ export class RegistryRouter implements SchemaRegistry {
     for (;;) {
       const attempt = await within(this.world.clock, WATCH_MS, asking, null);
       if (attempt !== null) return attempt;
-      if (this.#leader !== to) return { why: `Broker ${to} has not responded, and leads no more.`, mayHaveRun: true };
+      if (this.#leader !== to)
+        return { why: `Broker ${to} did not respond, and is no longer the schema registry leader.`, mayHaveRun: true };
     }
   }
 
@@ -208,7 +209,7 @@ export class RegistryRouter implements SchemaRegistry {
   }
 
   get #unconfirmed(): Miss {
-    return notRun(`Broker ${this.parts.nodeId} does not reach the controller.`);
+    return notRun(`Broker ${this.parts.nodeId} cannot reach the controller.`);
   }
 }
 

@@ -184,7 +184,7 @@ export class RegistryShard implements RegistryLog {
     if (!this.leading) return this.close();
     if (error.code !== "corrupt-batch") throw error;
     this.damage = `The topic ${SCHEMAS_TOPIC} cannot be read: ${error.message}.`;
-    this.world.logger.error({ detail: error.message }, "schema registry could not be loaded: it is not served");
+    this.world.logger.error({ detail: error.message }, "schema registry could not be loaded and is unavailable");
     this.#wake();
   }
 

@@ -30,8 +30,8 @@ export function schemasTopic(settings: { number(name: string): number }): Intern
 export function partitionsFault(count: number): string | null {
   if (count === 1) return null;
   return (
-    `The topic ${SCHEMAS_TOPIC} has ${count} partitions, and a registry needs exactly one. ` +
-    `If nothing in it is needed, delete it with "kontiki topics delete ${SCHEMAS_TOPIC} --delete-schemas": the next registration creates it.`
+    `The topic ${SCHEMAS_TOPIC} has ${count} partitions, but the schema registry requires exactly one. ` +
+    `If you do not need its contents, delete it with "kontiki topics delete ${SCHEMAS_TOPIC} --delete-schemas": the next registration recreates it.`
   );
 }
 
@@ -48,10 +48,10 @@ export function writeFault(
 ): { readonly code: number; readonly message: string } | null {
   const alter = (setting: string) => `Run "kontiki topics alter ${SCHEMAS_TOPIC} --config ${setting}".`;
   if (rules.cleanupDelete || !rules.cleanupCompact) {
-    const message = `The topic ${SCHEMAS_TOPIC} must be compacted only, or retention deletes schemas.`;
+    const message = `The topic ${SCHEMAS_TOPIC} must have cleanup.policy=compact, because retention would delete schemas.`;
     return { code: 50001, message: `${message} ${alter("cleanup.policy=compact")}` };
   }
   if (bytes <= rules.maxMessageBytes) return null;
-  const message = `The schema takes ${bytes} bytes in the topic ${SCHEMAS_TOPIC}, which allows ${rules.maxMessageBytes}.`;
+  const message = `The schema requires a batch of ${bytes} bytes, but the topic ${SCHEMAS_TOPIC} allows at most ${rules.maxMessageBytes}.`;
   return { code: 42209, message: `${message} ${alter(`max.message.bytes=${Math.max(bytes, MESSAGE_MAX_BYTES)}`)}` };
 }

@@ -16,7 +16,7 @@ export type Outcome = Pick<AdminResult, "error" | "message"> & Partial<AdminResu
 export const DONE: Outcome = { error: "NONE", message: null };
 export const TOPIC_NAMED_TWICE: Outcome = {
   error: "INVALID_REQUEST",
-  message: "the request names this topic more than once",
+  message: "the request contains this topic more than once",
 };
 const NO_RESULT: Outcome = { error: "UNKNOWN_SERVER_ERROR", message: null };
 

@@ -9,7 +9,7 @@ const DEADLINE_MS = 30_000;
 const TOO_OLD: Outcome = {
   error: "UNSUPPORTED_VERSION",
   message:
-    "the active controller runs an older version, which does not support access rules, users and quotas: upgrade every node, then retry",
+    "the active controller runs an older version, which does not support ACLs, users and quotas: upgrade every node, then retry",
 };
 
 /** @returns one result for each, in order */

@@ -59,6 +59,6 @@ export class AutoTopicCreation {
     if (this.#logged.has(refusal)) return;
     if (this.#logged.size >= LOGGED_MAX) this.#logged.clear();
     this.#logged.add(refusal);
-    this.world.logger.warn({ topic: name, error, detail: message }, "topic was not created on first use");
+    this.world.logger.warn({ topic: name, error, detail: message }, "automatic topic creation failed");
   }
 }

@@ -86,7 +86,7 @@ export class BrokerListener {
     if (this.#refusalLog.isDue(host, setting))
       this.world.logger.warn(
         { client: host, listener: this.name, connections: this.#connections.size, setting },
-        "connection refused: too many connections",
+        "connection rejected: too many connections",
       );
     return true;
   }

@@ -30,7 +30,7 @@ export function brokerStateOf(
     nodeId,
     isServing: admission.isOpen,
     controllerId: coordination.controller ?? -1,
-    troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["its log has the reason"],
+    troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["see the broker's log for the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
     memory: mayDescribe ? memoryPressure(world) : [],

@@ -53,15 +53,15 @@ export function foreignProtocolOf(
   if (found === expected) return null;
   switch (found) {
     case "tls":
-      return `a TLS handshake, and this listener is ${protocol}: set ${clientSettings(required)}`;
+      return `received a TLS handshake, but this listener is ${protocol}: set ${clientSettings(required)}`;
     case "kafka":
-      return `a request in plain text, and this listener is ${protocol}: set ${clientSettings(required)}`;
+      return `received a plaintext request, but this listener is ${protocol}: set ${clientSettings(required)}`;
     case "http-connect":
-      return "an HTTP CONNECT: the client is configured to use this port as an HTTP proxy";
+      return "received an HTTP CONNECT: the client is configured to use this port as an HTTP proxy";
     case "http":
-      return `an HTTP request, and this port is for Kafka clients: ${httpAdvice(http)}`;
+      return `received an HTTP request, but this port is for Kafka clients: ${httpAdvice(http)}`;
     case "proxy-protocol":
-      return "a PROXY protocol header: turn it off in the load balancer";
+      return "received a PROXY protocol header: disable the PROXY protocol in the load balancer";
     case null:
       return null;
   }
@@ -75,6 +75,6 @@ export function clientSettings({ protocol, mechanisms }: Pick<ClientRequirements
 
 export function httpAdvice(listener: string): string {
   return listener === ""
-    ? "set kontiki.http.listener=host:port in the node, which then serves /metrics, /live and /ready there"
+    ? "set kontiki.http.listener=host:port on the node to serve /metrics, /live and /ready"
     : `/metrics, /live and /ready are at ${listener} (kontiki.http.listener)`;
 }

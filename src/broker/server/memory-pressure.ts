@@ -40,9 +40,9 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
     top !== null
       ? `${clientText(top.client)} caused ${Math.floor(100 * top.fraction)} % of its recent growth`
       : isRejecting && lastRejection !== null
-        ? `no single client is known to have filled it; ${clientText(lastRejection.client)} was rejected last`
+        ? `no single client was identified as the cause; the last rejected request came from ${clientText(lastRejection.client)}`
         : "";
-  const state = isRejecting ? "is exhausted, and requests that need more are rejected" : levelText(share);
+  const state = isRejecting ? "is exhausted, and requests that require more memory are rejected" : levelText(share);
   const lowered = share.loweredBy === null ? "" : `, lowered by ${share.loweredBy}`;
   const detail = `memory for ${name} (${sizeText(limitBytes)}${lowered}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
   const advice = ADVICE[name] === undefined ? MORE_MEMORY : `${ADVICE[name]}; or ${MORE_MEMORY}`;

@@ -46,7 +46,7 @@ export class InternalTopicCreation {
       this.world.own(this.#create(), `creating ${this.topic.name}`);
     }
     return this.#failure === null
-      ? `The topic of ${this.topic.contents} is being created.`
+      ? `The internal topic for ${this.topic.contents} is being created.`
       : topicNotCreated(this.topic.contents, this.#failure);
   }
 
@@ -84,7 +84,7 @@ export class InternalTopicCreation {
     if (this.#failure === null || this.#failure === before) return;
     this.world.logger.warn(
       { topic: name, partitions, replicationFactor, error, detail: this.#failure },
-      `${this.topic.consequence}: their topic was not created`,
+      `${this.topic.consequence}: the internal topic could not be created`,
     );
   }
 

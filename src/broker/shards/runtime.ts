@@ -191,7 +191,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     context.markUnreadable();
     this.world.logger.error(
       { topic: this.options.topic, partition, detail: error.message },
-      "coordinator partition could not be loaded: it is not served",
+      "coordinator partition could not be loaded and is unavailable",
     );
   }
 

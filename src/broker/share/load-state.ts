@@ -62,5 +62,8 @@ export function toRefusal({ error, message }: Failed): Refusal {
   if (error === "FENCED_LEADER_EPOCH" || error === "FENCED_STATE_EPOCH")
     return refusal("NOT_LEADER_OR_FOLLOWER", message);
   if (error !== "INVALID_REQUEST") return refusal(error, message);
-  return refusal("UNKNOWN_SERVER_ERROR", "The share group has no state for this partition: no member was assigned it.");
+  return refusal(
+    "UNKNOWN_SERVER_ERROR",
+    "The share group has no state for this partition, because it has not been assigned to a member.",
+  );
 }

@@ -76,7 +76,7 @@ export class ShareSessions {
     this.close(session);
     return refusal(
       "SHARE_SESSION_LIMIT_REACHED",
-      `The share sessions of this broker have at most ${max} partitions: raise group.share.max.share.sessions.`,
+      `The share sessions on this broker are limited to ${max} partitions in total: raise group.share.max.share.sessions.`,
     );
   }
 
@@ -98,7 +98,7 @@ export class ShareSessions {
     }
     memory.noteRejection(groupAsClient(groupId));
     this.close(session);
-    return refusal("SHARE_SESSION_LIMIT_REACHED", "This broker has no memory for more share sessions.");
+    return refusal("SHARE_SESSION_LIMIT_REACHED", "This broker has reached its memory limit for share sessions.");
   }
 
   hasAny(groupId: string): boolean {
@@ -115,7 +115,7 @@ export class ShareSessions {
     if (this.#count >= maxSessions)
       return refusal(
         "SHARE_SESSION_LIMIT_REACHED",
-        `This broker has ${maxSessions} share sessions, its group.share.max.share.sessions.`,
+        `This broker has reached its limit of ${maxSessions} share sessions (group.share.max.share.sessions).`,
       );
     const session: ShareSession = {
       groupId,
@@ -135,7 +135,7 @@ export class ShareSessions {
   /** The session of a request that is not the first. Its epoch is used up. */
   resume({ groupId, memberId }: Member, epoch: number): ShareSession | Refusal {
     if (epoch === INITIAL_EPOCH)
-      return refusal("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch opens a share session.");
+      return refusal("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch can open a share session.");
     const session = this.#byGroup.get(groupId)?.get(memberId);
     if (session === undefined) return refusal("SHARE_SESSION_NOT_FOUND");
     if (epoch === FINAL_EPOCH) return session;

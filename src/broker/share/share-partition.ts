@@ -148,7 +148,11 @@ export class SharePartition {
   /** Resolves once the acknowledgements are committed. After COORDINATOR_NOT_AVAILABLE they may still take effect. */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<Refusal | null> {
     this.usedMs = this.world.clock.nowMs();
-    if (this.state === null) return refusal("INVALID_RECORD_STATE", "Nothing is held: the partition was loaded again.");
+    if (this.state === null)
+      return refusal(
+        "INVALID_RECORD_STATE",
+        "The records are no longer acquired, because the share partition was reloaded.",
+      );
     const rules = this.parts.rules();
     const renewUntilMs = rules.mayRenew ? this.nowMs + rules.recordLockDurationMs : null;
     const outcome = acknowledge(this.state, acknowledgements, { memberId, renewUntilMs }, rules);
@@ -244,7 +248,7 @@ export class SharePartition {
     if (state.end > log.end)
       this.world.logger.warn(
         { group: key.groupId, topic, partition, endOffset: state.end, logEnd: log.end },
-        "share group is ahead of the log: it skips new records up to there, unless its offsets are reset",
+        "share group offset is beyond the log end offset: new records below that offset are skipped unless the group's offsets are reset",
       );
   }
 
@@ -273,7 +277,7 @@ export class SharePartition {
     const { topic, partition } = this.replica;
     this.world.logger.warn(
       { group: this.key.groupId, topic, partition, detail: failed.message },
-      "share state could not be written: no records are delivered until it is",
+      "share state could not be written: record delivery is paused until the write succeeds",
     );
   }
 

@@ -134,7 +134,7 @@ export class SharePartitions {
     const { memory } = this.sessions.parts;
     if (fillFor("open-partition", memory) > 1) {
       memory.noteRejection(groupAsClient(groupId));
-      return refusal("NOT_LEADER_OR_FOLLOWER", "This broker has no memory for more share partitions.");
+      return refusal("NOT_LEADER_OR_FOLLOWER", "This broker has reached its memory limit for share partitions.");
     }
     const group = this.#groups.get(groupId) ?? { partitions: new Map(), rules: this.#rulesOf(groupId) };
     const onClosed = () => {
@@ -157,7 +157,7 @@ export class SharePartitions {
 
   #whyMissing(where: TopicPartition): Refusal {
     if (this.#leaderOf(where) === null) return NOT_LEADER;
-    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group holds nothing in this partition."); // Kafka's error
+    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group has no acquired records in this partition."); // Kafka's error
   }
 
   /** They are read again with each new image. */

@@ -14,7 +14,11 @@ import type { Persisted, ShareState, StateWrite } from "./persister.js";
 const RETRY = { firstMs: 20, maxMs: 100 };
 const INT32_MAX = 0x7fffffff;
 const COMMITTED: Persisted = { ok: true, value: null };
-const CLOSED: Persisted = { ok: false, error: "FENCED_LEADER_EPOCH", message: "The partition is no longer led here." };
+const CLOSED: Persisted = {
+  ok: false,
+  error: "FENCED_LEADER_EPOCH",
+  message: "This broker is no longer the partition leader.",
+};
 
 export type Failed = Extract<Persisted, { readonly ok: false }>;
 export type Write = (changes: Omit<StateWrite, "stateEpoch" | "leaderEpoch">) => Promise<Persisted>;

@@ -21,7 +21,7 @@ export async function unmarkedAfter(clock: Clock, ms: number, shards: readonly T
   if (first === undefined) return null;
   const partitions = [...eachPartition(first.shard.all.get(first.id)?.partitions ?? new Map())];
   const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`);
-  return `transaction ${first.id.slice(0, 200)} cannot complete its commit in ${someNames(names, NAMED_PARTITIONS)}: each needs a leader and enough replicas in sync`;
+  return `transaction ${first.id.slice(0, 200)} cannot complete its commit in ${someNames(names, NAMED_PARTITIONS)}: each partition requires a leader and enough in-sync replicas`;
 }
 
 export class CommitHolds {

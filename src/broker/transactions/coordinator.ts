@@ -105,7 +105,7 @@ export class TransactionCoordinator {
     this.#topic = new InternalTopicCreation(world, coordination, {
       name: TRANSACTIONS_TOPIC,
       contents: "transactions",
-      consequence: "transactions have no coordinator",
+      consequence: "transaction coordinator is unavailable",
       partitions: settings.number("transaction.state.log.num.partitions"),
       replicationFactor: settings.number("transaction.state.log.replication.factor"),
       factorSetting: "transaction.state.log.replication.factor",

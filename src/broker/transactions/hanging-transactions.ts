@@ -150,7 +150,7 @@ export class HangingTransactions {
     const error = await this.parts.replicas.endTransaction({ topic, partition }, end);
     this.world.logger.warn(
       { topic, partition, producerId: String(producerId), producerEpoch, openSince, fate, error },
-      "hanging transaction: its marker was lost, wrote it again",
+      "hanging transaction: rewrote its lost transaction marker",
     );
   }
 

@@ -65,7 +65,7 @@ export class MarkerWriter {
       if (tries === LOG_AFTER_TRIES)
         this.world.logger.warn(
           { transactionalId, ...where, error },
-          "transaction marker could not be written yet: consumers with read_committed wait at this partition",
+          "transaction marker could not be written yet: read_committed consumers are blocked on this partition",
         );
       await this.world.clock.sleep(backoffMs(tries - 1, BACKOFF, this.world.random.fraction()));
     }

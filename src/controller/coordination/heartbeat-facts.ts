@@ -31,8 +31,8 @@ export class DiskHealth {
     if (hangs === this.#hangs) return hangs;
     this.#hangs = hangs;
     const silentMs = Math.round(disk.silentMs);
-    if (hangs) logger.warn({ silentMs }, "disk does not respond: leadership moves to other brokers");
-    else logger.info({}, "disk responds again");
+    if (hangs) logger.warn({ silentMs }, "disk is unresponsive: moving leadership to other brokers");
+    else logger.info({}, "disk is responsive again");
     events.note(hangs ? { kind: "disk-stalled", silentMs } : { kind: "disk-responds" });
     return hangs;
   }

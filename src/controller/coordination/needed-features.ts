@@ -36,7 +36,7 @@ export class NeededFeatures {
       this.#asking = true;
       this.world.own(this.#request(), `raising the feature level for ${this.feature}`);
     }
-    return this.#failure ?? `The cluster is being raised to the feature level that ${this.feature} need.`;
+    return this.#failure ?? `The cluster is upgrading to the feature level that ${this.feature} require.`;
   }
 
   async #request(): Promise<void> {
@@ -45,9 +45,9 @@ export class NeededFeatures {
     this.#asking = false;
     const before = this.#failure;
     const subject = feature.charAt(0).toUpperCase() + feature.slice(1);
-    this.#failure = reply.ok ? null : `${subject} need a newer feature level: ${reply.message ?? reply.error}`;
+    this.#failure = reply.ok ? null : `${subject} require a newer feature level: ${reply.message ?? reply.error}`;
     if (this.#failure !== null && this.#failure !== before)
-      this.world.logger.warn({ detail: this.#failure }, `${feature} refused: feature level could not be raised`);
+      this.world.logger.warn({ detail: this.#failure }, `${feature} unavailable: feature level could not be raised`);
   }
 }
 
@@ -65,10 +65,12 @@ export async function needFeatureLevel(
   if (error !== null) return { ok: false, error, message: message ?? "the feature level could not be raised" };
   const refuse = (why: string): Refusal => ({ ok: false, error: "UNSUPPORTED_VERSION", message: why });
   if (results.length === 0)
-    return refuse("the active controller runs an older build that cannot do this: upgrade all nodes first");
+    return refuse(
+      "the active controller runs an older build that does not support this feature: upgrade all nodes first",
+    );
   const older = results.filter((result) => result.error !== "NONE").map((result) => result.name);
   if (older.length === 0) return { ok: true };
   return refuse(
-    `not every node can read this yet: upgrade ${older.length === 1 ? "node" : "nodes"} ${older.join(", ")}; a broker that is gone for good is forgotten by "kontiki brokers unregister ID"`,
+    `not all nodes support this feature yet: upgrade ${older.length === 1 ? "node" : "nodes"} ${older.join(", ")}; remove a permanently lost broker with "kontiki brokers unregister ID"`,
   );
 }

@@ -41,7 +41,7 @@ const LOST_PARTITION_MS = 5;
 /** A successor is elected and found by then, if there is to be one. */
 const ORPHANED_MS = 1_500;
 const NO_SESSION: Refusal = { ok: false, error: "NOT_CONTROLLER", message: "no controller is active right now" };
-const UNANSWERED = "the controller did not answer: it may or may not have happened";
+const UNANSWERED = "the controller did not respond: the change may or may not have been applied";
 
 type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Refusal;
 
@@ -96,7 +96,8 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
       redirect: (call, response) => this.#redirect(call, response),
     });
     this.#unserved = new Reminder(world.clock, () => {
-      if (!this.membership.isReported) world.logger.warn({ detail: this.awaits }, "this broker cannot serve yet");
+      if (!this.membership.isReported)
+        world.logger.warn({ detail: this.awaits }, "this broker is not ready to serve clients yet");
     });
   }
 
@@ -132,11 +133,11 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     const { awaits, lag, controller } = this.membership;
     if (awaits !== null) return awaits;
     if (this.leased) return lag;
-    if (this.#state === "fenced") return "this broker is let in once it has caught up with the metadata";
+    if (this.#state === "fenced") return "this broker stays fenced until it has caught up with the cluster metadata";
     if (this.shutdown.isGoing) return "this broker is stopping";
     return controller === null
       ? "no controller is active yet"
-      : `the active controller, node ${controller}, does not answer`;
+      : `the active controller, node ${controller}, is not responding`;
   }
 
   get image(): ClusterImage {

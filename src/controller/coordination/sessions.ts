@@ -210,10 +210,14 @@ export class BrokerSessions {
     if (broker === null && request.kind === "heartbeat" && request.wish?.node !== undefined)
       return stops.replyTo(request.wish.node, request); // from a controller that is no broker, and so has no registration
     if (broker === null || this.#sessions.get(broker) !== session)
-      return { kind: "refused", error: "STALE_BROKER_EPOCH", message: "register first" };
+      return { kind: "refused", error: "STALE_BROKER_EPOCH", message: "the broker must register first" };
     const known = log.newest.broker(broker);
     if (known === null || known.epoch !== session.epoch)
-      return { kind: "refused", error: "STALE_BROKER_EPOCH", message: "another incarnation has registered" };
+      return {
+        kind: "refused",
+        error: "STALE_BROKER_EPOCH",
+        message: "another process has registered with this broker id",
+      };
     return this.#handleRegistered(session, known, request);
   }
 
@@ -293,7 +297,7 @@ export class BrokerSessions {
       return {
         kind: "refused",
         error: "STALE_BROKER_EPOCH",
-        message: "another registration of this broker is in force",
+        message: "the broker epoch does not match the broker's current registration",
       };
     const answer = (epoch: bigint, fenced: boolean): ControllerResponse => ({
       kind: "registered",
@@ -316,7 +320,11 @@ export class BrokerSessions {
       const standing = await log.decide((image) => ({ records: [], reply: image.broker(id) }));
       return this.#map(standing, (now) => {
         if (now?.epoch !== known.epoch || (now.fenced && !known.fenced))
-          return { kind: "refused", error: "STALE_BROKER_EPOCH", message: "fenced meanwhile: register again" };
+          return {
+            kind: "refused",
+            error: "STALE_BROKER_EPOCH",
+            message: "the broker has been fenced and must register again",
+          };
         return answer(known.epoch, now.fenced || now.stopping);
       });
     }
@@ -346,7 +354,8 @@ export class BrokerSessions {
     return {
       kind: "refused",
       error: "REQUEST_TIMED_OUT",
-      message: "another controller took over before this was committed: it may or may not have happened",
+      message:
+        "the active controller changed before the commit was confirmed: the change may or may not have been applied",
     };
   }
 }

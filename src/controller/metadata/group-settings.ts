@@ -94,7 +94,7 @@ export function wrongGroupSetting(name: string, value: string, broker: (name: st
 }
 
 function wrongDeadLetterTopic(name: string): string | null {
-  if (name.startsWith("__")) return 'must not start with "__", as the names of internal topics do';
+  if (name.startsWith("__")) return 'must not start with "__", which is reserved for internal topics';
   return name === "" ? null : topicNameFault(name);
 }
 

@@ -53,7 +53,7 @@ export const SCHEMA_VALIDATION_LEVEL = 5;
 export function checkFeatureLevel(level: number): void {
   assert(
     level <= FEATURE_LEVEL,
-    `the cluster runs at feature level ${level}, this build knows ${FEATURE_LEVEL}: run a newer build`,
+    `the cluster is at feature level ${level}, but this build supports only up to level ${FEATURE_LEVEL}: run a newer build`,
   );
 }
 
@@ -158,7 +158,7 @@ function fromWire(wire: unknown): MetadataRecord {
   const [kind, version, fields] = wire as unknown as readonly [unknown, unknown, unknown];
   assert(
     version === VERSION,
-    `metadata record ${String(kind)} has version ${String(version)}, this build reads ${VERSION}: run a newer build`,
+    `metadata record ${String(kind)} has version ${String(version)}, but this build supports version ${VERSION}: run a newer build`,
   );
   assert(typeof fields === "object" && fields !== null, "a metadata record has fields");
   // The log was written by this code under the same kind and version, so the fields are as typed; what they mean is
@@ -208,7 +208,7 @@ function fromWire(wire: unknown): MetadataRecord {
 export class UnknownRecord extends Error {
   override readonly name = "UnknownRecord";
   constructor(readonly kind: string) {
-    super(`metadata record of unknown kind ${kind}: a newer build wrote it; run that build here too`);
+    super(`metadata record of unknown kind ${kind} was written by a newer build: upgrade this node to that build`);
   }
 }
 

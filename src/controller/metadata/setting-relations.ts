@@ -47,7 +47,7 @@ const RELATIONS: readonly Relation[] = [
   {
     of: ["max.connections.per.ip", "max.connections.per.ip.overrides"],
     holds: (connections, overrides) => connections > 0 || overrides !== 0, // no overrides: an empty text, which is 0
-    words: "refuses every client that is not named in",
+    words: "rejects every client that is not listed in",
   },
   atMost("replica.fetch.wait.max.ms", "replica.lag.time.max.ms"), // or replicas at rest would leave the ISR
   atMost("replica.fetch.wait.max.ms", "replica.socket.timeout.ms"),
@@ -59,12 +59,12 @@ const RELATIONS: readonly Relation[] = [
   {
     of: ["queued.max.request.bytes", "socket.request.max.bytes"],
     holds: (queued, request) => queued <= 0 || queued >= request,
-    words: "must hold one request, as large as",
+    words: "must be at least the maximum request size,",
   },
   {
     of: ["log.cleaner.dedupe.buffer.size", "log.cleaner.threads"],
     holds: (bytes, threads) => bytes / threads > 1024 * 1024,
-    words: "must be above 1048576 for each of",
+    words: "must be above 1048576 times",
   },
 ];
 

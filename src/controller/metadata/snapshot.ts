@@ -144,7 +144,10 @@ export class SnapshotLoader {
 
   #header(block: Extract<Block, { kind: "header" }>): void {
     assert(this.#image === null, "a snapshot has one header");
-    assert(block.version === SNAPSHOT_VERSION, `a metadata snapshot of version ${block.version} needs a newer build`);
+    assert(
+      block.version === SNAPSHOT_VERSION,
+      `a metadata snapshot of version ${block.version} requires a newer build`,
+    );
     checkFeatureLevel(block.featureLevel);
     this.#directories = new DirectoryTable(block.directories);
     this.#position = block.position;

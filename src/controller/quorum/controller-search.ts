@@ -92,7 +92,7 @@ export class ControllerSearch {
 
   /** @returns false when it has refused for the same reason before */
   refused(by: NodeId, message: string): boolean {
-    const why = `the active controller, node ${by}, refuses this broker: ${message}`;
+    const why = `the active controller, node ${by}, rejected this broker: ${message}`;
     const isNews = this.#rejection?.why !== why;
     this.#silent.delete(by);
     this.#rejection = { by, what: "refused", why };
@@ -122,7 +122,7 @@ export class ControllerSearch {
 
   get awaits(): string {
     if (this.#rejection !== null) return this.#rejection.why;
-    if (this.#silent.size === 0) return `${QUORUM_PREFIX}was not reached yet`;
+    if (this.#silent.size === 0) return `${QUORUM_PREFIX}has not been reached yet`;
     return `${QUORUM_PREFIX}cannot be reached by this broker: ${WAITING_FOR} ${missingNodesText([...this.#silent.values()])}`;
   }
 }

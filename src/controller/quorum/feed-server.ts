@@ -17,7 +17,7 @@ export function serveFeed(world: World, machine: MetadataMachine): void {
         if (message.kind !== "follow" || typeof message.from !== "bigint" || stranger) {
           world.logger.warn(
             { from: stream.remote.host, theirs: message.clusterId, ours: clusterId },
-            "metadata request refused: cluster id does not match",
+            "metadata request rejected: cluster id does not match",
           );
           return stream.close();
         }

@@ -190,7 +190,7 @@ export class QuorumMembership implements Membership {
     }
     if (response.kind === "refused" && response.error === "CLUSTER_AUTHORIZATION_FAILED")
       // Another try would not help.
-      return this.world.halt(`no cluster begins with these settings: ${response.message}`);
+      return this.world.halt(`cannot bootstrap a cluster with these settings: ${response.message}`);
     if (
       response.kind === "refused" &&
       response.error !== "REQUEST_TIMED_OUT" &&
@@ -198,7 +198,7 @@ export class QuorumMembership implements Membership {
     )
       this.world.logger.warn(
         { controller: id, error: response.error, detail: response.message },
-        "registration refused",
+        "broker registration rejected",
       );
     call.close();
   }
@@ -348,7 +348,7 @@ export class QuorumAdministrator implements QuorumAdministration {
         return {
           ok: false,
           error: "NOT_CONTROLLER",
-          message: session.awaits ?? `the active controller did not answer within ${deadlineMs} ms`,
+          message: session.awaits ?? `the active controller did not respond within ${deadlineMs} ms`,
         };
       await clock.sleep(RETRY_MS);
     }

@@ -35,13 +35,13 @@ export function nextStep(
   if (!isMember(id, directoryId))
     return refuse(
       "INVALID_REQUEST",
-      "a voter is named by its node id and by the directory.id of its metadata directory",
+      "a voter must be identified by its node id and the directory.id of its metadata directory",
     );
   const votes = voters.some((voter) => voter.id === id);
   const learner = learners.find((member) => member.id === id);
   if (command.kind === "remove-voter") {
     if (votes && voters.length === 1)
-      return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another one first`);
+      return refuse("INVALID_REQUEST", `node ${id} is the last voter: add another voter first`);
     // A voter that is removed goes on as a learner. One whose node is gone altogether is forgotten when it is removed
     // once more.
     const isGone = !votes && learner?.directoryId === directoryId && wallMs - learner.lastContactMs > GONE_MS;
@@ -49,14 +49,14 @@ export function nextStep(
   }
   const { host, port } = command.voter;
   if (typeof host !== "string" || !HOST.test(host) || !Number.isInteger(port) || port < 1 || port > 65_535)
-    return refuse("INVALID_REQUEST", "that is no address of a controller: a host name or an IP address, and a port");
+    return refuse("INVALID_REQUEST", "invalid controller address: specify a host name or IP address, and a port");
   // For a node that votes already this is refused, once its vote is committed.
   if (votes || learner?.directoryId === directoryId) return { change: { kind: "promote", id, directoryId } };
   // A learner that was added under a wrong directory id has come under its own since.
   if (introduced)
     return refuse(
       "INVALID_REQUEST",
-      `node ${id} runs with directory ${learner?.directoryId ?? "unknown"}, not with ${directoryId}`,
+      `node ${id} has directory id ${learner?.directoryId ?? "unknown"}, not ${directoryId}`,
     );
   return { change: { kind: "add-learner", member: { id, directoryId, host, port } } };
 }
@@ -107,7 +107,7 @@ export async function changeVoters(
           node: command.voter.id,
           directory: command.voter.directoryId,
         },
-        change.kind === "promote" ? "a voter was added on request" : "a voter was removed on request",
+        change.kind === "promote" ? "voter added by an administrator" : "voter removed by an administrator",
       );
       return say("NONE", null);
     }
@@ -115,7 +115,7 @@ export async function changeVoters(
     if (result.error === "unknown")
       return say(
         "REQUEST_TIMED_OUT",
-        "leadership moved before this was committed: look at the quorum, and ask again if need be",
+        "the quorum leader changed before the voter change was confirmed: check the current voters, and retry if necessary",
       );
     if (result.error === "invalid" && (await quorum.readIndex()).ok) {
       // This node still leads, and no change was under way, so the membership is as asked.
@@ -128,7 +128,7 @@ export async function changeVoters(
     if (clock.nowMs() >= deadline) {
       return say(
         "REQUEST_TIMED_OUT",
-        `${result.message}. ${change.kind === "promote" ? "See that it runs with that directory and reaches the other controllers" : "Wait until the other voters have caught up"}, then ask again`,
+        `${result.message}. ${change.kind === "promote" ? "Check that the node is running with that directory id and can reach the other controllers" : "Wait until the other voters have caught up"}, then retry`,
       );
     }
     await clock.sleep(LOOK_MS);

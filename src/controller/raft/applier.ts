@@ -140,7 +140,7 @@ export class Applier {
     if (snapshot === null)
       this.world.logger.error(
         { index: point.index },
-        "could not write a metadata snapshot: the disk is full. The log keeps growing until there is space",
+        "could not write a metadata snapshot: the disk is full. The metadata log keeps growing until disk space is freed",
       );
     else this.hooks.onSnapshot(snapshot);
   }

@@ -43,7 +43,7 @@ export function decideBootstrap(
   if (different !== undefined) {
     return {
       do: "refuse",
-      reason: `node ${different.nodeId} expects the voters ${different.expected} and this node ${self.expected}: controller.quorum.voters, or kontiki.quorum.size, must be the same everywhere`,
+      reason: `node ${different.nodeId} expects the voters ${different.expected}, but this node expects ${self.expected}: controller.quorum.voters or kontiki.quorum.size must be the same on all nodes`,
     };
   }
   const missing = expected.filter((id) => !heard.has(id));

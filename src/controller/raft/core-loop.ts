@@ -156,7 +156,7 @@ export class CoreLoop {
         this.#installing = this.#install(effect);
         return this.world.own(this.#installing, "installing a snapshot");
       case "repaired":
-        this.world.logger.info({ index: this.raft.writing.durable }, "metadata log repaired: this node votes again");
+        this.world.logger.info({ index: this.raft.writing.durable }, "metadata log repaired: this node can vote again");
         return this.world.own(this.#store.repaired(), "ending the repair of the log");
       case "apply":
       case "restore":
@@ -210,7 +210,7 @@ export class CoreLoop {
     if (snapshot === null)
       this.world.logger.warn(
         { index: point.index },
-        "snapshot from the leader is corrupt or has no room: fetching it again",
+        "snapshot from the leader is corrupt or does not fit on the disk: fetching it again",
       );
     this.event(snapshot === null ? { kind: "install-failed", point } : { kind: "installed", snapshot });
   }

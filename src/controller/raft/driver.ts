@@ -190,7 +190,7 @@ class Driver implements Quorum {
   async changeVoters(change: VoterChange): Promise<ChangeResult> {
     const raft = this.#raft;
     if (raft === null || raft.role.name !== "leader")
-      return { ok: false, error: "not-leader", message: "this node does not lead the quorum" };
+      return { ok: false, error: "not-leader", message: "this node is not the quorum leader" };
     const next = nextMembership(raft, change, this.world.clock.nowMs());
     if (!next.ok) return next;
     const { term } = raft;
@@ -296,7 +296,10 @@ class Driver implements Quorum {
     if (this.#closing || this.#core?.isStepping === true) return;
     const to = this.#undialed.successor(raft, this.#peers, this.world.clock.nowMs());
     if (to === null) return;
-    this.world.logger.warn({ voter: to }, "a voter cannot connect to this node: handing the quorum over to it");
+    this.world.logger.warn(
+      { voter: to },
+      "a voter cannot connect to this node: transferring quorum leadership to that voter",
+    );
     this.world.own(this.transferLeadership(to), "handing the quorum over");
   }
 

@@ -6,7 +6,7 @@ import type { Member, Membership } from "./types.js";
 export function logNewLearner(logger: Logger, { voters }: Membership, { id, directoryId: directory }: Member): void {
   logger.warn(
     { event: "learner-added", node: id, directory, voter: voters.some((one) => one.id === id) },
-    "node has a disk that is not a member: added as learner, without a vote",
+    "node's metadata directory id is not in the voter set: added as a non-voting learner",
   );
 }
 
@@ -16,14 +16,17 @@ export function logReplacement(logger: Logger, { step, who }: VoterReplacement):
     case "remove-old-voter":
       return logger.warn(
         { event: "voter-disk-removed", ...fields },
-        "removed the old disk of a wiped voter: its new disk has caught up",
+        "removed a voter's old directory id from the quorum: the node has caught up on its new disk",
       );
     case "promote-learner":
-      return logger.info({ event: "voter-returned", ...fields }, "wiped voter votes again, with its new disk");
+      return logger.info(
+        { event: "voter-returned", ...fields },
+        "node promoted to voter again after its disk was replaced",
+      );
     case "drop-learner":
       return logger.info(
         { event: "voter-returned", ...fields },
-        "voter is back on its old disk: removed the learner that would have replaced it",
+        "voter rejoined with its original disk: removed the learner entry for its replacement disk",
       );
   }
 }

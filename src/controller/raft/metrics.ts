@@ -32,13 +32,21 @@ export function observeQuorum(
   gauge("kontiki_raft_leader", "1 while this node leads the metadata quorum.", (open) =>
     open.role.name === "leader" ? 1 : 0,
   );
-  gauge("kontiki_raft_commit_index", "Index of the last committed entry.", (open) => open.commit);
-  gauge("kontiki_raft_applied_index", "Index of the last entry applied here.", applied);
-  gauge("kontiki_raft_last_index", "Index of the last entry here.", (open) => open.log.last.index);
-  gauge("kontiki_raft_durable_index", "Index of the last entry on this disk.", (open) => open.writing.durable);
+  gauge("kontiki_raft_commit_index", "Index of the last committed metadata log entry.", (open) => open.commit);
+  gauge("kontiki_raft_applied_index", "Index of the last metadata log entry applied on this node.", applied);
+  gauge(
+    "kontiki_raft_last_index",
+    "Index of the last entry in this node's metadata log.",
+    (open) => open.log.last.index,
+  );
+  gauge(
+    "kontiki_raft_durable_index",
+    "Index of the last metadata log entry flushed to this node's disk.",
+    (open) => open.writing.durable,
+  );
   gauge(
     "kontiki_raft_voters",
-    "Voters of the metadata quorum, as this node knows them.",
+    "Number of voters in this node's view of the metadata quorum.",
     (open) => open.log.members.voters.length,
   );
 
@@ -50,22 +58,26 @@ export function observeQuorum(
   );
   gauge(
     "kafka_server_raftmetrics_current_vote",
-    "Id that this node has voted for in this term; -1 for none.",
+    "Id of the candidate that this node voted for in the current term; -1 if it has not voted.",
     (open) => idOf(open.votedFor) ?? -1,
     -1,
   );
   gauge("kafka_server_raftmetrics_current_epoch", "Term of the metadata quorum.", (open) => open.term);
   gauge(
     "kafka_server_raftmetrics_high_watermark",
-    "End of the committed entries; -1 while unknown.",
+    "High watermark of the metadata log; -1 if unknown.",
     (open) => open.commit + 1,
     -1,
   );
-  gauge("kafka_server_raftmetrics_log_end_offset", "End of the quorum's log here.", (open) => open.log.last.index + 1);
+  gauge(
+    "kafka_server_raftmetrics_log_end_offset",
+    "End offset of this node's metadata log.",
+    (open) => open.log.last.index + 1,
+  );
   for (const state of ["leader", "follower", "candidate", "observer"] as const) {
     meter.observe(
       "kafka_server_raftmetrics_current_state",
-      "1 for this node's state in the quorum.",
+      "This node's role in the metadata quorum: the series for the current state has the value 1.",
       () => (stateOf(raft()) === state ? 1 : 0),
       { current_state: state },
     );

@@ -33,7 +33,7 @@ export class EnvelopeReader<Stream extends object> {
     const whole = this.#add(stream, envelope.part);
     if (whole === null) return null;
     const message = decodeEnvelope(whole);
-    if ("part" in message) throw new WireError("a part inside a part");
+    if ("part" in message) throw new WireError("nested raft message fragment");
     return message;
   }
 
@@ -46,7 +46,7 @@ export class EnvelopeReader<Stream extends object> {
     this.#begun.set(stream, begun);
     begun.parts.push(bytes);
     begun.bytes += bytes.length;
-    if (begun.bytes > MESSAGE_MAX_BYTES) throw new WireError("the parts of a raft message are too large");
+    if (begun.bytes > MESSAGE_MAX_BYTES) throw new WireError("the reassembled raft message is too large");
     if (!last) return null;
     this.#begun.delete(stream);
     return concatBytes(begun.parts);

@@ -200,15 +200,15 @@ export class Peers {
     if (this.#closed) return;
     const where = addressText(address);
     if (hello.nodeId !== link.id) {
-      link.conflict = `node ${hello.nodeId} answers there`;
+      link.conflict = `node ${hello.nodeId} responds at this address`;
       return this.#refuse(
         link.stream,
         { address: where, expected: link.id, found: hello.nodeId },
-        "connection closed: another node has this member's address",
+        "connection closed: a different node responded at the quorum member's address",
       );
     }
     if (!this.#sameCluster(link.stream, hello)) {
-      link.conflict = `it belongs to cluster ${hello.clusterId}, and the disk of this node to ${this.events.clusterId()}`;
+      link.conflict = `it belongs to cluster ${hello.clusterId}, but this node's data belongs to cluster ${this.events.clusterId()}`;
       return;
     }
     this.#rememberProcess(hello);
@@ -274,7 +274,11 @@ export class Peers {
     if ("hello" in envelope) return this.#onIncomingHello(stream, envelope.hello);
     const from = this.#incoming.get(stream) ?? null;
     if (from === null)
-      return this.#refuse(stream, { from: stream.remote.host }, "connection closed: raft stream without a hello");
+      return this.#refuse(
+        stream,
+        { from: stream.remote.host },
+        "connection closed: raft stream did not start with a handshake",
+      );
     this.#onMessage(from, envelope.message);
   }
 
@@ -283,7 +287,7 @@ export class Peers {
       return this.#refuse(
         stream,
         { node: hello.nodeId, directory: hello.directoryId, from: stream.remote.host },
-        "connection refused: node is not an expected member",
+        "connection rejected: node is not an expected member",
       );
     if (!this.#sameCluster(stream, hello)) return;
     this.#incoming.set(stream, hello);
@@ -356,7 +360,7 @@ export class Peers {
     this.#refuse(
       stream,
       { node: hello.nodeId, theirs: hello.clusterId, ours: clusterId },
-      "connection refused: node belongs to another cluster",
+      "connection rejected: node belongs to another cluster",
     );
     return false;
   }

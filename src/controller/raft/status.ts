@@ -95,12 +95,14 @@ function notesOf(
   const notes: string[] = [];
   const { voters, learners } = raft.log.members;
   if (raft.repair !== null)
-    notes.push("the log of this node was damaged: it does not vote until it has fetched what it may have lost");
+    notes.push(
+      "this node's metadata log is corrupt: the node does not vote until it has fetched the entries that may be missing",
+    );
   if (raft.stalled) notes.push("the disk of this node has stalled");
   for (const learner of learners) {
     if (learner.replaces !== undefined)
       notes.push(
-        `node ${learner.id} came back on another disk (${learner.directoryId}, before ${learner.replaces}): it follows as a learner and votes again by itself once it has been in step for a while`,
+        `node ${learner.id} rejoined with a different disk (${learner.directoryId}, previously ${learner.replaces}): it is a non-voting learner, and is promoted to voter automatically once it stays caught up`,
       );
   }
   if (voters.length > 0 && controllerAt === undefined) {
@@ -111,7 +113,7 @@ function notesOf(
     ];
     for (const { id } of differing)
       notes.push(
-        `node ${id} ${voters.some((voter) => voter.id === id) ? "votes, and is not in controller.quorum.voters" : "is in controller.quorum.voters, and does not vote"}`,
+        `node ${id} ${voters.some((voter) => voter.id === id) ? "is a voter, but is not in controller.quorum.voters" : "is in controller.quorum.voters, but is not a voter"}`,
       );
   }
   for (const hello of heard.values()) {
@@ -127,7 +129,7 @@ export function idOf(key: MemberKey | null): NodeId | null {
 
 /** All expected nodes are connected, and their disks are empty. */
 const NO_KNOWN_CLUSTER =
-  'no node that it reaches belongs to one. If the cluster is new, start it with kontiki.quorum.found=true; if it is not, its metadata was on a disk that is missing: give a node that disk back, or see "kontiki quorum recover"';
+  'no reachable node belongs to a cluster. For a new cluster, start with kontiki.quorum.found=true. For an existing cluster, the disk with its metadata is missing: reattach that disk to a node, or see "kontiki quorum recover"';
 
 /** @returns null while there is a leader */
 export function missingLeaderReason({ raft, identity, config, refusal, heard, absent }: Seen): string | null {
@@ -143,18 +145,18 @@ export function missingLeaderReason({ raft, identity, config, refusal, heard, ab
       (peer): MissingNode => absent.find(({ id }) => id === peer.id) ?? { id: peer.id, address: peer, end: null },
     );
     if (!mayBootstrap)
-      return `${NO_CLUSTER_PREFIX}here yet, and this node may not found one (kontiki.quorum.found is false): ${waiting.length > 0 ? `it joins the one that is there; ${WAITING_FOR} ${missingNodesText(waiting)}` : NO_KNOWN_CLUSTER}`;
+      return `${NO_CLUSTER_PREFIX}on this node yet, and bootstrapping is disabled (kontiki.quorum.found is false): ${waiting.length > 0 ? `the node can only join an existing cluster; ${WAITING_FOR} ${missingNodesText(waiting)}` : NO_KNOWN_CLUSTER}`;
     if (waiting.length > 0)
-      return `${NO_CLUSTER_YET}: it is founded once all ${peers.length} voters have met; ${WAITING_FOR} ${missingNodesText(waiting)}`;
-    return `${NO_CLUSTER_YET}: node ${founder} is founding it`;
+      return `${NO_CLUSTER_YET}: bootstrapping requires all ${peers.length} voters to be connected; ${WAITING_FOR} ${missingNodesText(waiting)}`;
+    return `${NO_CLUSTER_YET}: node ${founder} is bootstrapping it`;
   }
   if (raft.leader !== null) return null;
   const { count, missing } = electorateOf({ raft, config, absent });
   const present = count - missing.length;
   const needed = Math.floor(count / 2) + 1;
   if (present >= needed)
-    return `${QUORUM_PREFIX}has no leader: an election is under way among ${present} of ${count} voters`;
-  return `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are needed, and ${present} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
+    return `${QUORUM_PREFIX}has no leader: an election is in progress among ${present} of ${count} voters`;
+  return `${QUORUM_PREFIX}has no leader: ${needed} of ${count} voters are required, but only ${present} can be reached; ${WAITING_FOR} ${missingNodesText(missing)}`;
 }
 
 function electorateOf({ raft, config: { peers }, absent }: Pick<Seen, "raft" | "config" | "absent">): Electorate {

@@ -42,14 +42,14 @@ export async function readSurvivor(world: World, directory: string): Promise<Sur
   let last: LogPoint = snapshot ?? ORIGIN;
   let members = snapshot?.members ?? NO_MEMBERS;
   let damage: string | null = (await world.disk.exists(`${folder}/repairing`))
-    ? "the log was damaged earlier, and is not repaired yet"
+    ? "earlier corruption of the metadata log has not been repaired yet"
     : null;
   let chain: number | null = null;
   for (const { name } of (await world.disk.list(folder)).filter((one) => /^\d{20}\.log$/.test(one.name))) {
     const bytes = Buffer.from((await world.disk.readFile(`${folder}/${name}`)) ?? []);
     const head = decodeSegmentHead(bytes);
     if (head === null || (chain !== null && head.chain !== chain) || head.first > last.index + 1) {
-      damage = `${folder}/${name} does not continue after entry ${last.index}`;
+      damage = `${folder}/${name} is not contiguous with the preceding entry ${last.index}`;
       break;
     }
     let end = SEGMENT_HEAD_BYTES;

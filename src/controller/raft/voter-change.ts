@@ -7,7 +7,7 @@ import type { ChangeResult, QuorumConfig, VoterChange } from "./quorum.js";
 import { memberKey, type Member, type MemberKey, type Membership } from "./types.js";
 import type { Hello } from "./wire.js";
 
-export const IN_PROGRESS = "another change, or the first entry of this term, is not committed yet";
+export const IN_PROGRESS = "a previous voter change, or the leader's first entry in this term, is not committed yet";
 
 export type NextMembership =
   { readonly ok: true; readonly members: Membership } | Extract<ChangeResult, { readonly ok: false }>;
@@ -18,7 +18,7 @@ export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): 
   if (!isSettled(raft)) return { ok: false, error: "in-progress", message: IN_PROGRESS }; // first: an uncommitted membership may be undone, so no other check can rely on it
   if (change.kind === "add-learner") {
     if ([...voters, ...learners].some((one) => memberKey(one) === memberKey(change.member)))
-      return invalid(`node ${change.member.id} is a member already`);
+      return invalid(`node ${change.member.id} is already a quorum member`);
     return {
       ok: true,
       members: { voters, learners: [...learners.filter((one) => one.id !== change.member.id), change.member] },
@@ -38,7 +38,7 @@ export function nextMembership(raft: Raft, change: VoterChange, nowMs: number): 
       const voter = voters.find((one) => one.id === change.id);
       if (voter !== undefined)
         return invalid(
-          `node ${change.id} votes already${memberKey(voter) === key ? "" : `, with directory ${voter.directoryId}: that voter is removed first`}`,
+          `node ${change.id} is already a voter${memberKey(voter) === key ? "" : `, with directory ${voter.directoryId}: remove that voter first`}`,
         );
       if (learner === undefined) return invalid(`${key} is not a learner`);
       // A voter that is far behind raises the size of a majority, and cannot contribute to one.

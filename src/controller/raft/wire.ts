@@ -194,7 +194,7 @@ function write(writer: Writer, fields: readonly Field[], plain: Plain): void {
 
 /** @throws WireError for invalid bytes */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
-  if (bytes.length > MESSAGE_MAX_BYTES) throw new WireError(`a raft message of ${bytes.length} bytes`);
+  if (bytes.length > MESSAGE_MAX_BYTES) throw new WireError(`invalid raft message size: ${bytes.length} bytes`);
   try {
     const reader = Reader.create(bytes);
     const tag = reader.uint32();
@@ -224,7 +224,7 @@ function read(reader: Reader, fields: readonly Field[], end: number): Plain {
     }
     const [, name, type] = field;
     if ((tag & 7) !== (type === "uint64" || type === "uint32" || type === "bool" ? 0 : 2))
-      throw new WireError(`${name} has a wrong type`);
+      throw new WireError(`${name} has the wrong type`);
     if (type === "uint64") plain[name] = count(reader.uint64() as unknown as LongOrNumber, name);
     else if (type === "uint32") plain[name] = reader.uint32();
     else if (type === "bool") plain[name] = reader.bool();
@@ -254,8 +254,10 @@ function helloOf(plain: Plain): Hello {
   const { clusterId, expected } = plain;
   const directoryId = String(plain["directoryId"]);
   const id = Number(plain["nodeId"]);
-  if (!/^[A-Za-z0-9_-]{22}$/.test(directoryId) || id > 0x7fffffff) throw new WireError("a hello without valid ids");
-  if (String(clusterId).length > 64 || String(expected).length > 4096) throw new WireError("a hello that is too long");
+  if (!/^[A-Za-z0-9_-]{22}$/.test(directoryId) || id > 0x7fffffff)
+    throw new WireError("raft handshake has invalid ids");
+  if (String(clusterId).length > 64 || String(expected).length > 4096)
+    throw new WireError("raft handshake is too long");
   return {
     clusterId: String(clusterId),
     nodeId: nodeId(id),

@@ -68,7 +68,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
     disk,
     network: new HostNetwork(
       life,
-      () => lastWords.error({ detail: MORE_FILES }, "connections refused: close to the limit of open files"),
+      () => lastWords.error({ detail: MORE_FILES }, "rejecting connections: close to the open file limit"),
       { giveWay: () => disk.giveWay(), ...options.network },
     ),
     rpc: new CarrierRpc(life, options.rpc),

@@ -156,6 +156,6 @@ function makeRoom(use: BallastUse, error: unknown, isBulk = false): void {
 function failedSync(use: BallastUse, error: unknown): never {
   if (error instanceof DiskFault && (error.code === "failed" || error.code === "full")) use.onFailure?.();
   if (!isFull(error)) throw error;
-  const detail = "no room for bytes that the file system had accepted: free some space, then restart this node";
+  const detail = "the disk ran out of space during fsync: free some space, then restart this node";
   throw new DiskFault("failed", error.path, detail, { cause: error });
 }

@@ -21,20 +21,20 @@ export function missingNodesText(absent: readonly MissingNode[]): string {
 function reason(end: RpcEnd | null): string {
   switch (end) {
     case "unresolved":
-      return "its name does not resolve";
+      return "host name does not resolve";
     case "refused":
       return "connection refused";
     case "timed-out":
     case null:
-      return "no answer";
+      return "no response";
     case "unreachable":
-      return "no route, or the node there is not a controller (yet)";
+      return "no route to host, or the node is not running as a controller yet";
     case "hung-up":
-      return "it closes our plaintext connection: if the other nodes use TLS, this one lacks the settings for it, perhaps because of a missing --config";
+      return "the peer closed the plaintext connection: if the other nodes use TLS, check this node's TLS settings and its --config option";
     case "untrusted":
-      return "TLS handshake failed, its certificate or ours is not accepted: see the logs of both nodes";
+      return "TLS handshake failed because a certificate was rejected: see the logs of both nodes";
     case "closed":
     case "reset":
-      return "it closes our connections: see its log";
+      return "the peer closed the connection: see its log";
   }
 }

@@ -16,7 +16,7 @@ export { initZstd as initCodecs } from "./zstd.js";
 
 export function codecName(code: number): CodecName {
   const name = CODECS[code];
-  if (name === undefined) throw new CodecError("unknown", `codec ${code} does not exist`);
+  if (name === undefined) throw new CodecError("unknown", `unknown compression codec ${code}`);
   return name;
 }
 

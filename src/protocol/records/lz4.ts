@@ -92,7 +92,8 @@ export function lz4Decompress(bytes: Uint8Array, maxBytes: number, blocks: Lz4Bl
       at += size;
       if ((flags & 0x10) !== 0) {
         need(4);
-        if (xxh32(block) !== input.readUInt32LE(at)) throw new CodecError("corrupt", "lz4 block with a wrong checksum");
+        if (xxh32(block) !== input.readUInt32LE(at))
+          throw new CodecError("corrupt", "lz4 block has an invalid checksum");
         at += 4;
       }
       const limit = Math.min(maxBlock, maxBytes - total);

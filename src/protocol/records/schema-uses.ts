@@ -36,11 +36,11 @@ export function schemaUses(section: Uint8Array, count: number, parts: readonly R
       const id = header === null ? schemaIdAt(section, at, bytes) : schemaIdAt(header, 0, header.length);
       if (id === null) {
         const place = header === null ? `the ${part}` : `the header ${SCHEMA_ID_HEADERS[part]}`;
-        throw new RecordFault(`${place} ${NO_SCHEMA_ID}, which ${validationSetting(part)} demands`, index);
+        throw new RecordFault(`${place} ${NO_SCHEMA_ID}, which ${validationSetting(part)} requires`, index);
       }
       if (seen[part].has(id)) continue;
       if (uses.length === SCHEMA_USES_MAX)
-        throw new RecordFault(`a batch may name at most ${SCHEMA_USES_MAX} schemas`, index);
+        throw new RecordFault(`a batch can use at most ${SCHEMA_USES_MAX} schemas`, index);
       seen[part].add(id);
       uses.push({ part, id, index });
     }

@@ -54,7 +54,7 @@ export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBy
   const maxBytes = decompressedMaxBytes({ maxMessageBytes, memoryBytes });
   const { spans, end } = splitBatches(bytes);
   if (end.reason !== "end" || spans.length === 0)
-    return { error: "CORRUPT_MESSAGE", message: "the records are not whole batches of format 2" };
+    return { error: "CORRUPT_MESSAGE", message: "the records are not complete batches in message format 2" };
   let next: number | null = null;
   for (const span of spans) {
     const batch = bytes.subarray(span.position, span.position + span.bytes);
@@ -63,10 +63,11 @@ export function checkCopied(bytes: Uint8Array, maxMessageBytes: number, memoryBy
       error,
       message: `the batch at offset ${header.baseOffset} ${what}`,
     });
-    if (!isIntact(batch, 0, batch.length)) return refuse("CORRUPT_MESSAGE", "has a wrong checksum");
+    if (!isIntact(batch, 0, batch.length)) return refuse("CORRUPT_MESSAGE", "has an invalid checksum");
     if (batch.length > maxMessageBytes)
       return refuse("MESSAGE_TOO_LARGE", `has ${batch.length} bytes, max.message.bytes allows ${maxMessageBytes}`);
-    if (next !== null && header.baseOffset !== next) return refuse("INVALID_RECORD", `does not follow ${next - 1}`);
+    if (next !== null && header.baseOffset !== next)
+      return refuse("INVALID_RECORD", `does not follow offset ${next - 1}`);
     const fault = headerFault(header) ?? recordsFault(batch, header, maxBytes);
     if (fault !== null) return refuse("INVALID_RECORD", fault);
     next = header.lastOffset + 1;
@@ -80,12 +81,13 @@ const UNDEFINED_ATTRIBUTES = ~0x7f;
 function headerFault(header: BatchHeader): string | null {
   if (header.baseOffset < 0 || header.lastOffsetDelta < 0 || !Number.isSafeInteger(header.lastOffset + 1))
     return "has invalid offsets";
-  if (header.producerId !== -1n || (header.transactional && !header.control)) return "has a producer";
+  if (header.producerId !== -1n || (header.transactional && !header.control))
+    return "has a producer id or is transactional";
   if (header.codec >= CODECS.length || (header.attributes & UNDEFINED_ATTRIBUTES) !== 0)
     return "has unknown attributes";
   if (!Number.isSafeInteger(header.maxTimestamp) || !Number.isSafeInteger(header.baseTimestamp))
     return "has an invalid timestamp";
-  if (header.control && (header.recordCount !== 1 || !header.transactional)) return "is no marker";
+  if (header.control && (header.recordCount !== 1 || !header.transactional)) return "is not a valid transaction marker";
   return header.recordCount === 0 && header.bytes > HEADER_BYTES ? "has bytes, but no records" : null;
 }
 
@@ -98,7 +100,7 @@ function recordsFault(batch: Uint8Array, header: BatchHeader, maxBytes: number):
         if (cursor.offsetDelta <= last || cursor.offsetDelta > header.lastOffsetDelta)
           return "has offsets out of order";
         if (!Number.isSafeInteger(header.baseTimestamp + cursor.timestampDelta)) return "has an invalid timestamp";
-        if (header.control && !isCommit(cursor)) return "is no commit marker";
+        if (header.control && !isCommit(cursor)) return "is not a commit marker";
       }
       return null;
     });

@@ -31,7 +31,8 @@ const BATCH_STEPS = 50;
 const GROWN_TOO_MUCH: Refused = {
   ok: false,
   error: "REQUEST_TIMED_OUT",
-  message: "the request's batches are too large in the topic's compression to be appended together",
+  message:
+    "the batches in this request are too large to append together after recompression to the topic's compression.type",
   recordErrors: [],
 };
 

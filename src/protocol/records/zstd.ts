@@ -144,7 +144,7 @@ function decodeFrame(
   try {
     const plain = zstd.decompress(bytes, bound, chunkSize);
     if (frame.claimed !== null && plain.length !== frame.claimed)
-      throw new Error("the frame has another size than its header claims");
+      throw new Error("the frame size does not match its header");
     return plain;
   } catch (error) {
     if (isErrorNamed(error, "RangeError") && frame.claimed === null) throw tooLarge(bound, error);

@@ -5,7 +5,7 @@ import { type Json, JsonNumber } from "./json-text.js";
 
 /** Converting a longer decimal would take too long. */
 export const DECIMAL_MAX_DIGITS = 1_000;
-export const RAW_ADVICE = "--raw-values writes it unchecked";
+export const RAW_ADVICE = "use --raw-values to write the value without this check";
 export const LONE_SURROGATE = "the string has an unpaired surrogate, which UTF-8 cannot encode";
 export const NOT_UTF8 = "a string is not valid UTF-8, and is shown with U+FFFD";
 

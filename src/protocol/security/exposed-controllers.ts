@@ -37,8 +37,8 @@ export function exposureOf(setting: (name: string) => string | null): Exposure |
   const map = [...protocols.set(listener, "SSL")].map((pair) => pair.join(":")).join(",");
   const closes =
     accepts.length > 1
-      ? `once all nodes use TLS there, set ${ACCEPTS}=SSL`
-      : `to close it while the cluster runs, give each node a certificate and the two lines "${MAP}=${map}" and "${ACCEPTS}=PLAINTEXT,SSL" (see docs/operate/security.md); if only nodes can reach it, set ${ACCEPTS}=PLAINTEXT`;
+      ? `once all nodes use TLS on this listener, set ${ACCEPTS}=SSL`
+      : `to secure the listener without downtime, give each node a certificate and the two settings "${MAP}=${map}" and "${ACCEPTS}=PLAINTEXT,SSL" (see docs/operate/security.md); if only nodes can reach it, set ${ACCEPTS}=PLAINTEXT`;
   return {
     why: `ACLs are enabled, but any client that reaches the controller listener ${listener} can change them, because it accepts plaintext: ${closes}`,
     isRefused: accepts.length === 0 && setting("allow.everyone.if.no.acl.found") !== "true",

@@ -58,7 +58,7 @@ export function readJaasFile(
     at = end + 2;
   }
   const unfilled = tokens.flatMap((one) => PROPERTY.exec(one.text)?.[0] ?? []);
-  return unfilled.length > 0 ? { wrong: `there is no -D option for ${unfilled.join(", ")}` } : sections;
+  return unfilled.length > 0 ? { wrong: `no -D option defines ${unfilled.join(", ")}` } : sections;
 }
 
 const PROPERTY = /\$\{([^}]*)\}/;
@@ -78,17 +78,17 @@ function modulesOf(tokens: readonly Token[]): readonly LoginModule[] | { readonl
   const modules: LoginModule[] = [];
   for (let at = 0; at < tokens.length;) {
     const end = tokens.findIndex((one, i) => i >= at && isSign(one, ";"));
-    if (end < 0) return { wrong: "a semicolon is missing at its end" };
+    if (end < 0) return { wrong: "the final semicolon is missing" };
     const found = moduleOf(tokens.slice(at, end));
     if ("wrong" in found) return found;
     modules.push(found);
     at = end + 1;
   }
-  return modules.length > 0 ? modules : { wrong: "it names no login module" };
+  return modules.length > 0 ? modules : { wrong: "no login module is specified" };
 }
 
 function moduleOf([className, flag, ...rest]: readonly Token[]): LoginModule | { readonly wrong: string } {
-  if (className?.kind !== "text") return { wrong: "it names no login module" };
+  if (className?.kind !== "text") return { wrong: "no login module is specified" };
   const name = className.text.slice(className.text.lastIndexOf(".") + 1);
   if (flag?.kind !== "text" || !FLAGS.has(flag.text.toLowerCase()))
     return { wrong: `the word "required" is missing after ${name}` };

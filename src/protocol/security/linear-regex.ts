@@ -227,7 +227,7 @@ export class LinearRegex {
     for (let first = true; first || !this.#sees("]"); first = false) {
       const character = this.#next();
       if (character === "[" || (character === "&" && this.#sees("&")))
-        throw new SyntaxError("classes within classes are not supported");
+        throw new SyntaxError("nested character classes are not supported");
       const isRange = character === "-" && !first && !this.#sees("]");
       source += isRange ? "-" : character === "\\" ? this.#escape(this.#next()) : literal(character);
     }

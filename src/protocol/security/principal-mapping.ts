@@ -42,7 +42,8 @@ export function readPrincipalRules(text: string): PrincipalRules {
     if (rule !== "") rules.push(rule === "DEFAULT" ? (subject) => subject : readRule(rule));
     rest = after.slice(1).trimStart();
   }
-  if (rules.length === 0) throw new SyntaxError("there is no rule, so no certificate would have a name: write DEFAULT");
+  if (rules.length === 0)
+    throw new SyntaxError("at least one rule is required to map certificates to principals: use DEFAULT");
   return {
     nameOf(subject) {
       if (subject.length > SUBJECT_MAX) return null;
@@ -82,7 +83,7 @@ function readReplacement(rule: string, text: string, { groupCount, names }: Line
     if (escaped !== undefined) parts.push(escaped);
     else if (name !== undefined) {
       const group = names.get(name);
-      if (group === undefined) throw new SyntaxError(`${rule}: there is no group ${name}`);
+      if (group === undefined) throw new SyntaxError(`${rule}: capture group ${name} does not exist`);
       parts.push(group);
     } else if (digits !== undefined) {
       let length = digits.length;

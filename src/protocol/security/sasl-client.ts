@@ -64,7 +64,7 @@ function scram(mechanism: ScramMechanism, user: string, password: string, nonce:
       if (expected !== null) return finish(fields, expected);
       const [whole = "", salt = "", iterations] = [fields.get("r"), fields.get("s"), Number(fields.get("i"))];
       if (!whole.startsWith(nonce) || whole.length === nonce.length)
-        throw new SaslClientError("the server's answer belongs to another login");
+        throw new SaslClientError("the server's SCRAM nonce does not match this authentication attempt");
       if (!(iterations >= ITERATIONS.min && iterations <= ITERATIONS_MOST))
         throw new SaslClientError(`iteration count ${fields.get("i") ?? "missing"} is not safe`);
       const salted = saltPassword(mechanism, password, { salt: Buffer.from(salt, "base64"), iterations });
@@ -84,7 +84,7 @@ function attributes(text: string): ReadonlyMap<string, string> {
 function finish(fields: ReadonlyMap<string, string>, expected: Uint8Array): SaslStep {
   const signature = Buffer.from(fields.get("v") ?? "", "base64");
   if (signature.length !== expected.length || !timingSafeEqual(signature, expected))
-    throw new SaslClientError("the server does not know this user's password: it may be an impostor");
+    throw new SaslClientError("the server's SCRAM signature is invalid: the server may be an impostor");
   return "done";
 }
 

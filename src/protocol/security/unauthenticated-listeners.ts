@@ -66,7 +66,7 @@ function openNodePort(setting: SettingLookup): readonly UnauthenticatedListener[
     return [{ listener: port.name, detail, isDeclaredPrivate: true }];
   }
   const fix = isMigrating
-    ? `once all nodes use TLS there, set ${ACCEPTS}=SSL`
+    ? `once all nodes use TLS on this listener, set ${ACCEPTS}=SSL`
     : `enable TLS on ${port.name}, or set ${ACCEPTS}=PLAINTEXT if only nodes can reach it`;
   return [
     { listener: port.name, detail: `${subject} accepts any peer as a node of the cluster: ${fix}; ${PROCEDURE}` },

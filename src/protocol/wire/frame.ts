@@ -190,7 +190,7 @@ export class FrameSplitter {
   #checkSize(size: number): void {
     if (size <= 0 || size > this.#maxBytes)
       throw new ProtocolError(
-        `a frame of ${size} bytes; from 1 to ${this.#maxBytes} are allowed, see ${this.#setting}`,
+        `invalid frame of ${size} bytes: the size must be from 1 to ${this.#maxBytes} (see ${this.#setting})`,
       );
   }
 

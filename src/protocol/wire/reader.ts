@@ -171,5 +171,5 @@ export class Reader {
 
 function judgeString(bytes: number): void {
   if (bytes > STRING_MAX_BYTES)
-    throw new ProtocolError(`a string of ${bytes} bytes; the protocol's limit is ${STRING_MAX_BYTES}`);
+    throw new ProtocolError(`a string of ${bytes} bytes exceeds the protocol's limit of ${STRING_MAX_BYTES}`);
 }

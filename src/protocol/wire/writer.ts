@@ -234,7 +234,7 @@ export class Writer {
 function stringBytes(text: string): number {
   const bytes = Buffer.byteLength(text, "utf8");
   if (bytes > STRING_MAX_BYTES)
-    throw new UnsupportedError(`a string of ${bytes} bytes; the protocol's limit is ${STRING_MAX_BYTES}`);
+    throw new UnsupportedError(`a string of ${bytes} bytes exceeds the protocol's limit of ${STRING_MAX_BYTES}`);
   return bytes;
 }
 

@@ -224,7 +224,7 @@ export class ClassicGroups {
   #logTooLarge({ id, members }: Group): void {
     this.world.logger.warn(
       { group: id, members: members.size },
-      "group record is too large: members get no assignment until there are fewer of them, or their metadata is smaller",
+      "group metadata record is too large: no partitions are assigned until the group has fewer members or smaller member metadata",
     );
   }
 

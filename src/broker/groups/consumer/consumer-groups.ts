@@ -89,15 +89,15 @@ export class ConsumerGroups implements ModernDriver {
     const { assignors } = this.#rules;
     if (request.assignor !== null && !assignors.includes(request.assignor))
       return reply(
-        refuse("UNSUPPORTED_ASSIGNOR", `There is no assignor ${request.assignor}, but: ${assignors.join(", ")}.`),
+        refuse(
+          "UNSUPPORTED_ASSIGNOR",
+          `Assignor ${request.assignor} is not supported. Supported assignors: ${assignors.join(", ")}.`,
+        ),
       );
     const known = this.store.flushed(groupId);
     if (request.epoch !== 0 && (known === null || known.group.kind === "classic"))
       return reply(
-        refuse(
-          request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND",
-          `There is no consumer group ${groupId}.`,
-        ),
+        refuse(request.epoch > 0 ? "UNKNOWN_MEMBER_ID" : "GROUP_ID_NOT_FOUND", `Consumer group ${groupId} not found.`),
       );
     const entry = known ?? this.store.create(groupId);
     const before = entry.group;

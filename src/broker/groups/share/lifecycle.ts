@@ -76,7 +76,7 @@ export class StateLifecycle {
     if (failure !== null && this.runtime.find(groupId).ok) {
       logger.warn(
         { group: groupId, error: failure.error, detail: failure.message },
-        "share partitions could not be initialized: they are not assigned yet",
+        "share partitions could not be initialized, so they cannot be assigned yet",
       );
       await clock.sleep(RETRY_MS);
     }
@@ -163,7 +163,7 @@ export class StateLifecycle {
       const asked = new Set(topicIds);
       const deleted = await this.#deleteState(context, groupId, new Map([...listed].filter(([id]) => asked.has(id))));
       if (!deleted.ok) return deleted;
-      const none = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The group has no offsets of this topic.");
+      const none = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The group has no offsets for this topic.");
       return { ok: true, each: topicIds.map((id) => (listed.has(id) ? (deleted.failures.get(id) ?? null) : none)) };
     });
   }

@@ -41,13 +41,16 @@ export function assignIfDue(
   if (turn.nowMs < group.delayedUntilMs)
     return delayed(
       group.delayedUntilMs - turn.nowMs,
-      "The group waits for further members: streams.initial.rebalance.delay.ms.",
+      "Assignment is delayed so that more members can join (streams.initial.rebalance.delay.ms).",
     );
   if (epochOf(group) === targetEpochOf(group)) return null;
   const sinceMs = turn.wallMs - (group.targetMetadata?.atMs ?? 0); // negative after a clock that ran ahead
   const leftMs = turn.rules.assignmentIntervalMs - sinceMs;
   if (group.targets.size > 0 && sinceMs >= 0 && leftMs > 0)
-    return delayed(leftMs, "The last assignment is too recent: streams.assignment.interval.ms.");
+    return delayed(
+      leftMs,
+      "Assignment is delayed until streams.assignment.interval.ms has passed since the last assignment.",
+    );
   assign(group, running, turn);
   return null;
 }

@@ -74,14 +74,15 @@ function layOut(topology: Topology, existing: CountOf): Layout {
     for (const { name } of one.stateChangelogTopics) internalCounts.set(name, count);
   }
   const total = [...taskCounts.values()].reduce((sum, count) => sum + count, 0);
-  if (total > TASKS_MAX) return misfit(`The topology has ${total} tasks, and a group may have ${TASKS_MAX} at most.`);
+  if (total > TASKS_MAX)
+    return misfit(`The topology has ${total} tasks, which exceeds the limit of ${TASKS_MAX} per group.`);
 
   const missing = new Map<string, InternalTopic>();
   for (const topic of subtopologies.flatMap(internalTopicsOf)) {
     const [found, partitions] = [existing(topic.name), topic.partitions || (internalCounts.get(topic.name) ?? 0)];
     if (found === undefined) missing.set(topic.name, { ...topic, partitions });
     else if (found !== partitions)
-      return misfit(`Internal topic ${topic.name} has ${found} partitions, but the topology needs ${partitions}.`);
+      return misfit(`Internal topic ${topic.name} has ${found} partitions, but the topology requires ${partitions}.`);
   }
   if (missing.size === 0) return { problem: null, missing: [], taskCounts, internalCounts };
   const detail = `Missing internal topics: ${listed([...missing.keys()])}.`;
@@ -97,7 +98,7 @@ function copartition({ subtopologies }: Topology, counts: Map<string, number>, c
     const fixed = [...sources, ...repartitions.filter(({ partitions }) => partitions > 0).map(({ name }) => name)];
     if (new Set(fixed.map(countOf)).size > 1) {
       const each = fixed.map((name) => `${name} has ${countOf(name)}`);
-      return `Topics that are joined need the same number of partitions, but ${each.join(", ")}.`;
+      return `Co-partitioned topics must have the same number of partitions, but ${each.join(", ")}.`;
     }
     const deciding = fixed.length > 0 ? fixed : repartitions.map(({ name }) => name);
     const count = Math.max(...deciding.map(countOf));

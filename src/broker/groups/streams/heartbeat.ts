@@ -146,8 +146,8 @@ function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Runn
   if (sent !== null && sent.epoch >= topology.epoch && !sameTopology(sent, topology))
     return refuse(
       "INVALID_REQUEST",
-      `Group ${group.id} has another topology, which cannot be updated. Stop all instances and start one with group.protocol=classic once, ` +
-        "which keeps the offsets, or use another application.id.",
+      `Group ${group.id} has a different topology, and topology updates are not supported. To keep the offsets, stop all instances and run one instance ` +
+        "once with group.protocol=classic. Otherwise use a new application.id.",
     );
   if (group.configured === null || !isCurrent(group.configured, turn.topics))
     group.configured = configure(topology, turn.topics);
@@ -191,11 +191,11 @@ function intervalOf(group: StreamsGroup, { configured }: Running, waitMs: number
 
 function staleness({ topologyEpoch }: Profile, { topology }: Running): Status | null {
   if (topologyEpoch >= topology.epoch) return null;
-  const detail = `The member has topology epoch ${topologyEpoch}, and the group ${topology.epoch}.`;
+  const detail = `The member has topology epoch ${topologyEpoch}, but the group has topology epoch ${topology.epoch}.`;
   return { code: "STALE_TOPOLOGY", detail };
 }
 
 function shutdownOf({ shutdownBy }: StreamsGroup): Status | null {
   if (shutdownBy === null) return null;
-  return { code: "SHUTDOWN_APPLICATION", detail: `Member ${shutdownBy} has asked the application to shut down.` };
+  return { code: "SHUTDOWN_APPLICATION", detail: `Member ${shutdownBy} requested a shutdown of the application.` };
 }

@@ -139,7 +139,7 @@ function groupFor(groupId: string, entry: GroupEntry | null, { epoch }: Heartbea
   if (group?.kind === "streams") return group;
   if (epoch === 0 && (group === undefined || (group.kind === "classic" && isEmpty(group))))
     return newStreamsGroup(groupId);
-  if (group === undefined) return refuse("GROUP_ID_NOT_FOUND", `There is no streams group ${groupId}.`);
-  const advice = group.kind === "classic" && epoch === 0 ? " It becomes one once all its members have left." : "";
+  if (group === undefined) return refuse("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
+  const advice = group.kind === "classic" && epoch === 0 ? " It can be converted after all its members have left." : "";
   return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} is a ${group.kind} group, not a streams group.${advice}`);
 }

@@ -86,10 +86,10 @@ export function whyInvalid(topology: Topology): string | null {
     .flatMap(({ copartitionGroups }) => copartitionGroups)
     .reduce((sum, one) => sum + Math.max(1, one.sourceTopics.length + one.repartitionSourceTopics.length), 0);
   if (subtopologies.length > SUBTOPOLOGIES_MAX)
-    return `A topology may have ${SUBTOPOLOGIES_MAX} subtopologies at most.`;
-  if (topicsOf(topology).length + joined > TOPICS_MAX) return `A topology may name ${TOPICS_MAX} topics at most.`;
+    return `A topology can have at most ${SUBTOPOLOGIES_MAX} subtopologies.`;
+  if (topicsOf(topology).length + joined > TOPICS_MAX) return `A topology can use at most ${TOPICS_MAX} topics.`;
   if (subtopologies.some(({ subtopologyId }) => subtopologyId.length > ID_MAX_LENGTH))
-    return `The id of a subtopology may have ${ID_MAX_LENGTH} characters at most.`;
+    return `A subtopology id can have at most ${ID_MAX_LENGTH} characters.`;
   if (new Set(subtopologies.map(({ subtopologyId }) => subtopologyId)).size < subtopologies.length)
     return "Two subtopologies have the same id.";
   for (const one of subtopologies) {
@@ -102,7 +102,7 @@ export function whyInvalid(topology: Topology): string | null {
   const counts = repartitionCounts(topology, () => 1);
   const unknown = subtopologies.flatMap((one) => one.repartitionSourceTopics).find(({ name }) => !counts.has(name));
   if (unknown === undefined) return null;
-  return `No source topic leads to repartition topic ${unknown.name}, so its number of partitions is unknown.`;
+  return `Repartition topic ${unknown.name} has no upstream source topic, so its partition count cannot be determined.`;
 }
 
 function whyInvalidSubtopology(one: Subtopology): string | null {

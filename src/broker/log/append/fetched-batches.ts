@@ -19,13 +19,21 @@ export function checkFetched(batches: Uint8Array, log: LogState, fetchEpoch: num
     const header = readBatchHeader(batches, span.position);
     if (header.leaderEpoch > fetchEpoch) break;
     if (!isIntact(batches, span.position, span.bytes))
-      throw new LogError("corrupt-batch", `fetched batch ${header.baseOffset} has a wrong checksum`, header.baseOffset);
+      throw new LogError(
+        "corrupt-batch",
+        `fetched batch ${header.baseOffset} has an invalid checksum`,
+        header.baseOffset,
+      );
     if (header.baseOffset < next || header.lastOffsetDelta < 0)
-      throw new LogError("not-contiguous", `batch ${header.baseOffset} does not follow ${next}`, header.baseOffset);
+      throw new LogError(
+        "not-contiguous",
+        `fetched batch starts at offset ${header.baseOffset}, but the next expected offset is ${next}`,
+        header.baseOffset,
+      );
     if (header.leaderEpoch < lastEpoch)
       throw new LogError(
         "not-contiguous",
-        `epoch ${header.leaderEpoch} of batch ${header.baseOffset} follows ${lastEpoch}`,
+        `leader epoch ${header.leaderEpoch} of batch ${header.baseOffset} is lower than the previous epoch ${lastEpoch}`,
         header.baseOffset,
       );
     lastEpoch = header.leaderEpoch;

@@ -58,7 +58,7 @@ export class ChunkReader {
       read = await this.#read(this.buffers.grown(size));
       whole = wholeBatches(read);
     }
-    if (read.length === 0) throw new PassEnded("damage", `${file.path} ends before its batches`, this.#from);
+    if (read.length === 0) throw new PassEnded("damage", `unexpected end of segment file ${file.path}`, this.#from);
     const bytes = whole.bytes === 0 ? read : read.subarray(0, whole.bytes);
     const from = this.#from;
     this.#position += bytes.length;

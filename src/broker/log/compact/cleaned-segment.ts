@@ -25,7 +25,7 @@ export async function checkRoom(room: RoomWatch, bytes: number): Promise<void> {
   const hasSpace = () => !room.isFull && hasRoomToCompact(room, bytes);
   // A write during the last measurement may have been counted twice, and a failed pass is not retried for minutes.
   if (!hasSpace()) await room.measure();
-  if (!hasSpace()) throw new PassEnded("full", "not enough disk space for a new segment beside the old ones");
+  if (!hasSpace()) throw new PassEnded("full", "not enough disk space to write the compacted segment");
 }
 
 export class CleanedSegment {
@@ -61,7 +61,11 @@ export class CleanedSegment {
         to += header.bytes;
       }
       if (this.segment.bytes > POSITION_MAX)
-        throw new PassEnded("large batch", `a segment from ${this.base} on would pass 2 GiB`, this.base);
+        throw new PassEnded(
+          "large batch",
+          `the compacted segment with base offset ${this.base} would exceed 2 GiB`,
+          this.base,
+        );
       await this.#append(batches.subarray(from, to));
       from = to;
     }

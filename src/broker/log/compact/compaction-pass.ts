@@ -203,7 +203,7 @@ export class CompactionPass {
       } catch (cause) {
         if (isFull(cause)) throw cause; // nothing has changed
         if (cause instanceof LogError && state.abandoned) throw new PassEnded("full", cause.message);
-        const what = `interrupted while a segment of ${state.key} was replaced: recovery finishes it at the next start`;
+        const what = `compaction was interrupted while replacing a segment of ${state.key}: log recovery completes the replacement at the next startup`;
         services.world.halt(what, cause); // this directory alone, if its disk has failed and there are others
         throw new Error(what, { cause });
       }

@@ -143,9 +143,10 @@ function eachBatch(
     if (header.magic !== MAGIC || header.bytes < HEADER_BYTES || header.bytes > left)
       return { at: next, detail: "invalid batch header" };
     const batch = chunk.subarray(at, at + header.bytes);
-    if (crc32c(batch.subarray(CHECKSUM_FROM)) !== header.crc) return { at: next, detail: "batch has a wrong checksum" };
+    if (crc32c(batch.subarray(CHECKSUM_FROM)) !== header.crc)
+      return { at: next, detail: "batch has an invalid checksum" };
     if (header.baseOffset < next || header.lastOffsetDelta < 0 || header.lastOffset >= place.end)
-      return { at: next, detail: "batch has impossible offsets" };
+      return { at: next, detail: "batch has invalid offsets" };
     try {
       if (!visit(batch, header)) return null;
     } catch (error) {

@@ -40,7 +40,11 @@ export class LogStart {
   async raise(to: number): Promise<void> {
     if (to <= this.state.start) return;
     if (to > this.state.end)
-      throw new LogError("offset-out-of-range", `the start cannot pass the end, ${this.state.end}`, to);
+      throw new LogError(
+        "offset-out-of-range",
+        `the log start offset cannot exceed the log end offset ${this.state.end}`,
+        to,
+      );
     if (await ifRoom(() => this.#raise(to))) return;
     this.dropSegments();
     await this.removeDropped();

@@ -89,8 +89,8 @@ export class Truncation {
     this.services.world.logger.warn(
       { log: key, to, compactedTo },
       isDamaged
-        ? "compacted log is damaged: copying all of it again"
-        : "log truncated below its compacted offset: copying all of it again",
+        ? "compacted log is corrupt: fetching the whole log from the leader again"
+        : "log truncated into its compacted range: fetching the whole log from the leader again",
     );
     return true;
   }

@@ -37,7 +37,10 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
       "checkpoint file is corrupt: logs are recovered from their first batch",
     );
   if (logStarts === null)
-    logger.warn({ path, file: LOG_STARTS }, "checkpoint file is corrupt: logs start at their first batch");
+    logger.warn(
+      { path, file: LOG_STARTS },
+      "checkpoint file is corrupt: resetting each log start offset to the first batch on disk",
+    );
   const cleaned = decodeCheckpoint(await disk.readFile(`${path}/${CLEANED}`)); // without it the next compaction indexes all keys again
   return { recoveryPoints, logStarts, cleaned };
 }

@@ -83,7 +83,7 @@ async function readDirectory(world: World, options: DirectoryOwner, room: RoomWa
 
 function patiently<T>({ clock, logger }: World, step: () => Promise<T>): Promise<T> {
   return untilRoom(clock, step, ({ message }, first) => {
-    if (first) logger.error({ detail: message }, "disk is full: the start goes on when there is room");
+    if (first) logger.error({ detail: message }, "disk is full: startup resumes when disk space is available");
     return true;
   });
 }
@@ -98,11 +98,11 @@ async function settleMeta(world: World, options: DirectoryOwner): Promise<MetaPr
   }
   if (found.nodeId !== nodeId)
     throw new LogDirectoryRefused(
-      `${path} belongs to node ${found.nodeId}, this is node ${nodeId}: use another directory or that node.id`,
+      `${path} belongs to node ${found.nodeId}, but this is node ${nodeId}: use a different directory, or correct node.id`,
     );
   if (clusterId !== null && found.clusterId !== null && found.clusterId !== clusterId) {
     throw new LogDirectoryRefused(
-      `${path} belongs to cluster ${found.clusterId}, this node is in cluster ${clusterId}: use another directory`,
+      `${path} belongs to cluster ${found.clusterId}, but this node is in cluster ${clusterId}: use a different directory`,
     );
   }
   if (found.clusterId !== null || clusterId === null) return found;

@@ -35,21 +35,21 @@ export function ownershipProblem({ node, data, metadata, above, quorum, alone }:
   for (const folder of [data, metadata, ...above]) {
     if (isKafkas(folder)) {
       const { nodeId, clusterId } = ownerOf(folder);
-      return `${folder.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), and this is node ${node} of Kontiki: give it an empty folder elsewhere with log.dirs, or go on with Kafka's records: see "kontiki takeover --help" (in a container: KONTIKI_TAKEOVER=true). Nothing was written, so Kafka can start there as before`;
+      return `${folder.path} belongs to Apache Kafka (node ${nodeId ?? "unknown"} of cluster ${clusterId ?? "unknown"}), but this is Kontiki node ${node}: set log.dirs to a separate, empty directory, or migrate Kafka's data as described in "kontiki takeover --help" (in a container: KONTIKI_TAKEOVER=true). Nothing was written, so Kafka can still use the directory`;
     }
   }
   for (const folder of [data, metadata, ...(quorum === null ? [] : [quorum])]) {
     const { nodeId } = ownerOf(folder);
     if (nodeId !== null && nodeId !== String(node))
-      return `${folder.path} belongs to node ${nodeId}, and this is node ${node}: give each node a folder of its own with log.dirs, or this one its node.id=${nodeId} back`;
+      return `${folder.path} belongs to node ${nodeId}, but this is node ${node}: set log.dirs to a separate directory for each node, or restore node.id=${nodeId}`;
   }
   const cluster = ownerOf(data).clusterId;
   if (cluster === null || quorum === null) return null;
   const other = ownerOf(quorum).clusterId;
   if (other !== null && other !== cluster)
-    return `${data.path} belongs to cluster ${cluster}, and ${quorum.path} to cluster ${other}: give this node the folders of one cluster (log.dirs, metadata.log.dir), or empty ones`;
+    return `${data.path} belongs to cluster ${cluster}, but ${quorum.path} belongs to cluster ${other}: set log.dirs and metadata.log.dir to directories of the same cluster, or to empty directories`;
   if (quorum.meta === null && alone)
-    return `${data.path} belongs to cluster ${cluster}, whose metadata is not in ${quorum.path}: without it this node would bootstrap another cluster. Put that folder back (metadata.log.dir says where it is), or give the node an empty one with log.dirs`;
+    return `${data.path} belongs to cluster ${cluster}, whose metadata is not in ${quorum.path}, so this node would bootstrap a new cluster. Restore the metadata directory (metadata.log.dir), or set log.dirs to an empty directory`;
   return null;
 }
 

@@ -128,7 +128,7 @@ export class LogDirectory {
     if (this.#meta.clusterId === clusterId) return;
     if (this.#meta.clusterId !== null)
       throw new LogDirectoryRefused(
-        `${this.path} belongs to cluster ${this.#meta.clusterId}, and the controllers of this node to cluster ${clusterId}: give the node an empty folder with log.dirs, or the controllers of its own cluster with controller.quorum.voters`,
+        `${this.path} belongs to cluster ${this.#meta.clusterId}, but the configured controllers belong to cluster ${clusterId}: set log.dirs to an empty directory, or correct controller.quorum.voters`,
       );
     this.#meta = { ...this.#meta, clusterId };
     await ifRoom(() => this.patiently(() => writeMetaProperties(this.disk, this.path, this.#meta)));
@@ -193,7 +193,7 @@ export class LogDirectory {
       if (damaged.length > 0)
         this.#world.logger.error(
           { log: key, end, damaged },
-          "damaged batches in log: nothing is removed, and another replica's copy replaces them if it leads",
+          "log contains corrupt batches: keeping them until another replica becomes leader and they can be fetched again",
         );
       else if (report.cutBytes > 0 || (report.lostBelowDurable && !isNew))
         this.#world.logger.warn({ log: key, end, ...report }, "log repaired during recovery");
@@ -215,12 +215,12 @@ export class LogDirectory {
       } else {
         this.#world.logger.warn(
           { log: key, found: id, wanted: topicId },
-          "log folder has another topic id: renamed to -stray",
+          "partition directory has a different topic id: renamed with the suffix -stray",
         );
         await this.moveAside(key, "stray");
       }
     }
-    if (this.services.diskSpace.isFull) throw new DiskFault("full", folder, "no room for a new log");
+    if (this.services.diskSpace.isFull) throw new DiskFault("full", folder, "not enough disk space for a new log");
     await this.#checkpoints.saveOwed();
     await createPartitionFolder(disk, folder, topicId);
     return true;
@@ -386,7 +386,7 @@ export class LogDirectory {
    */
   #syncFailed(file: string, cause: unknown): void {
     if (cause instanceof DiskFault && cause.code === "crowded")
-      return this.#world.halt(`${file} could not be opened to be synced`, cause); // no sync was attempted: the pages are still dirty
+      return this.#world.halt(`${file} could not be opened for fsync`, cause); // no sync was attempted: the pages are still dirty
     try {
       const marker = this.disk.open(`${this.path}/${SYNC_FAILED}`, { create: true });
       marker.writeAt(0, [encodeCheckpoint(new Map([...this.#logs].map(([key, log]) => [key, log.durableEnd])))]);

@@ -31,7 +31,7 @@ export async function readMetaProperties(disk: Disk, directory: string): Promise
   const node = values.get("node.id") ?? values.get("broker.id") ?? "";
   const directoryId = values.get("directory.id") ?? "";
   if (!/^\d+$/.test(node) || !/^[A-Za-z0-9_-]{22}$/.test(directoryId))
-    throw new Error(`${path} has no usable node.id and directory.id`);
+    throw new Error(`${path} does not contain a valid node.id and directory.id`);
   return { clusterId: values.get("cluster.id") ?? null, nodeId: Number(node), directoryId: uuid(directoryId) };
 }
 

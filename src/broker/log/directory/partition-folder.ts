@@ -69,7 +69,7 @@ export class FolderNames {
     const other = this.disk.ignoresCase === true ? this.#sameAs(name, held) : undefined;
     if (other !== undefined)
       throw new FolderTaken(
-        `this disk ignores letter case, and ${other} has the folder of ${name}: delete one of the two topics`,
+        `the file system is case-insensitive, so ${other} and ${name} map to the same directory: delete one of the two topics`,
       );
     this.#opening.add(name);
     try {

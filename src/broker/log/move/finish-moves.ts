@@ -118,6 +118,6 @@ async function keepOrphan(side: Side, name: string): Promise<void> {
 function warnOfStray(side: Side, name: string): void {
   side.services.world.logger.warn(
     { folder: side.path(name) },
-    "move between disks was interrupted, and the log's other folder is missing: renamed to -stray",
+    "replica move between log directories was interrupted, and the other copy is missing: renamed this copy with the suffix -stray",
   );
 }

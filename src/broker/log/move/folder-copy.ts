@@ -86,8 +86,7 @@ export class FolderCopy {
     const segments = this.log.parts.state.segments.filter(({ file }) => file.size() > 0);
     const wanted = segments.map(({ base, file }) => ({ name: segmentName(base, "log"), bytes: file.size() }));
     const short = [...wanted, ...plan.copy].find(({ name, bytes }) => this.#copied.get(name)?.bytes !== bytes);
-    if (short !== undefined)
-      throw new MoveEnded(`${this.log.parts.files.path(short.name)} is missing, or shorter than it was written`);
+    if (short !== undefined) throw new MoveEnded(`${this.log.parts.files.path(short.name)} is missing or truncated`);
   }
 
   async #copy(

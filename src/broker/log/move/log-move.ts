@@ -149,7 +149,7 @@ export class LogMove {
   #noRoom(): MoveEnded {
     const { path, room } = this.target.directory;
     return new MoveEnded(
-      `${path} has too little room: the replica has ${this.log.bytes} bytes, ${room.freeBytes} are free, and ${room.nearBytes} must stay free`,
+      `not enough disk space in ${path}: the replica has ${this.log.bytes} bytes, ${room.freeBytes} are free, and ${room.nearBytes} must stay free`,
     );
   }
 
@@ -164,7 +164,7 @@ export class LogMove {
   async #checkNameIsFree(): Promise<void> {
     const folder = this.target.path(this.log.key);
     if (await this.target.wait(this.target.services.disk.exists(folder)))
-      throw new MoveEnded(`${folder} exists already: remove it, or choose another disk`);
+      throw new MoveEnded(`${folder} already exists: remove it, or choose another disk`);
   }
 
   async #copyRest(): Promise<void> {
@@ -179,7 +179,7 @@ export class LogMove {
     const { disk, checkpoints } = target.services;
     await target.wait(checkpoints.saveOwed());
     if (!(await target.wait(tryRenameFolder(disk, this.#copy.folder, target.path(log.key)))))
-      throw new MoveEnded(`the file system of ${target.directory.path} cannot rename folders: choose another disk`);
+      throw new MoveEnded(`the file system of ${target.directory.path} cannot rename directories: choose another disk`);
     this.#stage = "named";
     await target.wait(disk.syncDirectory(target.directory.path)); // entries without a folder would apply to the next log of this name
     const cleanedTo = source.services.checkpoints.cleanedTo(log.key);
@@ -246,7 +246,7 @@ export class LogMove {
       });
       await this.source.wait(entered);
       if (this.#isInterrupted) throw new MoveEnded("cancelled");
-      if (this.log.isClosed) throw new MoveEnded("the replica has left this broker");
+      if (this.log.isClosed) throw new MoveEnded("the replica was removed from this broker");
       return await work();
     } finally {
       leave();

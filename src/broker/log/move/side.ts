@@ -45,7 +45,8 @@ export class Side {
 
   /** Takes the directory offline. */
   fail(cause: unknown): void {
-    if (this.isOnline) this.services.world.halt(`${this.directory.path} failed during a move`, cause);
+    if (this.isOnline)
+      this.services.world.halt(`log directory ${this.directory.path} failed during a replica move`, cause);
   }
 
   onOffline(): void {

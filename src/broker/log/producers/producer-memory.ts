@@ -49,7 +49,7 @@ export class ProducerMemory {
     this.#loggedMs = clock.nowMs();
     logger.warn(
       { producers: this.entries, usedBytes: this.share.usedBytes, limitBytes: this.share.limitBytes },
-      "copied or recovered logs have many producers: expiring those whose record timestamps are older than producer.id.expiration.ms",
+      "replicated or recovered logs contain too many producer ids: expiring producers whose record timestamps are older than producer.id.expiration.ms",
     );
   }
 

@@ -146,12 +146,12 @@ export class Producers {
       if (refused !== null && precedes(refused, header.baseSequence))
         return refusal(
           "OUT_OF_ORDER_SEQUENCE_NUMBER",
-          `producer ${header.producerId} sent sequence ${header.baseSequence}, but ${refused} was refused recently and has to be retried first`,
+          `producer ${header.producerId} sent sequence ${header.baseSequence}, but sequence ${refused} was recently rejected and must be retried first`,
         );
       if (header.transactional && guard?.epochRises === true && header.baseSequence !== 0)
         return refusal(
           "OUT_OF_ORDER_SEQUENCE_NUMBER",
-          `producer ${header.producerId} opens its transaction at sequence ${header.baseSequence}, not at 0`,
+          `producer ${header.producerId} started its transaction with sequence ${header.baseSequence}, expected 0`,
         );
       return APPEND;
     }
@@ -179,7 +179,7 @@ export class Producers {
     } else if (header.producerEpoch > known.epoch && known.epoch >= 0 && header.baseSequence !== 0)
       return refusal(
         "OUT_OF_ORDER_SEQUENCE_NUMBER",
-        `producer ${header.producerId} opens epoch ${header.producerEpoch} at sequence ${header.baseSequence}, not at 0`,
+        `producer ${header.producerId} started epoch ${header.producerEpoch} with sequence ${header.baseSequence}, expected 0`,
       );
     return this.#judgeTransaction(header, known, guard);
   }
@@ -193,10 +193,12 @@ export class Producers {
       );
     const open = (known?.openSince ?? null) !== null;
     if (!header.transactional)
-      return open ? refusal("INVALID_TXN_STATE", `producer ${producerId} has a transaction open here`) : APPEND;
+      return open
+        ? refusal("INVALID_TXN_STATE", `producer ${producerId} has an open transaction on this partition`)
+        : APPEND;
     if (open && known?.epoch === producerEpoch) return APPEND;
     if (!open && this.guards.holds(guard, header)) return APPEND;
-    return refusal("INVALID_TXN_STATE", `producer ${producerId} has no verified transaction here`);
+    return refusal("INVALID_TXN_STATE", `producer ${producerId} has no verified transaction on this partition`);
   }
 
   isInTransaction(producerId: bigint, producerEpoch: number): boolean {
@@ -212,14 +214,14 @@ export class Producers {
     if (coordinatorEpoch < known.coordinatorEpoch)
       return refusal(
         "TRANSACTION_COORDINATOR_FENCED",
-        `marker has coordinator epoch ${coordinatorEpoch}, but ${known.coordinatorEpoch} has written here already`,
+        `transaction marker has coordinator epoch ${coordinatorEpoch}, but the current coordinator epoch is ${known.coordinatorEpoch}`,
       );
     // If epochs rise, a marker has the next epoch already. One with the open transaction's epoch belongs to the transaction before, and is late.
     const least = end.epochRises && known.openSince !== null ? known.epoch + 1 : known.epoch;
     if (producerEpoch >= least) return APPEND;
     return refusal(
       "INVALID_PRODUCER_EPOCH",
-      `marker has epoch ${producerEpoch} of producer ${producerId}, whose epoch is ${known.epoch}`,
+      `transaction marker has epoch ${producerEpoch}, but the current epoch of producer ${producerId} is ${known.epoch}`,
     );
   }
 

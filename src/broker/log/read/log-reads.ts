@@ -28,7 +28,7 @@ export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): 
     const count = file.readAt(position, part);
     if (count < bytes) {
       lend(pool, buffers, [], inFiles).release();
-      throw new LogError("corrupt-batch", `${file.path} ends before ${position + bytes}`);
+      throw new LogError("corrupt-batch", `${file.path} ends before byte ${position + bytes}`);
     }
     parts.push(part);
   }
@@ -60,7 +60,7 @@ export async function readLater(
     if (result?.status !== "fulfilled" || result.value < bytes) {
       lend(pool, buffers, []).release();
       if (result?.status === "rejected") throw result.reason;
-      throw new LogError("corrupt-batch", "a segment ends before its batches");
+      throw new LogError("corrupt-batch", "unexpected end of segment file");
     }
     if (result.value === bytes + HEADER_BYTES) onNextHeader?.((buffers[i] as Buffer).subarray(bytes));
     parts.push((buffers[i] as Buffer).subarray(0, bytes));

@@ -24,7 +24,11 @@ export class ReadPlanner {
   plan(from: number, options: PlanOptions): ReadPlan {
     const { state } = this;
     if (!(from >= state.start && from <= state.end))
-      throw new LogError("offset-out-of-range", `${from} is outside [${state.start}, ${state.end}]`, from);
+      throw new LogError(
+        "offset-out-of-range",
+        `offset ${from} is outside the log's range [${state.start}, ${state.end}]`,
+        from,
+      );
     const newest = planNewest(state, from, options);
     if (newest !== null) return newest;
     const readsMax = options.defersCold !== true ? Infinity : state.isHot(from) ? HOT_READS_MAX : 0;

@@ -57,7 +57,7 @@ function searchByTime<T>(log: LogState, upTo: number, find: (run: RunSearch, end
 
 /** -1 without any. */
 function maxOf({ max }: Segment): number {
-  if (max === undefined) throw new StaleSearch("the segment has left the log");
+  if (max === undefined) throw new StaleSearch("the segment was removed from the log");
   return max?.timestampMs ?? -1;
 }
 

@@ -60,7 +60,7 @@ export function placeholderFor(
 export const isPlaceholder = (header: BatchHeader): boolean => header.recordCount < 0;
 
 export function damagedError(where: string, { base, next }: DamagedRange): LogError {
-  return new LogError("corrupt-batch", `${where} is damaged from ${base} to ${next}`, base);
+  return new LogError("corrupt-batch", `${where} is corrupt from offset ${base} to ${next}`, base);
 }
 
 /** Null if it meets a damaged batch. */

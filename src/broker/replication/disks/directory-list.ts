@@ -44,10 +44,10 @@ export function mountProblem(
 ): string | null {
   const [expected, id] = [list.ids.get(path), found.get(path)];
   if (expected === undefined || id === undefined || [...found.values()].some((one) => one === expected)) return null;
-  if (id === null) return `it is empty, and had the disk with directory.id ${expected}, which may not be mounted`;
+  if (id === null) return `the directory is empty: check that the disk with directory.id ${expected} is mounted`;
   return isListed(list, id)
     ? null
-    : `it has an earlier disk, with directory.id ${id} instead of ${expected}. To use its logs anyway, mount it at another path and name that in log.dirs`;
+    : `a previously replaced disk is mounted, with directory.id ${id} instead of ${expected}. To use its logs anyway, mount it at another path and add that path to log.dirs`;
 }
 
 /** The list with these directories; the same object if nothing changes. @param now null for one that is offline, which keeps its entry */

@@ -35,7 +35,7 @@ export class FoldersWithoutId {
       const folder = `${directory.path}/${name}`;
       if (!(await directory.disk.exists(folder))) return;
       if (!hasRecords(await directory.disk.list(folder))) return directory.removeInPlace(name);
-      this.logger.warn({ folder }, "log folder has no topic id: renamed to -stray");
+      this.logger.warn({ folder }, "partition directory has no topic id: renamed with the suffix -stray");
       await directory.moveToStray(topic, partition);
     });
   }

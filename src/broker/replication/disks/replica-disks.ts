@@ -124,7 +124,7 @@ export class ReplicaDisks {
     const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
     if (last.length > 0) {
       const names = someNames(last, NAMED_MAX);
-      const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If it is lost for good, run "kontiki topics give-up" for each first`;
+      const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If the disk is permanently lost, first run "kontiki topics give-up" for each of these partitions`;
       return { ok: false, error: "INVALID_REQUEST", message };
     }
     const outcome = await directories.replace(path);

@@ -23,5 +23,5 @@ export function fullBroker({ log, role, fullFollower }: Replica): NodeId | null 
 
 /** For producers. */
 export function noRoom(broker: NodeId): string {
-  return `the disk of broker ${broker} is full up to the reserve that kontiki.disk.reserve.percent keeps free: writes go on once there is room. "kontiki status" shows whether topics or other files take it`;
+  return `free disk space on broker ${broker} is below the reserve (kontiki.disk.reserve.percent): writes resume when space is freed. Run "kontiki status" to see whether topics or other files use the space`;
 }

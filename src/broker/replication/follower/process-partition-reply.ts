@@ -38,8 +38,12 @@ export function processPartitionReply(
   switch (step.do) {
     case "reset":
       world.logger.warn(
-        { ...where, to: step.start, detail: "the leader has deleted those records meanwhile, and the rest is fetched" },
-        "log reset: the leader's log starts after the end of this one",
+        {
+          ...where,
+          to: step.start,
+          detail: "the leader has already deleted the missing records: fetching from its log start offset",
+        },
+        "log reset: the leader's log start offset is beyond this replica's log end offset",
       );
       return replica.exclusively(() => log.resetTo(toOffset(step.start)));
     case "truncate":
@@ -56,7 +60,7 @@ export function processPartitionReply(
       world.events.notePartition(log, { kind: "damage-refetched", offset: step.from });
       world.logger.warn(
         { ...where, damagedAt: step.from },
-        "corrupt records from this offset on: quarantined, fetching them again",
+        "corrupt records found: quarantined the log from this offset, fetching the records again",
       );
       return replica.exclusively(() => log.truncateTo(toOffset(step.from)));
     case "start-within-batch":
@@ -162,7 +166,10 @@ async function startWithinBatch(
     await log.raiseStart(start);
   } catch (error) {
     if (!(error instanceof LogError)) throw error;
-    logger.error({ ...where, detail: error.message }, "fetched records could not start the log: fetching them again");
+    logger.error(
+      { ...where, detail: error.message },
+      "fetched records could not be appended after a log reset: fetching them again",
+    );
   }
 }
 

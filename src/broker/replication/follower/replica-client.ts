@@ -78,7 +78,7 @@ export class ReplicaClient {
       // With TLS 1.3 the client's handshake ends before the server has verified the client's certificate.
       throw new ConnectionLost(
         error.reason,
-        "right after the TLS handshake: see the other broker's log for whether it refuses this one's certificate",
+        "immediately after the TLS handshake: check the remote broker's log for a rejection of this broker's certificate",
       );
     }
     return new ReplicaClient(connection, software, world.clock.nowMs() - begunMs);
@@ -150,7 +150,7 @@ function diallingOf({ host, protocol = "PLAINTEXT" }: PeerAddress, tls: PeerTls)
   if (tls === null)
     throw new NetworkFault(
       "untrusted",
-      "its listener has TLS, and this node has no certificates: set ssl.keystore.* and ssl.truststore.*",
+      "the remote listener uses TLS, but this node has no certificates: set ssl.keystore.* and ssl.truststore.*",
     );
   return tls(host);
 }

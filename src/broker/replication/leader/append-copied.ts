@@ -44,7 +44,7 @@ export async function appendCopied(
   const before = replicas.findLeader(ref);
   if (!before.ok) return copyRefused(before.error);
   if (isInternalTopic(before.replica.topic))
-    return copyRefused("INVALID_TOPIC_EXCEPTION", "only coordinators write to an internal topic");
+    return copyRefused("INVALID_TOPIC_EXCEPTION", "only coordinators can write to an internal topic");
   const slice = waiting.world.slices.task("appending copied batches");
   if (records !== null && slice.isOver(BATCH_STEPS)) await slice.next();
   const invalid = records && (await validateCopied(waiting.world, records, before.replica.rules.log.maxMessageBytes));
@@ -95,16 +95,17 @@ function* append(
   slice: Slice,
 ): Generator<void, CopyOutcome | null, void> {
   const { log, rules, traffic } = replica;
-  const notAtEnd = (base: number) => copyRefused("OFFSET_OUT_OF_RANGE", `the log ends at ${log.end}, not at ${base}`);
+  const notAtEnd = (base: number) =>
+    copyRefused("OFFSET_OUT_OF_RANGE", `the log end offset is ${log.end}, but the batch starts at offset ${base}`);
   const publish = () => {
     if (rules.durable) log.requestSync();
     replica.notifyMoved();
   };
   if (baseOffsetAt(records) !== log.end) return notAtEnd(baseOffsetAt(records));
-  if (log.isWriteQueueFull) return copyRefused("REQUEST_TIMED_OUT", "the disk is behind");
+  if (log.isWriteQueueFull) return copyRefused("REQUEST_TIMED_OUT", "the disk write queue is full");
   const { spans } = splitBatches(records);
   if (spans.some(({ bytes }) => bytes > rules.log.segmentBytes))
-    return copyRefused("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes, ${rules.log.segmentBytes}`);
+    return copyRefused("RECORD_LIST_TOO_LARGE", `a batch is larger than segment.bytes (${rules.log.segmentBytes})`);
   const isNewSegment = segmentStarts(rules.log.segmentMs);
   let segments = 0;
   for (const { position, bytes } of spans) {

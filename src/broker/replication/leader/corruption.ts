@@ -137,7 +137,7 @@ export function onCorruption(world: World, replica: Replica, { message, at }: Lo
   const place = toOffset(Math.max(at ?? from, log.start)); // a header below the start may be in the way
   const repairs = role.name === "leader" ? role.view.isr.length > 1 : role.name === "follower"; // compaction reads on followers too
   if (replica.shouldLogCorruption()) {
-    world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has a wrong checksum");
+    world.logger.error({ topic, partition, detail: message, repairs }, "batch on disk has an invalid checksum");
     world.events.notePartition(replica, { kind: "damage-found", offset: place, hasOtherCopy: repairs });
   }
   replica.noteCorruption(place);
@@ -162,7 +162,10 @@ export function mayLead(world: World, replica: Replica, epoch: number): boolean 
   if (log.lastEpoch <= epoch) return true;
   const fields = { topic, partition, epoch, found: log.lastEpoch };
   const at = log.repair.dropEpochsAbove(epoch);
-  world.logger.error({ ...fields, damagedAt: at }, "log has a leader epoch that no leader has had");
+  world.logger.error(
+    { ...fields, damagedAt: at },
+    "log contains an invalid leader epoch, higher than the partition's current epoch",
+  );
   if (at === null) return true;
   world.events.notePartition(replica, { kind: "damage-found", offset: at, hasOtherCopy: null });
   world.own(replica.reportCorruption(at), "reporting corruption");
@@ -187,12 +190,12 @@ export async function giveUpDamage(
   try {
     await replica.log.repair.giveUp(replica.corruptFrom);
   } catch (error) {
-    if (isFull(error)) return "the disk has no room for a copy of the damaged segment";
+    if (isFull(error)) return "not enough disk space to save a copy of the corrupt segment";
     if (error instanceof LogError || error instanceof DiskFault) return error.message;
     throw error;
   }
   replica.forgetCorruption();
-  world.logger.warn({ topic: replica.topic, partition: replica.partition, ranges }, "damaged records were given up");
+  world.logger.warn({ topic: replica.topic, partition: replica.partition, ranges }, "corrupt records were discarded");
   for (const { base: from, next: to, isKept } of ranges)
     if (!isKept) world.events.notePartition(replica, { kind: "records-given-up", from, to });
   return null;

@@ -37,7 +37,7 @@ export async function deleteRecords(
   const from = log.start;
   if (to > BigInt(from)) {
     await log.raiseStart(toOffset(Number(to)));
-    waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start raised by DeleteRecords");
+    waiting.world.logger.info({ topic, partition, from, to: Number(to) }, "log start offset advanced by DeleteRecords");
     waiting.world.events.notePartition(replica, {
       kind: "log-start-moved",
       from,

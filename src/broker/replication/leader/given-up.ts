@@ -13,7 +13,10 @@ export function skipLostOffsets({ clock, events, logger }: World, replica: Repli
   const { log, topic, partition } = replica;
   if (log.end >= firstNew) return;
   const epoch = replica.epoch as Epoch;
-  logger.warn({ topic, partition, from: log.end, to: firstNew }, "partition was given up: lost offsets are skipped");
+  logger.warn(
+    { topic, partition, from: log.end, to: firstNew },
+    "data loss was accepted for this partition: skipping the lost offsets",
+  );
   events.notePartition(replica, { kind: "records-given-up", from: log.end, to: firstNew });
   for (const batch of emptyBatches({ base: log.end, next: firstNew }, epoch)) {
     const result = log.appendAsLeader(batch, { epoch, nowMs: clock.wallMs(), origin: "coordinator" });

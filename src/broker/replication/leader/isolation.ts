@@ -75,7 +75,10 @@ export class Isolation {
       else if (silence.looks === LOOKS.appended) this.waiting.recheck(replica);
     }
     if (partitions > 0)
-      this.world.logger.warn({ partitions }, "neither a controller nor a follower responds: producers are sent away");
+      this.world.logger.warn(
+        { partitions },
+        "leader is isolated from the controller and its followers: rejecting produce requests",
+      );
     if (this.#watched.size > 0) this.#lookLater();
   }
 }

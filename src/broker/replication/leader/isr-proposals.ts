@@ -260,7 +260,7 @@ export class IsrProposals {
     const next = onProposalRefused(view, proposal.partitionEpoch, outcome.error);
     if (next === "retry") return "unknown";
     if (next !== "over")
-      this.world.logger.info({ ...fields, error: outcome.error, isr: proposal.isr }, "isr change refused");
+      this.world.logger.info({ ...fields, error: outcome.error, isr: proposal.isr }, "isr change rejected");
     view.proposeAfterMs = this.world.clock.nowMs() + REFUSED_PAUSE_MS;
     if (next === "dropped") replica.progressed();
     return "refused";

@@ -84,7 +84,7 @@ export class ProducerAdmission {
     // RefusedSequences may have forgotten an earlier batch of this producer. After one more rejection the client
     // retries in order, beginning with its oldest batch.
     if (header.baseSequence > 0 && !isRetry && nowMs - this.#rejectedMs < IN_FLIGHT_MS)
-      return "an earlier batch of this producer may have been rejected for lack of memory: retry in order";
+      return "an earlier batch from this producer may have been rejected at the memory limit: retry the batches in sequence";
     return null;
   }
 
@@ -129,7 +129,7 @@ export class ProducerAdmission {
     const { usedBytes, limitBytes } = this.#memory.share;
     const step = (usedBytes / this.#memory.entries || ENTRY_BYTES + ID_BYTES) / limitBytes;
     const all: Pressure[] = [
-      { fill: usedBytes / limitBytes, step, reason: "the broker has no memory for more producers" },
+      { fill: usedBytes / limitBytes, step, reason: "the broker has reached its memory limit for producer state" },
       {
         fill: replica.log.parts.state.producers.size / PARTITION_ENTRIES_MAX,
         step: 1 / PARTITION_ENTRIES_MAX,
@@ -143,7 +143,11 @@ export class ProducerAdmission {
       for (const id of this.#brokersOf(replica)) {
         const { partitions = 0, entries = 0 } = this.#overlaps.get(id) ?? {};
         const scaled = step * Math.min(brokers, this.replicas.count / partitions);
-        all.push({ fill: entries * scaled, step: scaled, reason: `broker ${id} has no memory for more producers` });
+        all.push({
+          fill: entries * scaled,
+          step: scaled,
+          reason: `broker ${id} has reached its memory limit for producer state`,
+        });
       }
     }
     return all.reduce((tightest, one) => (one.fill > tightest.fill ? one : tightest));

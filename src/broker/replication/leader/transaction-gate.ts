@@ -84,7 +84,7 @@ function rejection(error: ErrorName, options: ProduceOptions): Admission {
     case "POLICY_VIOLATION": // the same, from coordinators of earlier builds
       return rejected(
         options.knowsAbortable === true ? "TRANSACTION_ABORTABLE" : "UNKNOWN_SERVER_ERROR",
-        "the transaction has the maximum number of partitions: abort it and write to fewer",
+        "the transaction has reached the maximum number of partitions: abort it and write to fewer partitions",
       );
     case "PRODUCER_FENCED":
       return rejected("INVALID_PRODUCER_EPOCH", "a newer producer uses this transactional id");

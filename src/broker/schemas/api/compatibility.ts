@@ -48,7 +48,7 @@ export async function incompatibilities(
       reasons.push(
         reason(
           "SCHEMA_TYPE_CHANGED",
-          `The new schema is ${posted.content.type}, and the old schema is ${content.type}`,
+          `The new schema is ${posted.content.type}, but the old schema is ${content.type}`,
         ),
       );
     // A schema reads its own data even if it cannot be resolved, such as when an alias names another Avro field.

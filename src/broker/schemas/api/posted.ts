@@ -86,13 +86,13 @@ export async function checkValid(request: ApiRequest, posted: Posted): Promise<v
   if (foreign !== undefined)
     refuse(
       "invalidSchema",
-      `Invalid schema: it is ${type}, and its reference ${foreign.name} is ${foreign.version.content.type}`,
+      `Invalid schema: its type is ${type}, but its reference ${foreign.name} is ${foreign.version.content.type}`,
     );
   if (flaw === null) return;
   if (type !== "AVRO") refuse("invalidSchema", `Invalid schema: ${flaw}`);
   const added = latest?.type === type ? await parser.newFlaw(request, posted, latest) : flaw;
   if (added === null) return;
-  const advice = `To accept it, send {"validateNewSchemas":false} to PUT /config/${encodeURIComponent(posted.subject)}`;
+  const advice = `To accept the schema, send {"validateNewSchemas":false} to PUT /config/${encodeURIComponent(posted.subject)}`;
   refuse("invalidSchema", `Invalid schema: ${added}. ${advice}`);
 }
 
@@ -176,7 +176,7 @@ export async function movesMessageIndexes(request: ApiRequest, posted: Posted, f
 function referencesOf(request: ApiRequest, body: JsonObject): readonly Reference[] {
   const references = readReferences(body["references"]);
   if (references === null)
-    refuse("invalidSchema", "Invalid schema: each reference needs a name, a subject and a version");
+    refuse("invalidSchema", "Invalid schema: each reference requires a name, a subject and a version");
   if (references.length > SCHEMA_LIMITS.imports)
     refuse("invalidSchema", `Invalid schema: it has more than ${SCHEMA_LIMITS.imports} references`);
   return references.map((given) => {
@@ -191,7 +191,7 @@ function objectOf(body: JsonObject, name: string): JsonObject | undefined {
   const value = body[name] ?? undefined;
   if (value === undefined) return undefined;
   if (!isObject(value) || !isShallow(value))
-    refuse("invalidSchema", `Invalid schema: "${name}" is no object, or is nested too deeply`);
+    refuse("invalidSchema", `Invalid schema: "${name}" is not an object, or is nested too deeply`);
   if (Buffer.byteLength(JSON.stringify(value)) > REGISTRY_LIMITS.metadataBytes)
     refuse("tooLarge", `The field "${name}" has more than ${REGISTRY_LIMITS.metadataBytes} bytes.`);
   return value;

@@ -69,7 +69,7 @@ export function getByMetadata(request: ApiRequest, subject: string): Answer {
   demand(request, "read", subject);
   const { state, query } = request;
   const [keys, values] = [query.getAll("key"), query.getAll("value")];
-  if (keys.length !== values.length) refuse("badRequest", "Each parameter key needs a parameter value");
+  if (keys.length !== values.length) refuse("badRequest", 'Each "key" parameter requires a "value" parameter');
   const versions = state.versions(subject).filter(deletionFilter(request));
   if (versions.length === 0) refuseSubject(subject);
   const found = versions.findLast(
@@ -192,7 +192,10 @@ function withId({ state, query }: ApiRequest, text: string): readonly Version[] 
   const id = /^-?\d+$/.test(text) ? Number(text) : refuse("noRoute", "HTTP 404 Not Found");
   const [versions, subject] = [state.withId(id), plainSubject(query.get("subject") ?? "")];
   if (state.isContextId(id, subject) && !versions.some((version) => version.subject === subject))
-    refuse("noSchema", `Schema ${id} of subject '${subject}' is in a context. This registry does not serve contexts.`);
+    refuse(
+      "noSchema",
+      `Schema ${id} of subject '${subject}' is in a context. This registry does not support contexts.`,
+    );
   return versions;
 }
 

@@ -95,7 +95,7 @@ function checkMode(state: RegistryState, { subject, id }: Posted): void {
   const isImporting = modeInForce(state, subject) === "IMPORT";
   if (id !== null && !isImporting) refuse("notPermitted", `Subject ${subject} is not in import mode`);
   if (id === null && isImporting)
-    refuse("notPermitted", `Subject ${subject} is in import mode, where a schema needs an id`);
+    refuse("notPermitted", `Subject ${subject} is in import mode, which requires a schema id`);
 }
 
 /** For a schema that is valid, compatible and new to its subject. */
@@ -120,7 +120,8 @@ function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text
   const guid = guidOf(content);
   const twin = state.withGuid(guid).find((other) => isSameContent(other.content, content));
   const id = twin?.id ?? Math.max(state.highestId, idFloor) + 1;
-  if (id > HIGHEST_NUMBER) refuse("notPermitted", "No id is left: the highest has been given or imported");
+  if (id > HIGHEST_NUMBER)
+    refuse("notPermitted", "Schema ids are exhausted: the maximum id has already been assigned or imported");
   return added(posted, { subject, version, id, content, guid, unknown: undefined }, twin);
 }
 
@@ -147,7 +148,9 @@ function decideImport(state: RegistryState, posted: Posted, id: number, printed:
 
 function nextVersion(state: RegistryState, subject: string): number {
   const version = (state.versions(subject).at(-1)?.version ?? 0) + 1;
-  return version <= HIGHEST_NUMBER ? version : refuse("notPermitted", `No version is left in subject '${subject}'`);
+  return version <= HIGHEST_NUMBER
+    ? version
+    : refuse("notPermitted", `Subject '${subject}' has reached the maximum version number`);
 }
 
 /** @param twin a version that has this id already */

@@ -43,7 +43,7 @@ export function ok(value: unknown): RegistryResponse {
 export function checkResponseSize(bytes: number): void {
   const { responseBytes } = REGISTRY_LIMITS;
   if (bytes > responseBytes)
-    refuse("tooLarge", `The response has more than ${responseBytes} bytes. Ask for a part with offset and limit.`);
+    refuse("tooLarge", `The response exceeds ${responseBytes} bytes. Paginate with the offset and limit parameters.`);
 }
 
 export function demand({ may }: ApiRequest, action: RegistryAction, subject: string | null): void {
@@ -106,7 +106,8 @@ export function deletionFilter(request: ApiRequest): (version: Version) => boole
 /** Clients may name the default context, which is the only one here. */
 export function plainSubject(subject: string): string {
   const plain = subject.replace(/^:[.*]:|^:\.$/, "");
-  if (isInContext(plain)) refuse("invalidSubject", `The subject '${plain}' names a context. This registry has none.`);
+  if (isInContext(plain))
+    refuse("invalidSubject", `The subject '${plain}' specifies a context. This registry does not support contexts.`);
   return plain;
 }
 
@@ -114,7 +115,7 @@ export function plainSubject(subject: string): string {
 export function checkSubjectName(subject: string): void {
   const { subjectChars } = REGISTRY_LIMITS;
   if (subject === "" || subject.length > subjectChars || /\p{Cc}/u.test(subject))
-    refuse("invalidSubject", `A subject has 1 to ${subjectChars} characters, and no control characters.`);
+    refuse("invalidSubject", `A subject name must have 1 to ${subjectChars} characters and no control characters.`);
   if (subject === "__GLOBAL" || subject === "__EMPTY")
     refuse("invalidSubject", `The subject '${subject}' is reserved.`);
 }

@@ -66,7 +66,7 @@ function otherChanges(body: JsonObject, unsupported: JsonObject): JsonObject {
   }
   const changes: { [name: string]: unknown } = {};
   for (const name of FLAGS.filter((one) => body[one] != null)) {
-    if (typeof body[name] !== "boolean") refuse("badRequest", `The field "${name}" is not true or false`);
+    if (typeof body[name] !== "boolean") refuse("badRequest", `The field "${name}" must be true or false`);
     changes[name] = body[name];
   }
   for (const name of Object.keys(unsupported)) if (body[name] != null) changes[name] = UNSUPPORTED_SETTINGS[name];
@@ -102,7 +102,7 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
     if (mode === "IMPORT" && modeInForce(state, subject) !== mode && !flag(request, "force")) {
       const subjects = subject === null ? state.subjects() : [subject];
       if (subjects.some((name) => state.latest(name) !== undefined))
-        refuse("notPermitted", "Cannot import since found existing subjects. Set force=true to import beside them.");
+        refuse("notPermitted", "Cannot import since found existing subjects. Set force=true to import anyway.");
     }
     return {
       records: [{ type: "MODE", subject, value: { ...state.setting("MODE", subject), mode } }],

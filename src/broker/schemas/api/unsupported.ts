@@ -61,7 +61,7 @@ export function forProducer(state: RegistryState, found: Version): Version {
     );
     if (missing === undefined) continue;
     const lack = `Version ${version} lacks its encryption rule ${JSON.stringify(missing["name"])}`;
-    refuseSetting(subject, name, `${lack}, so producers would write plain text`);
+    refuseSetting(subject, name, `${lack}, so producers would write unencrypted data`);
   }
   return found;
 }
@@ -101,6 +101,6 @@ function refuseSetting(subject: string, name: string, consequence: string): neve
     "notPermitted",
     `Subject '${subject}' has the setting ${name}, which this registry does not implement. ${consequence}. ` +
       `GET ${path}?defaultToGlobal=true shows the setting.${keep} ` +
-      `To do without it, send ${JSON.stringify({ [name]: UNSUPPORTED_SETTINGS[name] })} to PUT ${path}.`,
+      `To clear the setting, send ${JSON.stringify({ [name]: UNSUPPORTED_SETTINGS[name] })} to PUT ${path}.`,
   );
 }

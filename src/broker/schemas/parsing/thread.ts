@@ -54,7 +54,7 @@ export class ParserThread {
       const fail = (reason: string): void => {
         if (this.#worker !== worker) return;
         this.end();
-        logger.warn({ type: question.type, reason }, "schema refused: its job failed");
+        logger.warn({ type: question.type, reason }, "schema rejected: parsing or compatibility check failed");
         reject(new RegistryRefusal("invalidSchema", `Invalid schema: ${work} ${reason}`));
       };
       const done = (output: Uint8Array): void => {
@@ -66,7 +66,7 @@ export class ParserThread {
       this.#timer = clock.after(parseMs, () => fail(`takes more than ${parseMs / 1000} s`));
       worker.run(SCHEMA_JOB, pack(question), {}).then(done, (error: unknown) => {
         const isMemory = errorCode(error) === "ERR_WORKER_OUT_OF_MEMORY";
-        fail(isMemory ? `needs more than ${parseHeapMb} MB` : `failed: ${errorMessage(error)}`);
+        fail(isMemory ? `requires more than ${parseHeapMb} MB` : `failed: ${errorMessage(error)}`);
       });
     });
   }

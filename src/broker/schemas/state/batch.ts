@@ -24,7 +24,7 @@ export function checkRoom(state: RegistryState, records: readonly RegistryRecord
   if (!addsVersion || state.bytes < bytesMax) return;
   refuse(
     "tooLarge",
-    `The registry is full: its versions take ${state.bytes} bytes, and ${BYTES_MAX_SETTING} is ${bytesMax}. ` +
+    `The registry is full: its schema versions use ${state.bytes} bytes, and ${BYTES_MAX_SETTING} is ${bytesMax}. ` +
       `Delete versions permanently, or run "kontiki brokers alter --config ${BYTES_MAX_SETTING}=${2 * state.bytes}".`,
   );
 }

@@ -31,7 +31,7 @@ export function importsOf(
     size += version.content.text.length;
     if (seen.size > SCHEMA_LIMITS.imports || size > REGISTRY_LIMITS.importsBytes) {
       const limits = `${SCHEMA_LIMITS.imports} schemas or ${REGISTRY_LIMITS.importsBytes} bytes`;
-      refuse("invalidSchema", `Invalid schema: its references lead to more than ${limits}`);
+      refuse("invalidSchema", `Invalid schema: its direct and indirect references exceed ${limits}`);
     }
     version.content.references.forEach(follow);
     imports.push({ name, version });

@@ -13,8 +13,8 @@
  *   v16 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
  *
  * Needs READ on each topic. Followers need the session token, which only brokers of this cluster have, in place of Kafka's CLUSTER_ACTION, and at least v15.
- * Left out: tiered offsets (v14, KIP-405), and the fields of v12, v17 and v18 for the metadata quorum, which has its own
- * protocol.
+ * Left out: tiered storage offsets (v14, KIP-405), and the KRaft fields of v12, v17 and v18, because Kontiki's metadata
+ * quorum uses a separate protocol.
  */
 import { nodeId } from "../../../platform/base/ids.js";
 import { andThen, type Eventually } from "../../../platform/base/later.js";

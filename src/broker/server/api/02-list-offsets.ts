@@ -7,7 +7,8 @@
  *   v7  the largest timestamp (KIP-734)
  *   v8  earliest local, v9 latest tiered, v11 earliest pending upload (KIP-405, KIP-1005, KIP-1023)
  *
- * Needs DESCRIBE on each topic. Left out: version 0, as in Kafka 4 (KIP-896), and tiered storage, whose special timestamps return no offset.
+ * Needs DESCRIBE on each topic.
+ * Left out: version 0, which Kafka 4 also removed (KIP-896), and tiered storage lookups, which return no offset.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

@@ -7,7 +7,8 @@
  *   v9    members of the consumer protocol; GROUP_ID_NOT_FOUND, before that ILLEGAL_GENERATION (KIP-848)
  *   v10   topics by id (KIP-848)
  *
- * Needs READ on the group and on each topic. Left out: versions 0 and 1, as in Kafka 4 (KIP-896).
+ * Needs READ on the group and on each topic.
+ * Left out: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

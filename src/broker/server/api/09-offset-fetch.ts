@@ -8,7 +8,8 @@
  *   v9   member id and epoch of a member of the consumer protocol; offsets are returned for its current epoch only (KIP-848)
  *   v10  topics by id (KIP-848)
  *
- * Needs DESCRIBE on each group and topic. A list of all topics leaves out those that the client may not describe. Left out: version 0, as in Kafka 4 (KIP-896).
+ * Needs DESCRIBE on each group and topic. A list of all topics leaves out those that the client may not describe.
+ * Left out: version 0, which Kafka 4 also removed (KIP-896).
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";

@@ -47,7 +47,7 @@ function placeOf(
     case SHARE:
       return sharePlaceOf(services, context, key);
     default:
-      return coordinatorUnknown("INVALID_REQUEST", `There is no coordinator of type ${keyType}.`);
+      return coordinatorUnknown("INVALID_REQUEST", `Unknown coordinator type ${keyType}.`);
   }
 }
 
@@ -67,10 +67,17 @@ function sharePlaceOf(
   text: string,
 ): CoordinatorLocation<ErrorName> {
   if (context.version < SHARE_SINCE)
-    return coordinatorUnknown("INVALID_REQUEST", `Share coordinators need version ${SHARE_SINCE} of FindCoordinator.`);
+    return coordinatorUnknown(
+      "INVALID_REQUEST",
+      `Share coordinators require FindCoordinator version ${SHARE_SINCE} or later.`,
+    );
   if (!context.may("cluster-action", "cluster"))
     return coordinatorUnknown(DENIED.cluster.error, DENIED.cluster.message);
   const key = parseKey(text);
-  if (key === null) return coordinatorUnknown("INVALID_REQUEST", "A share key is groupId:topicId:partition.");
+  if (key === null)
+    return coordinatorUnknown(
+      "INVALID_REQUEST",
+      "A share coordinator key must have the format groupId:topicId:partition.",
+    );
   return shareState.find(key, context.connection.listener);
 }

@@ -17,7 +17,7 @@ import { chargePartitions, QUOTA_EXCEEDED } from "../quotas/mutations.js";
 import type { RequestContext } from "../request-context.js";
 
 const DISABLED: Outcome = { error: "TOPIC_DELETION_DISABLED", message: "delete.topic.enable is false" };
-const NOT_NAMED: Outcome = { error: "INVALID_REQUEST", message: "give either a name or an id" };
+const NOT_NAMED: Outcome = { error: "INVALID_REQUEST", message: "specify either a topic name or a topic id" };
 
 export const deleteTopics = handler("DeleteTopics", async (services, request, context) => {
   const asked = context.version >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_UUID }));

@@ -4,7 +4,8 @@
  *   v2  the client's current leader epoch (KIP-320)
  *   v3  the follower's id, which is ignored
  *
- * Needs CLUSTER_ACTION, or DESCRIBE on each topic. Left out: versions 0 and 1, as in Kafka 4 (KIP-896).
+ * Needs CLUSTER_ACTION, or DESCRIBE on each topic.
+ * Left out: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

@@ -44,5 +44,5 @@ export const deleteAcls = handler("DeleteAcls", async (services, request, contex
 
 const NO_CONTROLLER = errorFields({
   error: "REQUEST_TIMED_OUT",
-  message: "no controller confirmed that this broker has the newest ACLs: retry",
+  message: "this broker could not confirm with the controller that its ACLs are up to date: retry",
 });

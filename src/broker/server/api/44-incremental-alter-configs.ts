@@ -2,14 +2,15 @@
  * IncrementalAlterConfigs, versions 0-1 (KIP-339): sets, deletes, appends to or subtracts from single settings. Each resource has its own result. The versions differ in
  * their encoding only.
  *
- * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings. Left out: log levels.
+ * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings.
+ * Left out: changing broker logger levels.
  */
 import type { Outcome } from "../admin.js";
 import { handler } from "../handler.js";
 import { alterResources } from "./altered-configs.js";
 
 const OPERATIONS = ["set", "delete", "append", "subtract"] as const;
-const NAMED_TWICE: Outcome = { error: "INVALID_REQUEST", message: "a setting is named more than once" };
+const NAMED_TWICE: Outcome = { error: "INVALID_REQUEST", message: "a setting is specified more than once" };
 const UNKNOWN_OPERATION: Outcome = {
   error: "INVALID_REQUEST",
   message: "unknown operation; valid ones are 0 (set), 1 (delete), 2 (append) and 3 (subtract)",

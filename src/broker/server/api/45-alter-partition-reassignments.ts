@@ -58,9 +58,10 @@ export const alterPartitionReassignments = handler(
 
 const NAMED_TWICE: Outcome = {
   error: "INVALID_REQUEST",
-  message: "the request names this partition more than once",
+  message: "the request contains this partition more than once",
 };
 const NOT_SENT: Outcome = {
   error: "REQUEST_TIMED_OUT",
-  message: "the controller did not respond for the partitions before this one: retry",
+  message:
+    "this reassignment was not submitted, because the controller timed out on earlier partitions in the request: retry",
 };

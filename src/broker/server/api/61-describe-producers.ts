@@ -9,7 +9,7 @@ import { handler } from "../handler.js";
 
 /** A response lists this many producers. Beyond that, a partition lists only those with an open transaction. */
 const LISTED_MAX = 10_000;
-const INCOMPLETE = `the response has reached ${LISTED_MAX} producers: some without an open transaction may be omitted`;
+const INCOMPLETE = `the response has reached the limit of ${LISTED_MAX} producers: producers without an open transaction may be omitted`;
 
 export const describeProducers = handler("DescribeProducers", ({ replicas }, { topics }, context) => {
   const refused = (partitionIndex: number, error: ErrorName) => ({

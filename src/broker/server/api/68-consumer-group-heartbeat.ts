@@ -78,12 +78,12 @@ function whatIsWrong(request: ConsumerGroupHeartbeatRequest, version: number): s
   if (request.rackId === "") return "A rack id cannot be empty.";
   if (epoch < LEAVES_TEMPORARILY) return `Invalid member epoch ${epoch}.`;
   if (epoch === LEAVES_TEMPORARILY && instanceId === null)
-    return "Only a static member can leave for a while: it has an instance id.";
+    return "Only a static member can leave temporarily: an instance id is required.";
   if (epoch !== 0) return null;
-  if (request.rebalanceTimeoutMs < 0) return "A member that joins needs a rebalance timeout.";
+  if (request.rebalanceTimeoutMs < 0) return "A joining member must specify a rebalance timeout.";
   if (topicPartitions === null || topicPartitions.length > 0)
-    return "A member that joins has to send an empty list of partitions.";
+    return "A joining member must send an empty list of partitions.";
   if (subscribedTopicNames === null && subscribedTopicRegex === null)
-    return "A member that joins needs a subscription.";
+    return "A joining member must specify a subscription.";
   return null;
 }

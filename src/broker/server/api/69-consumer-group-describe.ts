@@ -40,7 +40,8 @@ async function describe(services: BrokerServices, context: RequestContext, group
   const group = described.value;
   if (group === null) return refuse("GROUP_ID_NOT_FOUND", `Group ${groupId} not found.`);
   const isHidden = topicsOf(group).some((topic) => !context.may("describe", "topic", topic));
-  if (isHidden) return refuse(DENIED.topic.error, "The group reads topics that the client may not describe.");
+  if (isHidden)
+    return refuse(DENIED.topic.error, "The group subscribes to topics that the client is not authorized to describe.");
   return {
     groupId,
     groupState: group.state,

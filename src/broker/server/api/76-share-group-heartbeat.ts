@@ -54,9 +54,10 @@ function whatIsWrong(request: ShareGroupHeartbeatRequest): string | null {
   const { groupId, memberId, memberEpoch: epoch, rackId, subscribedTopicNames } = request;
   if (groupId.trim() === "") return "A group id cannot be empty.";
   if (memberId.trim() === "") return "A member id cannot be empty.";
-  if (memberId.length > MEMBER_ID_MAX_LENGTH) return `A member id has at most ${MEMBER_ID_MAX_LENGTH} characters.`;
+  if (memberId.length > MEMBER_ID_MAX_LENGTH) return `A member id can have at most ${MEMBER_ID_MAX_LENGTH} characters.`;
   if (rackId?.trim() === "") return "A rack id cannot be empty.";
   if (epoch < LEAVES) return `Invalid member epoch ${epoch}.`;
-  if (epoch === JOINS && (subscribedTopicNames ?? []).length === 0) return "A member that joins needs a subscription.";
+  if (epoch === JOINS && (subscribedTopicNames ?? []).length === 0)
+    return "A joining member must specify a subscription.";
   return null;
 }

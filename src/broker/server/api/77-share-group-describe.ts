@@ -12,7 +12,10 @@ import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 import { eachGroupId } from "./each-group.js";
 
-const HIDDEN = { error: DENIED.topic.error, message: "The group reads topics that the client may not describe." };
+const HIDDEN = {
+  error: DENIED.topic.error,
+  message: "The group subscribes to topics that the client is not authorized to describe.",
+};
 
 export const shareGroupDescribe = handler("ShareGroupDescribe", async (services, request, context) => ({
   body: {

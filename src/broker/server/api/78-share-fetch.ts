@@ -68,7 +68,7 @@ function sessionOf(
   const before = session.partitions.size;
   if (!updateSession(session, added, epoch === INITIAL_EPOCH ? [] : forgotten)) {
     sessions.close(session);
-    return refusal("INVALID_REQUEST", `A share session has at most ${SESSION_PARTITIONS_MAX} partitions.`);
+    return refusal("INVALID_REQUEST", `A share session can have at most ${SESSION_PARTITIONS_MAX} partitions.`);
   }
   return (
     (session.partitions.size > before ? sessions.closeIfExcessive(session) : null) ??
@@ -80,7 +80,7 @@ function sessionOf(
 function whatIsWrong(request: ShareFetchRequest): string | null {
   const { isRenewAck, maxWaitMs, minBytes, maxBytes, maxRecords, shareAcquireMode } = request;
   if (isRenewAck && [maxWaitMs, minBytes, maxBytes, maxRecords].some((value) => value !== 0))
-    return "A request that renews locks fetches nothing: MaxWaitMs, MinBytes, MaxBytes and MaxRecords have to be 0.";
+    return "A request that renews locks cannot fetch records: MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0.";
   if (request.shareSessionEpoch === INITIAL_EPOCH && hasAcknowledgements(request))
     return "The first request of a share session cannot have acknowledgements.";
   return shareAcquireMode === 0 || shareAcquireMode === 1 ? null : `Unknown acquire mode ${shareAcquireMode}.`;

@@ -68,16 +68,16 @@ function createMissing(services: BrokerServices, context: RequestContext, topics
   const denied = context.could("create", "cluster")
     ? []
     : names.filter((name) => !context.may("create", "topic", name));
-  if (denied.length > 0) return `The client has no permission to create ${listed(denied)}.`;
+  if (denied.length > 0) return `The client is not authorized to create ${listed(denied)}.`;
   const { internalTopics } = services.groups.streams;
   const paid = chargePartitions(services.quotas, context, internalTopics.due(topics), {
     strictSince: 0,
     partitions: (topic) => topic.partitions,
   });
   internalTopics.create(paid.within, (errors) => paid.settle(errors));
-  if (paid.beyond.length > 0) return "Their creation waits for the client's quota, controller_mutation_rate.";
+  if (paid.beyond.length > 0) return "Topic creation is throttled by the client's controller_mutation_rate quota.";
   const failures = internalTopics.failures(topics);
-  return failures.length === 0 ? null : `Creation has failed: ${listed(failures)}.`;
+  return failures.length === 0 ? null : `Topic creation failed: ${listed(failures)}.`;
 }
 
 function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestContext): Heartbeat {
@@ -116,7 +116,10 @@ function checkTopics(topology: Topology, context: RequestContext): Refusal | nul
   const names = [...new Set(topicsOf(topology))];
   const reserved = names.filter((name) => isInternalTopic(name) || name === CLUSTER_METADATA_TOPIC);
   if (reserved.length > 0)
-    return refuse("STREAMS_INVALID_TOPOLOGY", `A topology cannot use the cluster's own topics: ${listed(reserved)}.`);
+    return refuse(
+      "STREAMS_INVALID_TOPOLOGY",
+      `A topology cannot use the cluster's internal topics: ${listed(reserved)}.`,
+    );
   const invalid = names.filter((name) => !isTopicName(name)).map((name) => JSON.stringify(name));
   if (invalid.length > 0) return refuse("STREAMS_INVALID_TOPOLOGY", `Invalid topic names: ${listed(invalid)}.`);
   const isHidden = names.some((name) => !context.may("describe", "topic", name));
@@ -125,10 +128,10 @@ function checkTopics(topology: Topology, context: RequestContext): Refusal | nul
 
 function whatIsUnsupported(request: StreamsGroupHeartbeatRequest): string | null {
   if (request.instanceId !== null)
-    return "Streams groups have no static members: remove group.instance.id, or use group.protocol=classic.";
+    return "Streams groups do not support static members: remove group.instance.id, or use group.protocol=classic.";
   if (request.topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0) === true)
-    return "Streams groups cannot read topics by a regular expression: name them, or use group.protocol=classic.";
-  if (request.taskOffsets !== null || request.taskEndOffsets !== null) return "Offsets of tasks are not supported.";
+    return "Streams groups do not support subscribing by regular expression: list the topics, or use group.protocol=classic.";
+  if (request.taskOffsets !== null || request.taskEndOffsets !== null) return "Task offsets are not supported.";
   return (request.warmupTasks?.length ?? 0) > 0 ? "Warm-up tasks are not supported." : null;
 }
 
@@ -140,11 +143,11 @@ function whatIsWrong(request: StreamsGroupHeartbeatRequest): string | null {
   if (request.rackId?.trim() === "") return "A rack id cannot be empty.";
   if (epoch < LEAVES) return `Invalid member epoch ${epoch}.`;
   if ((request.clientTags?.length ?? 0) > CLIENT_TAGS_MAX)
-    return `A member may have ${CLIENT_TAGS_MAX} client tags at most.`;
+    return `A member can have at most ${CLIENT_TAGS_MAX} client tags.`;
   if (lists.includes(null) && lists.some((list) => list !== null))
-    return "Active, standby and warm-up tasks are reported together, or not at all.";
-  if (epoch !== 0) return topology === null ? null : "Only a member that joins sends a topology.";
-  if (request.rebalanceTimeoutMs < 0) return "A member that joins needs a rebalance timeout.";
-  if (lists.some((list) => list?.length !== 0)) return "A member that joins has to send empty lists of tasks.";
-  return topology === null ? "A member that joins needs a topology." : null;
+    return "Active, standby and warm-up tasks must be reported together, or all omitted.";
+  if (epoch !== 0) return topology === null ? null : "Only a joining member can send a topology.";
+  if (request.rebalanceTimeoutMs < 0) return "A joining member must specify a rebalance timeout.";
+  if (lists.some((list) => list?.length !== 0)) return "A joining member must send empty task lists.";
+  return topology === null ? "A joining member must specify a topology." : null;
 }

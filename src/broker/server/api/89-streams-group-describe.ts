@@ -37,10 +37,11 @@ async function describe(services: BrokerServices, context: RequestContext, group
   if (groupId === "") return refuse("INVALID_GROUP_ID", null);
   const described = await services.groups.streams.describe(groupId);
   if (!described.ok) return refuse(described.error, null);
-  if (described.value === null) return refuse("GROUP_ID_NOT_FOUND", `There is no streams group ${groupId}.`);
+  if (described.value === null) return refuse("GROUP_ID_NOT_FOUND", `Streams group ${groupId} not found.`);
   const { state, epoch, targetEpoch, topology, members } = described.value;
   const isHidden = topology !== null && topicsOf(topology).some((topic) => !context.may("describe", "topic", topic));
-  if (isHidden) return refuse(DENIED.topic.error, "The group uses topics that the client may not describe.");
+  if (isHidden)
+    return refuse(DENIED.topic.error, "The group uses topics that the client is not authorized to describe.");
   return {
     groupId,
     groupState: state,

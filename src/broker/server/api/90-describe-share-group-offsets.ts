@@ -21,7 +21,7 @@ import { eachGroup } from "./each-group.js";
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 
 /** Otherwise a few bytes of a request would ask for all partitions of a group, a million times. */
-const REPEATED = { error: "INVALID_REQUEST", message: "The request names this group twice." } as const;
+const REPEATED = { error: "INVALID_REQUEST", message: "The request contains this group more than once." } as const;
 
 export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => {
   const seen = new Set<string>();

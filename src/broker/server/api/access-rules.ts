@@ -41,12 +41,12 @@ export function readRule(requested: Creation): Acl | Outcome {
   const pattern = named<keyof typeof PATTERN_CODES>(PATTERN_CODES, requested.resourcePatternType) ?? null;
   const operation = named<AclOperation>(OPERATION_CODES, requested.operation) ?? null;
   const permission = named<AclEntry["permission"]>(PERMISSION_CODES, requested.permissionType) ?? null;
-  if (type === null) return wrong(`resource type ${requested.resourceType} has no ACLs`);
-  if (type === "cluster" && name !== CLUSTER) return wrong(`the only resource of type cluster is ${CLUSTER}`);
+  if (type === null) return wrong(`resource type ${requested.resourceType} is not valid in an ACL`);
+  if (type === "cluster" && name !== CLUSTER) return wrong(`the name of the cluster resource must be ${CLUSTER}`);
   if (name === "") return wrong("the resource name is empty");
-  if (pattern === null || pattern === "match") return wrong("the pattern type has to be literal or prefixed");
-  if (operation === null) return wrong(`operation ${requested.operation} has no ACLs`);
-  if (permission === null) return wrong("the permission has to be allow or deny");
+  if (pattern === null || pattern === "match") return wrong("the pattern type must be literal or prefixed");
+  if (operation === null) return wrong(`operation ${requested.operation} is not valid in an ACL`);
+  if (permission === null) return wrong("the permission must be allow or deny");
   if (!principal.includes(":")) return wrong(`${principal} is not a valid principal: the format is User:NAME`);
   return { type, pattern, name, permission, operation, host, principal };
 }

@@ -49,7 +49,7 @@ export async function alterResources<R extends Resource, Change>(
 function typeOf(context: RequestContext, { resourceType, resourceName, configs }: Resource): ConfigType | Outcome {
   const type = configTypeOf(resourceType);
   if (type === null)
-    return { error: "INVALID_REQUEST", message: `resource type ${resourceType} cannot be altered here` };
+    return { error: "INVALID_REQUEST", message: `altering resource type ${resourceType} is not supported` };
   const denial = configDenial(context, "alter-configs", type, resourceName);
   if (denial !== null) return denial;
   if (type === "topic" && resourceName === "")

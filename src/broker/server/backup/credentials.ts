@@ -18,7 +18,7 @@ import { handler } from "../handler.js";
 const SECRET_BYTES = 32;
 const NO_LOGIN = errorFields({
   error: "CLUSTER_AUTHORIZATION_FAILED",
-  message: `credentials are only given to a client that has ${LOGGED_IN}`,
+  message: `credentials can be exported only by a client that has ${LOGGED_IN}`,
 });
 
 export const exportCredentials = handler("ExportCredentials", ({ coordination }, _, context) => {

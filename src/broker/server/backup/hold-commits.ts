@@ -19,9 +19,10 @@ export const holdCommits = handler("HoldCommits", async ({ transactions, coordin
     const obstacle = await transactions.whenMarked(-forMs);
     if (obstacle !== null) return late(obstacle);
   } else if (forMs === 0) {
-    if (!holds.end(connection)) return late("the hold has expired");
+    if (!holds.end(connection)) return late("the backup's pause of transaction commits has expired");
   } else {
-    if (!holds.begin(connection, forMs, (end) => connection.onClose(end))) return late("too many holds at once");
+    if (!holds.begin(connection, forMs, (end) => connection.onClose(end)))
+      return late("too many concurrent requests to pause transaction commits");
     const obstacle = await transactions.whenMarked(forMs);
     if (obstacle !== null) {
       holds.end(connection);

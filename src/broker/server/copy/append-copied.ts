@@ -15,7 +15,7 @@ const DENIED = { error: "TOPIC_AUTHORIZATION_FAILED", message: null, start: -1, 
 export const appendCopied = handler("AppendCopied", async ({ coordination, replicas }, request, context) => {
   const { image } = coordination;
   if (image.featureLevel < COPY_LEVEL) {
-    const errorMessage = `the cluster is at feature level ${image.featureLevel}, copying needs ${COPY_LEVEL}: finish its upgrade`;
+    const errorMessage = `copying requires feature level ${COPY_LEVEL}, but the cluster is at level ${image.featureLevel}: finish upgrading the cluster`;
     return { body: { errorCode: errorCode("UNSUPPORTED_VERSION"), errorMessage } };
   }
   const timeoutMs = adminDeadline(request.timeoutMs);

@@ -20,12 +20,13 @@ import type { BrokerServices } from "../services.js";
 const WITHIN_MS = 10_000;
 const TOO_OLD: Outcome = {
   error: "UNSUPPORTED_VERSION",
-  message: "the active controller runs an older build that cannot give up partitions: upgrade the controllers first",
+  message:
+    'the active controller runs an older build that does not support "kontiki topics give-up": upgrade the controllers first',
 };
 const UNKNOWN: Outcome = { error: "UNKNOWN_TOPIC_OR_PARTITION", message: "the partition does not exist" };
 const CHANGED: Outcome = {
   error: "INVALID_UPDATE_VERSION",
-  message: "the partition has changed since it was looked at",
+  message: "the partition state has changed since it was read",
 };
 
 export const giveUpPartition = handler("GiveUpPartition", async (services, request, context) => {
@@ -79,7 +80,8 @@ async function giveUp(services: BrokerServices, p: PartitionImage, request: Give
     const replica = services.replicas.replica(topicId, partition);
     if (replica?.role.name !== "leader") return { error: "NOT_LEADER_OR_FOLLOWER", message: null };
     const damaged = await damageOf(replica);
-    if (damaged.length === 0) return { error: "POLICY_VIOLATION", message: "its leader knows of no damage" };
+    if (damaged.length === 0)
+      return { error: "POLICY_VIOLATION", message: "the partition leader has not detected any corruption" };
     const count = damaged.reduce((sum, { base, next }) => sum + next - base, 0);
     const now = services.coordination.image.topicById(topicId)?.partition(partition);
     if (count !== Number(request.damagedOffsets) || now?.partitionEpoch !== partitionEpoch) return CHANGED;
@@ -99,6 +101,6 @@ async function giveUp(services: BrokerServices, p: PartitionImage, request: Give
     if (isRaised || (waitsForEnds(now) && !waitsForEnds(p))) return DONE;
   }
   if (p.leader === null || outcome.error === "NONE") return outcome;
-  const message = `the damaged records are given up, but the replicas are unchanged (${outcome.message ?? outcome.error}); for an internal topic restart broker ${p.leader}`;
+  const message = `the corrupt records were discarded, but the replica assignment was not updated (${outcome.message ?? outcome.error}); for an internal topic, restart broker ${p.leader}`;
   return { error: outcome.error, message };
 }

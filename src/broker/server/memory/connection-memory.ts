@@ -105,6 +105,6 @@ export class ConnectionMemory implements AccountOwner {
     if (this.state.isPaused())
       this.resume(); // a throttle may no longer apply
     else if (this.requests.isStalled(nowMs))
-      this.evict(`the client has not continued its request for ${STALLED_MS} ms`);
+      this.evict(`the client sent a partial request and no further data for ${STALLED_MS} ms`);
   };
 }

@@ -193,7 +193,7 @@ export class RequestAccount {
     if (size <= maxBytes) return;
     requestGroup.share.noteRejection(this.owner.client());
     throw new ProtocolError(
-      `a request of ${size} bytes; this broker's memory allows ${maxBytes}: send smaller requests, or add memory`,
+      `a request of ${size} bytes exceeds this broker's memory limit of ${maxBytes}: send smaller requests, or add memory`,
     );
   }
 }

@@ -100,7 +100,8 @@ export class PeerPersister implements Persister {
   #call(key: SharePartitionKey, request: StateRequest, options?: CallOptions): Promise<Persisted<StateView>> {
     return new Promise((resolve) => {
       if (this.#closed) return resolve(STOPPING);
-      if (this.#calls.size >= CALLS_MAX) return resolve(unavailable("Too many requests wait for share coordinators."));
+      if (this.#calls.size >= CALLS_MAX)
+        return resolve(unavailable("Too many requests to share coordinators are pending."));
       const sinceMs = this.world.clock.nowMs();
       const call: Call = { key, request, sinceMs, isWanted: options?.isWanted, resolve, attempt: null, failure: "" };
       this.#calls.add(call);

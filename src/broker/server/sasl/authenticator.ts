@@ -160,7 +160,7 @@ export class Authenticator {
       if (next.do === "check-token") {
         const keys = this.#keys.get(serving);
         const verdict = await keys?.judge(next.token);
-        next = exchange.judged(verdict ?? { ok: false, reason: "no keys are known" });
+        next = exchange.judged(verdict ?? { ok: false, reason: "no token signing keys are available" });
       } else if (next.do === "check-password") {
         const { user, password } = next;
         const reason = await this.#refusal(serving, { address, user, password, isWanted: isOpen });
@@ -229,7 +229,7 @@ export class Authenticator {
 }
 
 const WRONG = "wrong user name or password";
-const REQUEST_REFUSED = "HTTP request refused: authentication failed";
+const REQUEST_REFUSED = "HTTP request rejected: authentication failed";
 const BEARER = { mechanism: "Bearer", user: null } as const;
 const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
 const CROWDED = "too many pending password checks";
@@ -268,12 +268,12 @@ export function notesOnUsers(
   if (!isOpen && !mechanisms.includes("OAUTHBEARER"))
     return [
       storedMayLogIn
-        ? "no client can log in: there are no users. Set kontiki.admin.user and kontiki.admin.password, or add users through another listener"
-        : `no client can log in: the JAAS configuration has no users. Add user_NAME="PASSWORD" to it, or set ${STORED}=true for the users of the cluster`,
+        ? "no client can authenticate, because no users exist. Set kontiki.admin.user and kontiki.admin.password, or add users through another listener"
+        : `no client can authenticate: the JAAS configuration has no users. Add user_NAME="PASSWORD" to it, or set ${STORED}=true to accept the users stored in the cluster`,
     ];
   return hasStored && isTaken && plainUsers !== null && given === null
     ? [
-        `PLAIN also accepts users of the cluster that are not in the JAAS configuration: set ${STORED}=false to refuse them, or ${STORED}=true to keep this without a warning`,
+        `PLAIN also accepts users that are stored in the cluster but are not in the JAAS configuration: set ${STORED}=false to reject them, or ${STORED}=true to accept them without this warning`,
       ]
     : [];
 }

@@ -87,7 +87,7 @@ export class Gate {
       parts.counts.failed++;
       parts.refused(this.#attempt?.mechanism ?? "none", {
         user: null,
-        reason: `no authentication within ${PROOF_MS} ms`,
+        reason: `the client did not authenticate within ${PROOF_MS} ms`,
       });
       parts.drop();
     });
@@ -110,7 +110,7 @@ export class Gate {
 
   /** Checks each request. @returns why it is refused, which closes the connection; null: it is served */
   refusal(apiKey: number): string | null {
-    if (this.#attempt !== null) return apiKey === SASL_AUTHENTICATE ? null : "SaslAuthenticate has to be sent first";
+    if (this.#attempt !== null) return apiKey === SASL_AUTHENTICATE ? null : "SaslAuthenticate must be sent first";
     const session = this.#session;
     if (session === null)
       return apiKey === SASL_HANDSHAKE || apiKey === API_VERSIONS
@@ -162,7 +162,7 @@ export class Gate {
     const session = this.#session;
     if (session !== null && session.mechanism !== mechanism) {
       // Without a response the client reconnects, and authenticates with its new mechanism. After an error response it would give up.
-      const reason = `the session began with another mechanism, ${session.mechanism}`;
+      const reason = `re-authentication must use the session's original mechanism, ${session.mechanism}`;
       await this.#fail(mechanism, { user: session.principal.name, reason }, requestedMs);
       return null;
     }
@@ -181,7 +181,7 @@ export class Gate {
           const clientMessage = `Cannot change principals during re-authentication from User.${before.name}: User.${step.user}`;
           return await this.#refuse(
             mechanism,
-            { user: step.user, reason: "the session began with another user", clientMessage },
+            { user: step.user, reason: "re-authentication must use the session's original user", clientMessage },
             requestedMs,
           );
         }
@@ -193,7 +193,7 @@ export class Gate {
   /** Another request was sent in place of a token, so the authentication has failed. Resolves when the error may be sent. */
   async interrupt(api: string): Promise<void> {
     const { mechanism = "none", lost = null } = this.#attempt ?? {};
-    const reason = `${api} was sent in place of SaslAuthenticate`;
+    const reason = `expected SaslAuthenticate, but received ${api}`;
     await this.#fail(mechanism, lost ?? { user: null, reason }, this.parts.clock.nowMs());
   }
 

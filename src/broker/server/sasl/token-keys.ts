@@ -67,7 +67,7 @@ export class TokenKeys {
     try {
       const found = readKeySet(await fetchText(this.world, keysUrl, tls, TIMEOUT_MS));
       if ("wrong" in found) throw new Error(found.wrong);
-      if (this.#failures > 0) logger.info({ keys: found.length }, "OAUTHBEARER keys refreshed again");
+      if (this.#failures > 0) logger.info({ keys: found.length }, "OAUTHBEARER key refresh has recovered");
       this.#keys = found;
       this.#failures = 0;
     } catch (error) {
@@ -76,7 +76,7 @@ export class TokenKeys {
       if (this.#failures++ === 0)
         logger.warn(
           { reason, known: this.#keys.length },
-          "OAUTHBEARER keys not refreshed: check sasl.oauthbearer.jwks.endpoint.url",
+          "OAUTHBEARER key refresh failed: check sasl.oauthbearer.jwks.endpoint.url",
         );
     }
     if (this.#isClosed) return;

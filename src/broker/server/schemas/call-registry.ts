@@ -22,7 +22,7 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
     return responded(await schemas.call(call, { principal: connection.principal, host: connection.remoteHost }));
   }
   if (peers.linkState(connection) !== "peer") {
-    const message = "Only a broker of this cluster may ask for another user.";
+    const message = "Only a broker of this cluster can forward a request on behalf of another user.";
     return { body: errorFields({ error: "CLUSTER_AUTHORIZATION_FAILED", message }) };
   }
   context.admit(); // many callers share the link

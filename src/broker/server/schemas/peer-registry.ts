@@ -51,7 +51,7 @@ export class PeerRegistry {
     const response = await links.ask(to, purpose, question, FORWARD_MS);
     if (response === null)
       return {
-        why: `Broker ${to} leads the registry, and has not responded: it is down, or of an older build.`,
+        why: `Broker ${to}, the schema registry leader, did not respond: it is down or runs an older build.`,
         mayHaveRun: true,
       };
     const error = errorName(response.errorCode);

@@ -52,9 +52,10 @@ export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly
   const runs: Acknowledgement[] = [];
   let previousLast = -1n;
   for (const { firstOffset, lastOffset, acknowledgeTypes: types, reason: given, delayMs } of batches) {
-    if (firstOffset > lastOffset || firstOffset < previousLast) return "Acknowledged offsets have to ascend.";
+    if (firstOffset > lastOffset || firstOffset < previousLast)
+      return "Acknowledged offsets must be in ascending order.";
     if (types.length !== 1 && BigInt(types.length) !== lastOffset - firstOffset + 1n)
-      return "An acknowledgement batch needs one type, or one for each offset.";
+      return "An acknowledgement batch must have either one acknowledge type, or one type per offset.";
     previousLast = lastOffset;
     const [first, last] = [Number(firstOffset), Number(lastOffset)];
     const reason = given?.slice(0, REASON_MAX_CHARACTERS) ?? null;
@@ -62,7 +63,8 @@ export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly
       while (to < types.length && types[to] === types[from]) to++;
       const type = ACKNOWLEDGE_TYPES[types[from] ?? -1];
       if (type === undefined) return `Unknown acknowledge type ${types[from]}.`;
-      if (type === "renew" && !isRenewAck) return "A request that renews locks needs IsRenewAck, from version 2 on.";
+      if (type === "renew" && !isRenewAck)
+        return "Renewing locks requires request version 2 or later with IsRenewAck set.";
       if (runs.length === RUNS_MAX) return `More than ${RUNS_MAX} acknowledgements for one partition.`;
       const delay = delayMs > 0 && { delay: { ms: Math.min(delayMs, DELAY_MAX_MS) } };
       runs.push({ first: first + from, last: to === types.length ? last : first + to - 1, type, reason, ...delay });

@@ -23,10 +23,10 @@ export function memberOf(
   if (coordination.image.featureLevel < SHARE_GROUPS_LEVEL)
     return refusal(
       "UNSUPPORTED_VERSION",
-      "Share groups are not enabled in this cluster until a member has joined one.",
+      "Share groups are not enabled in this cluster until the first member joins a share group.",
     );
   if (memberId === null || memberId === "" || memberId.length > MEMBER_ID_MAX_CHARACTERS)
-    return refusal("INVALID_REQUEST", `A member id has 1 to ${MEMBER_ID_MAX_CHARACTERS} characters.`);
+    return refusal("INVALID_REQUEST", `A member id must have 1 to ${MEMBER_ID_MAX_CHARACTERS} characters.`);
   return { groupId, memberId };
 }
 

@@ -68,13 +68,25 @@ export class ClientTelemetry {
       if (previous === null || [...configs].some((name) => name.startsWith("client-metrics/")))
         this.#subscriptions = null;
     });
-    meter.observe("kontiki_telemetry_clients", "Clients that have asked this broker which metrics to push.", () => {
-      this.#sweep(); // a scrape reads this before the pushed series, which were added later
-      return this.#instances.size;
-    });
-    meter.observe("kontiki_telemetry_series", "Series that clients have pushed.", () => this.#series.count);
-    meter.observe("kontiki_telemetry_dropped_series_total", "Pushed series beyond a limit.", () => this.#dropped);
-    meter.observe("kontiki_telemetry_refused_pushes_total", "Pushes answered with an error.", () => this.#refused);
+    meter.observe(
+      "kontiki_telemetry_clients",
+      "Number of clients that have requested telemetry subscriptions from this broker.",
+      () => {
+        this.#sweep(); // a scrape reads this before the pushed series, which were added later
+        return this.#instances.size;
+      },
+    );
+    meter.observe("kontiki_telemetry_series", "Number of time series pushed by clients.", () => this.#series.count);
+    meter.observe(
+      "kontiki_telemetry_dropped_series_total",
+      "Client telemetry series dropped because a limit was exceeded.",
+      () => this.#dropped,
+    );
+    meter.observe(
+      "kontiki_telemetry_refused_pushes_total",
+      "Client telemetry pushes rejected with an error.",
+      () => this.#refused,
+    );
   }
 
   get maxBytes(): number {
@@ -132,7 +144,7 @@ export class ClientTelemetry {
       this.#warnedMs = nowMs;
       this.world.logger.warn(
         { clientId: client_id.slice(0, 255), dropped },
-        "metrics of a client dropped beyond a limit: subscribe to fewer metrics or clients",
+        "client metrics dropped because a limit was exceeded: subscribe to fewer metrics or clients",
       );
     }
     return "NONE";

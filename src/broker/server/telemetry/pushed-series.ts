@@ -109,7 +109,7 @@ export class PushedSeries {
     if (all === undefined) {
       if (this.#names.size >= this.limits.broker.names) return null;
       this.#names.set(name, (all = new Set()));
-      this.meter.observe(name, "Pushed by clients.", (scrape) => this.#read(name, scrape));
+      this.meter.observe(name, "Telemetry metric pushed by clients.", (scrape) => this.#read(name, scrape));
     }
     const values: Values = new Map();
     client.byName.set(name, values);

@@ -69,7 +69,7 @@ function readCondition(text: string): Condition | string {
   const [, name = "", pattern = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
   const selector = SELECTORS.find((known) => known === name.trim());
   if (selector === undefined || pattern.trim() === "")
-    return illegal(`write NAME=PATTERN, where NAME is one of ${SELECTORS.join(", ")}`);
+    return illegal(`use NAME=PATTERN, where NAME is one of ${SELECTORS.join(", ")}`);
   try {
     return { selector, matcher: new Matcher(pattern.trim()) };
   } catch (error) {

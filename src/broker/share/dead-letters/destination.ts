@@ -38,7 +38,7 @@ export function destinationOf(image: MetadataImage, settings: LetterSettings, ke
   const { deadLetterTopic: name, deadLetterCopiesRecord: copies } = shareGroupSettings(image, key.groupId, settings);
   if (name === null) return { kind: "none" };
   if (topicNameFault(name) !== null || name.startsWith("__"))
-    return blocked(`${name} cannot be a topic for dead letters`);
+    return blocked(`${name} cannot be used as a dead-letter topic`);
   const prefix = settings.text(PREFIX) ?? "";
   if (!name.startsWith(prefix)) return blocked(`the name of topic ${name} does not begin with ${prefix} (${PREFIX})`);
   const topic = image.topic(name);
@@ -46,7 +46,7 @@ export function destinationOf(image: MetadataImage, settings: LetterSettings, ke
     return settings.flag(AUTO_CREATE)
       ? { kind: "create", topic: name }
       : blocked(`topic ${name} does not exist: create it with ${OPT_IN}=true`);
-  if (!takesLetters(image, settings, name)) return blocked(`topic ${name} needs ${OPT_IN}=true`);
+  if (!takesLetters(image, settings, name)) return blocked(`topic ${name} requires ${OPT_IN}=true`);
   const partition = key.partition % topic.partitionCount;
   const leader = topic.partition(partition)?.leader ?? null;
   if (leader === null) return blocked(`${name}-${partition} has no leader`);

@@ -81,7 +81,8 @@ async function readWindow(replicas: SourceReplicas, key: SharePartitionKey, from
     bytes.subarray(position, position + size),
   );
   const last = batches.at(-1);
-  if (last === undefined) return `offset ${from} of the source cannot be read: ${found?.error ?? "no result"}`;
+  if (last === undefined)
+    return `offset ${from} of the source partition cannot be read: ${found?.error ?? "no result"}`;
   return { from, end: readBatchHeader(last).lastOffset + 1, at: lookUpIn(batches) };
 }
 

@@ -16,13 +16,13 @@ interface Waiting {
 
 const KAFKA = "kafka_server_sharegroupmetrics_deadletterqueue";
 const COUNTERS: readonly (readonly [count: keyof Counts, name: string, help: string])[] = [
-  ["letters", `${KAFKA}recordcount_total`, "Dead letters written."],
+  ["letters", `${KAFKA}recordcount_total`, "Records written to dead-letter topics."],
   ["requests", `${KAFKA}totalproducerequests_total`, "Attempts to write a batch of dead letters."],
-  ["failedRequests", `${KAFKA}failedproducerequests_total`, "Attempts to write a batch of dead letters that failed."],
+  ["failedRequests", `${KAFKA}failedproducerequests_total`, "Failed attempts to write a batch of dead letters."],
   [
     "notCopied",
     "kontiki_dead_letters_not_copied_total",
-    "Dead letters that lack the key and value that their group asks for.",
+    "Dead letters written without the original key and value, although the group is configured to copy them.",
   ],
 ];
 
@@ -35,7 +35,7 @@ export class LetterMetrics {
   ) {
     for (const [count, name, help] of COUNTERS)
       meter.observe(name, help, () => samples([...this.#counts].map(([group, counts]) => [{ group }, counts[count]])));
-    meter.observe("kontiki_dead_letters_waiting", "Records whose dead letters are not written yet.", () =>
+    meter.observe("kontiki_dead_letters_waiting", "Records waiting to be written to a dead-letter topic.", () =>
       this.#sum(({ records }) => records),
     );
     meter.observe("kontiki_dead_letters_blocked_partitions", "Partitions whose dead letters cannot be written.", () =>

@@ -157,7 +157,7 @@ export class DeadLetterWriter implements DeadLetters {
       const { error, message } = await producer.produce(to, batch.build());
       this.#metrics.produced(groupId, error === "NONE" ? batch : null);
       lane.maxLetters = TOO_LARGE.has(error) ? batch.count / 2 : Infinity;
-      if (error !== "NONE") return `${to.topic}-${to.partition} refuses them: ${message ?? error}`;
+      if (error !== "NONE") return `${to.topic}-${to.partition} rejected the dead letters: ${message ?? error}`;
     }
     lane.queue.written(progress);
     return null;
@@ -200,7 +200,7 @@ export class DeadLetterWriter implements DeadLetters {
       failure.logged = why;
       logger.warn(
         { event: "dead-letters-blocked", ...where, detail: why },
-        "dead letters cannot be written: their records are kept",
+        "dead letters cannot be written: the original records remain pending",
       );
     }
     return Math.min(RETRY.mostMs, Math.max(RETRY.leastMs, forMs / 2));

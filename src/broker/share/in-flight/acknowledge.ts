@@ -55,9 +55,9 @@ export function acknowledge(
 const invalid = (message: string): Acknowledged => ({ ok: false, error: "INVALID_RECORD_STATE", message });
 
 function notHeld({ state }: Range, offset: number): string {
-  if (state === "acquired") return `Offset ${offset} is held by another member.`;
-  if (state === "available") return `Offset ${offset} is not held: it was released, or its lock has expired.`;
-  return `Offset ${offset} is ${state} already.`;
+  if (state === "acquired") return `Offset ${offset} is acquired by another member.`;
+  if (state === "available") return `Offset ${offset} is no longer acquired: it was released, or its lock has expired.`;
+  return `Offset ${offset} is already ${state}.`;
 }
 
 function applied(part: Range, { type, reason, delay }: Acknowledgement, by: Acknowledger, limits: Limits): Range {

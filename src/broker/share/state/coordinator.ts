@@ -83,7 +83,7 @@ export class ShareCoordinator {
     this.#topic = new InternalTopicCreation(world, coordination, {
       name: SHARE_STATE_TOPIC,
       contents: "share group state",
-      consequence: "share groups have no state",
+      consequence: "share coordinator is unavailable",
       partitions: settings.number("share.coordinator.state.topic.num.partitions"),
       replicationFactor: settings.number("share.coordinator.state.topic.replication.factor"),
       factorSetting: "share.coordinator.state.topic.replication.factor",
@@ -124,7 +124,10 @@ export class ShareCoordinator {
     // These two do not commute. One that was sent before this broker became coordinator may have been retried elsewhere since, and followed by others.
     if ((request.kind === "initialize" || request.kind === "delete") && sender !== "client")
       if (sender.linkedMs < shard.loadedMs)
-        return refusal("CLUSTER_AUTHORIZATION_FAILED", "The connection is older than this coordinator.");
+        return refusal(
+          "CLUSTER_AUTHORIZATION_FAILED",
+          "The request may be stale: its connection was opened before this broker became the share coordinator.",
+        );
     const state = shard.state(name);
     const decision = decide(state, request, {
       partition: key.partition,
@@ -175,8 +178,8 @@ export class ShareCoordinator {
   #observe(meter: Meter): void {
     const prefix = "kafka_server_share_coordinator_metrics";
     const count = (isLoaded: boolean) => this.#runtime.contexts().filter(({ loaded }) => loaded === isLoaded).length;
-    meter.observe(`${prefix}_write_total`, "Writes of share state that were committed here.", () => this.#writes);
-    meter.observe(`${prefix}_num_partitions`, `Partitions of ${SHARE_STATE_TOPIC} that are led here.`, () =>
+    meter.observe(`${prefix}_write_total`, "Share state writes committed by this broker.", () => this.#writes);
+    meter.observe(`${prefix}_num_partitions`, `Partitions of ${SHARE_STATE_TOPIC} that this broker leads.`, () =>
       samples([
         [{ state: "loading" }, count(false)],
         [{ state: "active" }, count(true)],

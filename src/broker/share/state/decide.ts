@@ -40,14 +40,14 @@ export type Decision = Refusal | Change | { readonly do: "reply" };
 const REPLY = { do: "reply" } as const;
 const UNKNOWN_PARTITION = refuse("UNKNOWN_TOPIC_OR_PARTITION", "The topic or partition does not exist.");
 const FENCED_LEADER = refuse("FENCED_LEADER_EPOCH", "A leader with a higher epoch has read this share partition.");
-const FENCED_STATE = refuse("FENCED_STATE_EPOCH", "The share partition has been initialized again.");
+const FENCED_STATE = refuse("FENCED_STATE_EPOCH", "The share partition has been reinitialized.");
 const UNINITIALIZED = invalid("The share partition is not initialized.");
 const NEGATIVE_LEADER_EPOCH = invalid("The leader epoch is negative.");
 const NEGATIVE_STATE_EPOCH = invalid("The state epoch is negative.");
 const BAD_START = invalid("The start offset is out of range.");
 
 export function decide(state: StoredState | null, request: StateRequest, context: DecideContext): Decision {
-  if (context.partition < 0) return invalid("The partition is negative.");
+  if (context.partition < 0) return invalid("The partition index is negative.");
   switch (request.kind) {
     case "initialize":
       return initialize(state, request.state, context);
@@ -112,7 +112,7 @@ function write(state: StoredState | null, update: StateWrite, context: DecideCon
 function change(state: StoredState, update: StateUpdate, { updatesPerSnapshot }: DecideContext): Decision {
   const next = applyUpdate(state, update);
   if (next.stateBatches.length > STATE_BATCHES_MAX)
-    return invalid(`A share partition has at most ${STATE_BATCHES_MAX} state batches.`);
+    return invalid(`A share partition can have at most ${STATE_BATCHES_MAX} state batches.`);
   if (state.updates >= updatesPerSnapshot) return { do: "snapshot", next: snapshotOf(next) };
   const { leaderEpoch, startOffset, deliveryCompleteCount } = next;
   const stateBatches = mergeBatches([], update.stateBatches, startOffset);

@@ -178,10 +178,7 @@ export class StateShard implements CoordinatorShard {
 
   #logFaults(faults: readonly string[]): void {
     if (faults.length > 0)
-      this.world.logger.error(
-        { count: faults.length, detail: faults[0] },
-        "unreadable state of share partitions skipped",
-      );
+      this.world.logger.error({ count: faults.length, detail: faults[0] }, "skipped unreadable share partition state");
   }
 
   #apply(name: string, key: SharePartitionKey, change: Change, bytes: number): void {

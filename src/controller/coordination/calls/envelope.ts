@@ -24,10 +24,10 @@ export function decodeCall<T extends { readonly kind: string }>(
   try {
     const read = readEnvelope(Reader.create(bytes));
     const body: unknown = packr.unpack(read.body);
-    if (typeof body !== "object" || body === null) throw new WireError("a call without a body");
+    if (typeof body !== "object" || body === null) throw new WireError("the RPC message has no body");
     return { id: read.id, message: Object.assign(body, { kind: read.kind }) as unknown as T };
   } catch (error) {
-    throw new WireError("a call cannot be read", { cause: error });
+    throw new WireError("the RPC message cannot be decoded", { cause: error });
   }
 }
 

@@ -43,12 +43,12 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
   if (ask.clusterId !== "" && ask.clusterId !== image.clusterId)
     return refuse(
       "INCONSISTENT_CLUSTER_ID",
-      `the disk belongs to cluster ${ask.clusterId}, this is ${image.clusterId}`,
+      `the log directory belongs to cluster ${ask.clusterId}, but this is cluster ${image.clusterId}`,
     );
   if (image.featureLevel < ask.features.min || image.featureLevel > ask.features.max) {
     return refuse(
       "UNSUPPORTED_VERSION",
-      `the cluster runs at feature level ${image.featureLevel}, this build reads ${ask.features.min} to ${ask.features.max}: run a newer build`,
+      `the cluster is at feature level ${image.featureLevel}, but this build supports levels ${ask.features.min} to ${ask.features.max}: run a newer build`,
     );
   }
   if (
@@ -56,7 +56,7 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
     new Set(ask.directories).size !== ask.directories.length ||
     ask.directories.includes(NO_UUID)
   )
-    return refuse("INVALID_REGISTRATION", "directory ids are missing, reserved or repeated");
+    return refuse("INVALID_REGISTRATION", "directory ids are missing, reserved or duplicated");
   if (ask.exposed !== undefined && image.brokers().length === 0)
     return refuse("CLUSTER_AUTHORIZATION_FAILED", ask.exposed); // a cluster that runs like this goes on
   const owner = image
@@ -68,19 +68,19 @@ function refusalOf(image: ClusterImage, ask: Registering): Refusal | null {
   if (old?.directories.length === 0 && ask.clusterId !== "" && ask.previousBrokerEpoch !== 0n)
     return refuse(
       "INCONSISTENT_CLUSTER_ID",
-      `broker ${ask.nodeId} was left out when Kafka was taken over, and its disk may have other records at the same offsets, from an earlier takeover: run "kontiki takeover undo" there and then the takeover again, or give it an empty volume`,
+      `broker ${ask.nodeId} was excluded from the takeover of Kafka, and its disk may contain conflicting records from an earlier takeover: run "kontiki takeover undo" on that broker and repeat the takeover, or start it with an empty volume`,
     );
   if (old?.unregistered === true && old.incarnation === ask.incarnation)
     return refuse(
       "STALE_BROKER_EPOCH",
-      `broker ${ask.nodeId} was unregistered while it ran: restart it, and it registers again`,
+      `broker ${ask.nodeId} was unregistered while running: restart it to register it again`,
     );
   // The lock on the directory proves the old process gone. Without it a second process with the same id may be the one
   // that asks.
   if (old !== null && !old.fenced && !isSameDisk(old, ask) && old.incarnation !== ask.incarnation) {
     return refuse(
       "DUPLICATE_BROKER_REGISTRATION",
-      `broker ${ask.nodeId} is up with another disk: a new disk is let in when the old incarnation's lease has ended`,
+      `broker ${ask.nodeId} is already registered with a different disk: it can register with a new disk after the previous session has expired`,
     );
   }
   return null;
@@ -325,7 +325,7 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   if (next !== null)
     return answer({
       error: "POLICY_VIOLATION",
-      message: `broker ${id} is up and in sync on more partitions than can leave it at once: stop it first`,
+      message: `broker ${id} is running and is in the ISR of too many partitions to be removed in one operation: stop it first`,
     });
   return answer({ error: "NONE", message: null }, [
     ...records,

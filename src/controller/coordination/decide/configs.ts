@@ -167,9 +167,9 @@ export function topicConflict(image: ClusterImage, topic: string, context: Decid
   const demand = SCHEMA_DEMANDS.find((name) => inForce(name) === "true");
   if (demand === undefined) return null;
   if (image.featureLevel < SCHEMA_VALIDATION_LEVEL)
-    return `${demand} needs feature level ${SCHEMA_VALIDATION_LEVEL}, since an older build would ignore it, and the cluster is at ${image.featureLevel}: upgrade all nodes, then give up the way back with "kontiki brokers alter --config kontiki.upgrade.undo.ms=0"`;
+    return `${demand} requires feature level ${SCHEMA_VALIDATION_LEVEL}, because older builds would ignore it, but the cluster is at level ${image.featureLevel}: upgrade all nodes, then end the rollback window with "kontiki brokers alter --config kontiki.upgrade.undo.ms=0"`;
   return inForce(TAKES_LETTERS) === "true"
-    ? `${demand} and ${TAKES_LETTERS} exclude each other: a letter that is refused would hold up its share group`
+    ? `${demand} and ${TAKES_LETTERS} are mutually exclusive: a rejected dead letter would block its share group`
     : null;
 }
 
@@ -185,14 +185,14 @@ function brokerConflict(
   if (!changes.some(({ name }) => name.startsWith(PER_IP))) return null;
   const text = (name: string) => image.config("broker", broker).get(name) ?? clusterSetting(image, name, context);
   return Number(text(PER_IP) ?? 1) === 0 && (text(`${PER_IP}.overrides`) ?? "") === ""
-    ? `${PER_IP} can be 0 only where ${PER_IP}.overrides names who may connect`
+    ? `${PER_IP} can be 0 only if ${PER_IP}.overrides lists the addresses that may connect`
     : null;
 }
 
 function checkResource(image: ClusterImage, type: ConfigType, name: string): Verdict | null {
   if (type === "topic" && image.topic(name) === null)
-    return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `there is no topic ${name}` };
-  if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return refuse(`${name} is no broker id`);
+    return { ok: false, error: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${name} does not exist` };
+  if (type === "broker" && name !== "" && !/^\d+$/.test(name)) return refuse(`${name} is not a valid broker id`);
   if (type === "group" && name === "") return refuse("Default group resources are not allowed.");
   if (type === "client-metrics" && name === "") return refuse("Subscription name can't be empty");
   return null;
@@ -208,7 +208,7 @@ function alterations(image: ClusterImage, resource: ConfigAlteration, context: D
     else if (value === null) return refuse(`Null value not supported for : ${one.name}`);
     else if (one.op !== "set") {
       if (SETTINGS[resource.type](one.name)?.type !== "list")
-        return invalid(one.name, "append and subtract are for lists only");
+        return invalid(one.name, "append and subtract apply only to list settings");
       const given = new Set(listOf(value));
       const now = listOf(current(image, resource, one.name, context) ?? "");
       value = (
@@ -289,16 +289,17 @@ function wrongChange(
     return said(
       isInForce(name, value, context)
         ? null
-        : "is read when a node starts: put it into its file. Certificates are read again whenever their files change",
+        : "is read only at startup: set it in the node's configuration file. Certificates are reloaded whenever their files change",
     );
   if (setting === null) return said(droppedText(name) ?? "no such broker setting");
-  if (setting.update === "read-only") return refuse(`${NOT_DYNAMIC}: ${name}; put it into the node's file and restart`);
+  if (setting.update === "read-only")
+    return refuse(`${NOT_DYNAMIC}: ${name}; set it in the node's configuration file and restart the node`);
   if (setting.update === "per-broker" && resource === "")
     return refuse(`Cannot update these configs ${PER_BROKER_ONLY}: ${name}`);
   if (name === MIN_ISR && resource !== "")
-    return said("is set for a topic or for the whole cluster, not for one broker");
+    return said("can be set for a topic or for the whole cluster, but not for one broker");
   if (name === CORDONED && listOf(value).includes("*") && listOf(value).length > 1)
-    return said("* stands alone: it means all directories");
+    return said("* means all directories, and cannot be combined with other entries");
   return said(invalidReason(setting, value));
 }
 
@@ -319,5 +320,5 @@ export function wrongTopicSetting(name: string, value: string, topic: string): s
   const needed = topic === SHARE_STATE_TOPIC ? internalTopicSettings(topic).get(name) : undefined;
   if (needed !== undefined && reading.text !== needed)
     return `must be ${needed} for ${topic}, or share groups would lose their progress`;
-  return name === "remote.storage.enable" && reading.text === "true" ? "tiered storage is not built" : null;
+  return name === "remote.storage.enable" && reading.text === "true" ? "tiered storage is not supported" : null;
 }

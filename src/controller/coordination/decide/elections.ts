@@ -28,7 +28,7 @@ export function decideElections(
     if (topic === null || p === null) {
       results.push({
         error: "UNKNOWN_TOPIC_OR_PARTITION",
-        message: `there is no partition ${one.topic}-${one.partition}`,
+        message: `partition ${one.topic}-${one.partition} does not exist`,
         name: one.topic,
         partition: one.partition,
       });

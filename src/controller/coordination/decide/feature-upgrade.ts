@@ -31,7 +31,7 @@ export function decideFeatureUpgrade(image: ClusterImage, level: number, context
     };
   const results = older.map((id) => ({
     error: "UNSUPPORTED_VERSION" as const,
-    message: `node ${id} runs an older build, or was not heard yet`,
+    message: `node ${id} runs an older build, or has not reported its version yet`,
     name: String(id),
   }));
   return { records: [], reply: { error: null, message: null, results } };

@@ -34,12 +34,12 @@ export function copyStateOf(image: MetadataImage, p: PartitionImage, id: NodeId)
 /** Why nothing of this partition may be given up now, as far as the metadata shows; null if it may. */
 export function obstacleOf(image: MetadataImage, p: PartitionImage): string | null {
   if (p.leader !== null && p.isr.length > 1)
-    return `broker ${p.leader} leads it with other replicas in sync, which repair any damage`;
+    return `the partition has a leader (broker ${p.leader}) and other in-sync replicas, so replication repairs any corruption`;
   const down = p.replicas.find((id) => copyStateOf(image, p, id) === "down");
   if (down !== undefined)
-    return `broker ${down} is down and may come back with a copy: start it, or if it is gone for good run "kontiki brokers unregister ${down}"`;
+    return `broker ${down} is down and may still have a copy: start it, or if it is permanently lost, run "kontiki brokers unregister ${down}"`;
   return p.leader === null && p.replicas.every((id) => copyStateOf(image, p, id) === "up")
-    ? "all its replicas are up, and one is about to lead"
+    ? "all replicas of the partition are online, and a leader is about to be elected"
     : null;
 }
 
@@ -57,18 +57,22 @@ export function decideGiveUp(
   const p = topic?.partition(partition) ?? null;
   if (topic === null || p === null) return answer("UNKNOWN_TOPIC_OR_PARTITION", "the partition does not exist");
   if (p.partitionEpoch !== command.partitionEpoch)
-    return answer("INVALID_UPDATE_VERSION", "the partition has changed since it was looked at");
+    return answer("INVALID_UPDATE_VERSION", "the partition state has changed since it was read");
   const obstacle = obstacleOf(image, p);
   if (obstacle !== null) return answer("POLICY_VIOLATION", obstacle);
   const survivors = p.replicas.filter((id) => copyStateOf(image, p, id) === "up");
   if (p.leader !== null ? keep !== p.leader : keep === null ? survivors.length > 0 : !survivors.includes(keep))
-    return answer("INVALID_REQUEST", "the replica to keep must be the leader, or else one that is up if there is any");
+    return answer(
+      "INVALID_REQUEST",
+      "the replica to keep must be the leader or, without a leader, an online replica if one exists",
+    );
   const first = command.firstNewOffset;
   if (!Number.isSafeInteger(first) || first < 0 || first > FIRST_NEW_OFFSET_MAX)
     return answer("INVALID_REQUEST", `the first new offset must be from 0 to ${FIRST_NEW_OFFSET_MAX}`);
 
   const { replicas, leader } = replicasAfter(image, p, keep, context);
-  if (replicas.length === 0) return answer("INVALID_REPLICATION_FACTOR", "no broker can take a new replica");
+  if (replicas.length === 0)
+    return answer("INVALID_REPLICATION_FACTOR", "no broker is available to host a new replica");
   const row: ReassignedRow = {
     index: partition,
     replicas,

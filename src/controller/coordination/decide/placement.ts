@@ -93,17 +93,20 @@ export class Refused extends Error {
 /** Checks replicas that a client assigns by hand. @throws Refused */
 export function checkReplicas(image: ClusterImage, brokers: readonly NodeId[]): void {
   if (brokers.length === 0 || brokers.length > REPLICAS_MAX || new Set(brokers).size !== brokers.length)
-    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "each partition needs some brokers, each once");
+    throw new Refused(
+      "INVALID_REPLICA_ASSIGNMENT",
+      `each partition must be assigned to 1 to ${REPLICAS_MAX} brokers, without duplicates`,
+    );
   for (const id of brokers)
     if (registeredBroker(image, id) === null)
-      throw new Refused("INVALID_REPLICA_ASSIGNMENT", `there is no broker ${id}`);
+      throw new Refused("INVALID_REPLICA_ASSIGNMENT", `broker ${id} is not registered`);
 }
 
 /** Checks the replicas of a new partition, which needs a leader at once. @throws Refused */
 export function checkAssignment(image: ClusterImage, brokers: readonly NodeId[], width: number): void {
   checkReplicas(image, brokers);
   if (brokers.length !== width)
-    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "every partition needs the same number of replicas");
+    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "all partitions must have the same number of replicas");
   if (!brokers.some((id) => isAlive(image, id)))
     throw new Refused("INVALID_REPLICA_ASSIGNMENT", `none of the brokers ${brokers.join(", ")} is up`);
 }

@@ -30,9 +30,9 @@ export function decideReassignments(
       const topic = image.topic(name);
       const p = topic?.partition(partition) ?? null;
       if (topic === null || p === null)
-        throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `there is no partition ${name}-${partition}`);
+        throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `partition ${name}-${partition} does not exist`);
       if (seen.has(`${name}/${partition}`))
-        throw new Refused("INVALID_REQUEST", "the request names this partition more than once");
+        throw new Refused("INVALID_REQUEST", "the request contains this partition more than once");
       seen.add(`${name}/${partition}`);
       if (replicas !== null) checkReplicas(image, replicas);
       const row = begun(image, p, replicas, command.factorMayChange, topicRules(image, name, context));
@@ -55,13 +55,13 @@ function begun(
   rules: TopicRules,
 ): ReassignedRow | null {
   if (wanted === null && p.adding.length + p.removing.length === 0)
-    throw new Refused("NO_REASSIGNMENT_IN_PROGRESS", "no reassignment is in progress that could be cancelled");
+    throw new Refused("NO_REASSIGNMENT_IN_PROGRESS", "no reassignment is in progress for this partition");
   const before = without(p.replicas, p.adding);
   const target = wanted ?? before;
   if (!factorMayChange && target.length !== before.length)
     throw new Refused(
       "INVALID_REPLICATION_FACTOR",
-      `the partition has ${before.length} replicas, and the request forbids to change that number`,
+      `the partition has ${before.length} replicas, and the request does not allow changing the replication factor`,
     );
   // A replica of an earlier reassignment that is not wanted any more may hold what few others do: it counts as adding and as removing, and leaves with the rest.
   const noneEligible = p.isr.length + p.elr.length === 0;
@@ -75,7 +75,7 @@ function begun(
   if (members.replicas.length > REPLICAS_MAX)
     throw new Refused(
       "INVALID_REPLICA_ASSIGNMENT",
-      `old and new replicas together are more than ${REPLICAS_MAX}: move some after the others`,
+      `the current and target replicas together exceed the limit of ${REPLICAS_MAX}: reassign the partition in several steps`,
     );
   const next = withMembers(image, p, members, rules);
   const last = finished(image, { ...p, ...next, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch }, rules);

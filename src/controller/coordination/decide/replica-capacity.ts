@@ -27,7 +27,7 @@ export class ReplicaCapacity {
       if (total > max)
         throw new Refused(
           "POLICY_VIOLATION",
-          `broker ${id} would hold ${total} replicas, but has memory for ${max}: use fewer partitions, delete topics, or give it more memory`,
+          `broker ${id} would host ${total} replicas, but has memory for only ${max}: use fewer partitions, delete topics, or give the broker more memory`,
         );
     }
     this.#added = added;

@@ -35,20 +35,20 @@ export function decideSecurity(
     const kept = image.config(type, name);
     const missing = changes.find((one) => one.value === null && !kept.has(one.name));
     if (strict === true && missing !== undefined)
-      return { error: "RESOURCE_NOT_FOUND", message: `${missing.name} is not there`, name };
+      return { error: "RESOURCE_NOT_FOUND", message: `${missing.name} does not exist`, name };
     const effective = changes.filter((one) =>
       one.value === null ? kept.has(one.name) : kept.get(one.name) !== one.value,
     );
     const added = effective.filter((one) => one.value !== null && !kept.has(one.name)).length;
     if (type === "acl" && added > Math.max(0, room))
-      return { error: "POLICY_VIOLATION", message: `a cluster keeps at most ${RULES_MAX} rules of access`, name };
+      return { error: "POLICY_VIOLATION", message: `a cluster can have at most ${RULES_MAX} ACLs`, name };
     if (
       added > 0 &&
       charactersOf([...kept, ...effective.map((one) => [one.name, one.value ?? ""] as const)]) > ENTRY_MAX_CHARACTERS
     )
       return {
         error: "POLICY_VIOLATION",
-        message: "too much is kept for one name: rules for prefixes or for all names need less",
+        message: "the ACLs for this name exceed the size limit: use prefixed or wildcard ACLs to reduce their number",
         name,
       };
     room -= added;
@@ -72,7 +72,7 @@ function upgradeFirst(
   if (older.length === 0) return null;
   return {
     error: "UNSUPPORTED_VERSION",
-    message: `rules, users and quotas would be lost if an older build came to control the cluster: upgrade broker ${older.join(", ")} first, or unregister it if it is gone`,
+    message: `ACLs, users and quotas would be lost if a broker with an older build became the controller: upgrade broker ${older.join(", ")} first, or unregister it if it no longer exists`,
   };
 }
 

@@ -24,7 +24,7 @@ import { ReplicaCapacity } from "./replica-capacity.js";
 import { topicConflict, wrongTopicSetting } from "./configs.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 
-const ONE_FOLDER = "because this disk ignores letter case, and both would have the same folder";
+const ONE_FOLDER = "because the file system is case-insensitive, and both topics would use the same directory";
 
 /** Partitions made by one request, over all its topics. */
 export const PARTITIONS_MAX = 10_000;
@@ -51,7 +51,8 @@ export function decideCreateTopics(
   let inherited: ShownConfigs | null = null;
   const results = command.topics.map((topic): AdminResult => {
     try {
-      if (repeated.has(topic.name)) throw new Refused("INVALID_REQUEST", "the request names this topic more than once");
+      if (repeated.has(topic.name))
+        throw new Refused("INVALID_REQUEST", "the request contains this topic more than once");
       checkName(now, taken.get(fold(topic.name)), topic.name);
       const made = createOne(now, topic, left, context);
       const next = replay(now, made.records, now.position + 1n);
@@ -142,10 +143,16 @@ function checkName(image: ClusterImage, other: string | undefined, name: string)
 
 function manual(image: ClusterImage, topic: NewTopic): readonly (readonly NodeId[])[] {
   if (topic.partitions !== -1 || topic.replicationFactor !== -1)
-    throw new Refused("INVALID_REQUEST", "with assignments the counts of partitions and replicas must both be -1");
+    throw new Refused(
+      "INVALID_REQUEST",
+      "with a manual replica assignment, the partition count and the replication factor must both be -1",
+    );
   const sorted = [...topic.assignments].sort((a, b) => a.partition - b.partition);
   if (sorted.some((one, i) => one.partition !== i))
-    throw new Refused("INVALID_REPLICA_ASSIGNMENT", "assignments must name partitions 0, 1, 2 and so on, each once");
+    throw new Refused(
+      "INVALID_REPLICA_ASSIGNMENT",
+      "the replica assignment must number partitions consecutively from 0, without duplicates",
+    );
   for (const one of sorted) checkAssignment(image, one.brokers, sorted[0]?.brokers.length ?? 0);
   return sorted.map((one) => one.brokers);
 }
@@ -159,9 +166,9 @@ function automatic(
   const partitions =
     topic.partitions === -1 ? Number(clusterSetting(image, "num.partitions", context)) : topic.partitions;
   const replicas = topic.replicationFactor === -1 ? defaultFactor(image, context) : topic.replicationFactor;
-  if (partitions <= 0) throw new Refused("INVALID_PARTITIONS", "a topic has at least one partition");
+  if (partitions <= 0) throw new Refused("INVALID_PARTITIONS", "a topic must have at least one partition");
   if (partitions > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
-  if (replicas <= 0) throw new Refused("INVALID_REPLICATION_FACTOR", "a partition has at least one replica");
+  if (replicas <= 0) throw new Refused("INVALID_REPLICATION_FACTOR", "the replication factor must be at least 1");
   return placed(image, { partitions, replicas, byDefault: topic.replicationFactor === -1, firstPartition: 0 }, context);
 }
 
@@ -193,7 +200,7 @@ function placed(
     throw new Refused(
       "INVALID_REPLICATION_FACTOR",
       cordoned.length > 0
-        ? `${replicas} replicas need as many brokers, and ${open.length} may get new partitions: ${cordoned.join(", ")} ${cordoned.length === 1 ? "is" : "are"} cordoned (cordoned.log.dirs)`
+        ? `replication factor ${replicas} exceeds the number of brokers that accept new partitions (${open.length}): ${cordoned.length === 1 ? "broker" : "brokers"} ${cordoned.join(", ")} ${cordoned.length === 1 ? "is" : "are"} cordoned (cordoned.log.dirs)`
         : want.byDefault === true && up.length > 0 && replicas > up.length
           ? tooFewBrokers({ setting: "default.replication.factor", factor: replicas, live: up.length })
           : `Replication factor: ${replicas} larger than available brokers: ${up.length === 0 ? 0 : open.length}`,
@@ -203,7 +210,7 @@ function placed(
   if (racksNeeded > 1 && rackCount(open) < racksNeeded)
     throw new Refused(
       "INVALID_REPLICATION_FACTOR",
-      `${replicas} replicas need ${racksNeeded} racks (kontiki.min.racks), and the brokers that accept new partitions are in ${rackCount(open)}: start or uncordon brokers with another broker.rack, or lower kontiki.min.racks on the controllers`,
+      `${replicas} replicas require ${racksNeeded} racks (kontiki.min.racks), but the brokers that accept new partitions span only ${rackCount(open)}: start or uncordon brokers with a different broker.rack, or lower kontiki.min.racks on the controllers`,
     );
   return placeWithFenced(up, away, want, context.below);
 }
@@ -272,7 +279,7 @@ export function decideDeleteTopics(
     if (topic === null || gone.has(topic.id)) {
       return {
         error: one.id !== null ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION",
-        message: `there is no topic ${one.name ?? one.id ?? ""}`,
+        message: `topic ${one.name ?? one.id ?? ""} does not exist`,
         name: one.name ?? "",
         ...(one.id === null ? {} : { topicId: one.id }),
       };
@@ -297,7 +304,8 @@ export function decideCreatePartitions(
   const repeated = namedTwice(command.topics.map((topic) => topic.name));
   const results = command.topics.map((one): AdminResult => {
     try {
-      if (repeated.has(one.name)) throw new Refused("INVALID_REQUEST", "the request names this topic more than once");
+      if (repeated.has(one.name))
+        throw new Refused("INVALID_REQUEST", "the request contains this topic more than once");
       const record = moreOf(image, one, left, context);
       capacity.reserve(record.rows);
       left -= record.rows.length;
@@ -318,33 +326,36 @@ function moreOf(
   context: DecideContext,
 ): Extract<MetadataRecord, { kind: "partitions-made" }> {
   const topic = image.topic(one.name);
-  if (topic === null) throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `there is no topic ${one.name}`);
+  if (topic === null) throw new Refused("UNKNOWN_TOPIC_OR_PARTITION", `topic ${one.name} does not exist`);
   if (isInternalTopic(one.name))
     throw new Refused(
       "INVALID_REQUEST",
-      `${one.name} keeps its number of partitions: groups find their committed offsets by it, and would lose them`,
+      `the partition count of ${one.name} cannot be changed: groups would map to different partitions and lose their committed offsets`,
     );
   if (one.name === SCHEMAS_TOPIC && topic.partitionCount === 1)
     throw new Refused(
       "INVALID_REQUEST",
-      `${one.name} keeps its one partition: a schema registry cannot read it with more, and they cannot be taken away`,
+      `${one.name} must have exactly one partition: the schema registry does not support more, and partitions cannot be removed`,
     );
   if (topic.reassigning().length > 0)
     throw new Refused(
       "REASSIGNMENT_IN_PROGRESS",
-      `replicas of ${one.name} are being reassigned: add partitions once that is done or cancelled`,
+      `replicas of ${one.name} are being reassigned: add partitions after the reassignment completes or is cancelled`,
     );
   const first = topic.partitionCount;
   const added = one.count - first;
   if (added <= 0)
-    throw new Refused("INVALID_PARTITIONS", `the number of partitions can only grow, and ${one.name} has ${first}`);
+    throw new Refused(
+      "INVALID_PARTITIONS",
+      `the partition count can only be increased, and ${one.name} already has ${first}`,
+    );
   if (added > left) throw new Refused("POLICY_VIOLATION", `more than ${PARTITIONS_MAX} partitions in one request`);
   const width = topic.existing(0).replicas.length;
   if (one.assignments !== null) {
     if (one.assignments.length !== added)
       throw new Refused(
         "INVALID_REPLICA_ASSIGNMENT",
-        `${added} partitions are added, ${one.assignments.length} assignments given`,
+        `the request adds ${added} partitions, but contains ${one.assignments.length} replica assignments`,
       );
     for (const brokers of one.assignments) checkAssignment(image, brokers, width);
   }

@@ -41,11 +41,11 @@ type StopReason = "ends" | "hangs" | "silent" | "unheard";
 
 const STOPPED: { readonly [why in StopReason]: { readonly event: EventName; readonly text: string } } = {
   ends: { event: "broker-drained-of-leaders", text: "broker is stopping: leadership moved" },
-  hangs: { event: "broker-disk-stalled", text: "disk of a broker does not respond: leadership moved" },
+  hangs: { event: "broker-disk-stalled", text: "broker's disk is unresponsive: leadership moved" },
   silent: { event: "broker-silent", text: "broker missed heartbeats: leadership moved" },
   unheard: {
     event: "broker-silent",
-    text: "broker missed heartbeats: leadership moved, except for coordinators",
+    text: "broker missed heartbeats: leadership moved, except for coordinator partitions",
   },
 };
 
@@ -136,7 +136,7 @@ export class BrokerLifecycle implements WalkParts {
               this.hooks.onUnfenced(id, epoch);
               this.world.logger.info(
                 { event: known.fenced ? "broker-unfenced" : "broker-resumed", broker: id, epoch },
-                known.fenced ? "broker unfenced" : "broker may lead again",
+                known.fenced ? "broker unfenced" : "broker is eligible for leadership again",
               );
             }
             logged = true;

@@ -41,7 +41,7 @@ export class FeatureUpgrade {
     if (featureLevel > this.#level)
       logger.info(
         { event: "feature-level-raised", level: featureLevel },
-        "feature level raised: nodes of an older build cannot join this cluster any more",
+        "feature level raised: nodes with an older build can no longer join this cluster",
       );
     this.#level = featureLevel;
     if (featureLevel >= FEATURE_LEVEL) return;
@@ -59,7 +59,7 @@ export class FeatureUpgrade {
     else if (readySinceMs !== null && before === null)
       logger.info(
         { event: "upgrade-complete", level: FEATURE_LEVEL, undoMs: undoMs(image, this.context) },
-        "all nodes run the new build: until the time in kontiki.upgrade.undo.ms is over the upgrade can be undone",
+        "all nodes run the new build: rollback is possible until kontiki.upgrade.undo.ms has elapsed",
       );
   }
 }

@@ -57,7 +57,7 @@ export const STAYS: StopStanding = { phase: "stays", waits: [], broke: [], costs
 
 const NO_ANSWER: StopVerdict = {
   ...UNDECIDED,
-  harms: ["no controller is active that could say whether this node may stop"],
+  harms: ["no active controller is available to approve the controlled shutdown"],
 };
 
 export class ShutdownRequest {

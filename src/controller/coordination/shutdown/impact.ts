@@ -49,7 +49,7 @@ export function impactBlock(
       const needed = Math.min(minIsr, factor);
       const others = p.isr.length - 1;
       if (others < Math.min(needed, factor - 1)) {
-        harm ??= `${topic.name}-${index} would have ${others} of ${factor} replicas in sync, and needs ${Math.min(needed, factor - 1)}`;
+        harm ??= `${topic.name}-${index} would have ${others} of ${factor} replicas in sync, but requires ${Math.min(needed, factor - 1)}`;
         harmed++;
       } else if (others < needed && unsparing.at(-1) !== topic.name && unsparing.length < NAMES_MAX)
         unsparing.push(topic.name);

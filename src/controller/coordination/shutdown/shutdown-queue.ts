@@ -44,7 +44,7 @@ interface Known {
   verdict: StopVerdict;
 }
 
-const LOOKING: StopVerdict = { ...UNDECIDED, waits: ["the active controller looks at this node's partitions"] };
+const LOOKING: StopVerdict = { ...UNDECIDED, waits: ["the active controller is checking this node's partitions"] };
 
 export class ShutdownQueue {
   readonly #known = new Map<NodeId, Known>();
@@ -128,7 +128,7 @@ export class ShutdownQueue {
     if (verdict.may && known.kind === "wants") {
       known.kind = "leaves"; // before another node is judged
       known.together ||= verdict.together;
-      this.world.logger.info({ stopping: id, together: verdict.together }, "node may shut down");
+      this.world.logger.info({ stopping: id, together: verdict.together }, "controlled shutdown approved");
     }
     return verdict;
   }

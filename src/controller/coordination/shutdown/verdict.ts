@@ -58,22 +58,26 @@ export function judgeStop(view: StopView, asking: Asking): StopVerdict {
   const isBroker = view.brokers.up.includes(id);
   if (asking.together || areAllLeaving(view, id)) {
     const up = view.brokers.up.filter((one) => one !== id);
-    const waits = !isBroker && up.length > 0 ? [`all nodes stop, and controllers go last: ${nodes(up)} still up`] : [];
+    const waits =
+      !isBroker && up.length > 0
+        ? [`the whole cluster is shutting down, and controllers stop last: ${nodes(up)} still running`]
+        : [];
     return { may: waits.length === 0, together: true, waits, harms: [], costs: [] };
   }
   const waits: string[] = [];
   const leaving = view.leavers.filter((one) => one.leaves && one.id !== id).map((one) => one.id);
-  if (leaving.length > 0) waits.push(`${nodes(leaving)} stopping, and one at a time may`);
+  if (leaving.length > 0) waits.push(`${nodes(leaving)} stopping, and only one node may stop at a time`);
   const moving = view.moving.filter((one) => one !== id);
   if (moving.length > 0)
     waits.push(
-      `partitions of ${moving.length === 1 ? "node" : "nodes"} ${moving.join(", ")} are on their way to others`,
+      `partition leadership is still moving off ${moving.length === 1 ? "node" : "nodes"} ${moving.join(", ")}`,
     );
   const newcomers = view.newcomers.filter((one) => one !== id);
-  if (newcomers.length > 0) waits.push(`${nodes(newcomers)} back, and cannot be reached by others yet`);
+  if (newcomers.length > 0) waits.push(`${nodes(newcomers)} running again, but not yet reachable from other nodes`);
   if (waits.length === 0 && !view.settled)
-    waits.push("the active controller is new, and waits to hear whether another node is stopping");
-  if (waits.length === 0 && !asking.patient) waits.push("the active controller waits to hear whether all nodes stop");
+    waits.push("the newly elected controller is checking whether another node is stopping");
+  if (waits.length === 0 && !asking.patient)
+    waits.push("the active controller is checking whether the whole cluster is shutting down");
   const harms = isBroker ? harmsOf(asking.impact) : [];
   const costs = isBroker ? costsOf(asking.impact) : [];
   const quorum = quorumWithout(view, id);
@@ -90,7 +94,13 @@ function areAllLeaving({ brokers, voters, leavers }: StopView, id: NodeId): bool
 }
 
 function harmsOf({ harm, harmed }: Impact): string[] {
-  return harm === null ? [] : [harmed === 1 ? harm : `${harm}; and ${harmed - 1} more like it`];
+  return harm === null
+    ? []
+    : [
+        harmed === 1
+          ? harm
+          : `${harm}; ${harmed - 1} more ${harmed === 2 ? "partition is" : "partitions are"} affected`,
+      ];
 }
 
 function costsOf({ unsparing }: Impact): string[] {
@@ -100,7 +110,7 @@ function costsOf({ unsparing }: Impact): string[] {
     unsparing.length === 1
       ? `topic ${first} has partitions that cannot`
       : `topics ${unsparing.slice(0, 3).join(", ")}${unsparing.length > 3 ? ` and ${unsparing.length - 3} more` : ""} have partitions that cannot`;
-  return [`${named} do without any of their replicas, this node's neither`];
+  return [`${named} tolerate any replica being offline, including the replica on this node`];
 }
 
 function quorumWithout({ voters }: StopView, id: NodeId): { readonly text: string; readonly forGood: boolean } | null {
@@ -110,12 +120,12 @@ function quorumWithout({ voters }: StopView, id: NodeId): { readonly text: strin
   const behind = others.filter((one) => !one.inStep).map((one) => one.id);
   if (others.length < needed)
     return {
-      text: `the metadata quorum has ${voters.length === 1 ? "one voter" : `${voters.length} voters`} and cannot do without any`,
+      text: `the metadata quorum has ${voters.length === 1 ? "one voter" : `${voters.length} voters`} and loses its majority if any voter stops`,
       forGood: true,
     };
   if (others.length - behind.length >= needed) return null;
   return {
-    text: `the metadata quorum would have ${others.length - behind.length} of ${voters.length} voters in step, and needs ${needed}: waiting for ${behind.length === 1 ? "node" : "nodes"} ${behind.join(", ")}`,
+    text: `the metadata quorum would have ${others.length - behind.length} of ${voters.length} voters caught up, but requires ${needed}: waiting for ${behind.length === 1 ? "node" : "nodes"} ${behind.join(", ")}`,
     forGood: false,
   };
 }

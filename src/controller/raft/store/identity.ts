@@ -83,11 +83,11 @@ function parse(bytes: Uint8Array, directory: string, node: NodeId | null): Ident
   const id = Number(values.get("node.id"));
   if (values.has("node.id") && node !== null && id !== node)
     throw new IdentityError(
-      `${directory} belongs to node ${values.get("node.id") ?? ""}, and this is node ${node}: give each node a folder of its own`,
+      `${directory} belongs to node ${values.get("node.id") ?? ""}, but this is node ${node}: use a separate directory for each node`,
     );
   if (!isIntact(lines) || !/^[A-Za-z0-9_-]{22}$/.test(directoryId) || !Number.isInteger(id) || id < 0) {
     throw new IdentityError(
-      `${directory}/meta.properties cannot be read as the file of ${node === null ? "a node" : `node ${node}`}: give the node an empty folder, and it comes back as a new member`,
+      `${directory}/meta.properties is not valid for ${node === null ? "any node" : `node ${node}`}: start the node with an empty directory to rejoin as a new member`,
     );
   }
   return {

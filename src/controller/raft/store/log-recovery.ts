@@ -51,7 +51,7 @@ export async function recoverLog(
       break;
     }
     if (head === null || !follows(log, head, Number(name.slice(0, 20)))) {
-      damage = `${path} does not continue after entry ${log.last.index}`;
+      damage = `${path} is not contiguous with the preceding entry ${log.last.index}`;
       await note(damage);
       await setAside(world, folder, names.slice(i));
       break;
@@ -63,10 +63,10 @@ export async function recoverLog(
       if (torn)
         world.logger.warn(
           { file: path, position: end, bytes: bytes.length - end, last: log.last.index },
-          "truncated a torn tail of the metadata log",
+          "truncated an incomplete write at the end of the metadata log",
         );
       else {
-        damage = `${path} is damaged at byte ${end}, after entry ${log.last.index}`;
+        damage = `${path} is corrupt at byte ${end}, after entry ${log.last.index}`;
         await note(damage);
         await setAside(world, folder, names.slice(i + 1));
         await writeFileAtomically(world.disk, `${path}.damaged`, bytes);

@@ -35,7 +35,7 @@ export async function lockDisk(world: World, directory: string): Promise<DiskLoc
     const lock = await world.disk.lock(`${directory}/.lock`);
     if (lock !== null) return lock;
     if (world.clock.nowMs() >= untilMs)
-      throw new IdentityError(`${directory} is in use by another process: give each node a folder of its own`);
+      throw new IdentityError(`${directory} is in use by another process: use a separate directory for each node`);
   }
 }
 
@@ -54,7 +54,7 @@ async function openAsFound(world: World, place: DiskOptions): ReturnType<typeof 
   if (await world.disk.exists(folder)) {
     // Either a bootstrap was interrupted, which acknowledged nothing, or meta.properties was removed, and an operator has to decide.
     const aside = await setFolderAside(world, folder);
-    world.logger.warn({ folder: aside }, "metadata log without a cluster id: renamed, and not used");
+    world.logger.warn({ folder: aside }, "metadata log has no cluster id: renamed and ignored");
   }
   return { identity, store: null };
 }

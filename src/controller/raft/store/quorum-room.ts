@@ -59,11 +59,12 @@ export class QuorumRoom implements Patience {
     const { clock, logger } = this.host;
     let hasWaited = false;
     const result = await untilRoom(clock, step, ({ message }, first) => {
-      if (first) logger.error({ detail: message }, "disk of the metadata log is full: this controller waits for room");
+      if (first)
+        logger.error({ detail: message }, "metadata log disk is full: this controller is waiting for disk space");
       hasWaited = true;
       return !this.#closed;
     });
-    if (hasWaited) logger.info({ directory: this.directory }, "disk of the metadata log has room again");
+    if (hasWaited) logger.info({ directory: this.directory }, "metadata log disk has free space again");
     return result;
   }
 

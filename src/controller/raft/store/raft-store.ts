@@ -57,7 +57,7 @@ export class RaftStore {
     const note = async (damage: string): Promise<void> => {
       logger.error(
         { folder, damage },
-        "metadata log is damaged: this node does not vote until it has fetched the missing entries",
+        "metadata log is corrupt: this node does not vote until it has fetched the missing entries",
       );
       damaged = true;
       if (!(await disk.exists(`${folder}/repairing`)))
@@ -75,10 +75,11 @@ export class RaftStore {
     const lost = broken.find((one) => one.index > end.index);
     if (lost !== undefined)
       await note(`the snapshot at entry ${lost.index} is corrupt, and the log ends at ${end.index}`);
-    if (marker.index > end.index) await note(`entry ${marker.index} was durable, and the log ends at ${end.index}`);
+    if (marker.index > end.index)
+      await note(`entry ${marker.index} was flushed to disk, but the log ends at ${end.index}`);
     if (fit.unreachable)
       await note(`the log begins at entry ${read.base.index + 1}, and no snapshot covers the entries before it`);
-    if (end.term > hard.term) throw new VoteLost(`${folder}: the record of term and vote is older than the log`);
+    if (end.term > hard.term) throw new VoteLost(`${folder}: the stored Raft term and vote are older than the log`);
 
     if (fit.unreachable) {
       for (const segment of read.segments.splice(0).reverse()) {
@@ -205,9 +206,9 @@ function fitToSnapshot({ base, entries }: RecoveredLog, snapshot: Snapshot | nul
 /** @throws VoteLost: the disk belongs to a cluster, so it must have a vote record */
 export async function readVote(world: World, folder: string): Promise<HardState> {
   const bytes = await world.disk.readFile(`${folder}/vote`);
-  if (bytes === null) throw new VoteLost(`${folder}: the record of term and vote is missing`);
+  if (bytes === null) throw new VoteLost(`${folder}: the stored Raft term and vote are missing`);
   const body = unsealed(bytes);
-  if (body === null) throw new VoteLost(`${folder}: the record of term and vote is corrupt`);
+  if (body === null) throw new VoteLost(`${folder}: the stored Raft term and vote are corrupt`);
   const read = JSON.parse(body.toString("utf8")) as { readonly term: unknown; readonly votedFor: unknown }; // its checksum is correct
   return { term: Number(read.term), votedFor: read.votedFor === null ? null : String(read.votedFor) };
 }

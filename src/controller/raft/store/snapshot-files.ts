@@ -42,7 +42,7 @@ export class SnapshotFiles {
       const snapshot = await this.#check(path, point);
       if (snapshot !== null) whole.push(snapshot);
       else {
-        logger.error({ file: path }, "metadata snapshot is corrupt: renamed, and not used");
+        logger.error({ file: path }, "metadata snapshot is corrupt: renamed and ignored");
         await disk.rename(path, `${path}.damaged`);
         await disk.syncDirectory(this.folder);
         broken.push(point);
@@ -190,9 +190,9 @@ export class SnapshotFiles {
   async *blocks(snapshot: Snapshot): AsyncGenerator<Uint8Array> {
     const reading = openReading(this.world, this.#path(snapshot));
     try {
-      if ((await readHead(reading)) === null) throw new Error(`the head of ${this.#path(snapshot)} is damaged`);
+      if ((await readHead(reading)) === null) throw new Error(`the header of ${this.#path(snapshot)} is corrupt`);
       for (let block = await readBlock(reading); block !== "end"; block = await readBlock(reading)) {
-        if (block === null) throw new Error(`${this.#path(snapshot)} is damaged near byte ${reading.position}`);
+        if (block === null) throw new Error(`${this.#path(snapshot)} is corrupt near byte ${reading.position}`);
         yield block;
       }
     } finally {

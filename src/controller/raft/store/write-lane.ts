@@ -111,7 +111,7 @@ export class WriteLane {
       }
       this.world.logger.warn(
         { stalledMs: Math.round(this.#timeoutMs) },
-        "disk of the metadata log has stalled: this node does not lead until the sync completes",
+        "metadata log disk has stalled: this node cannot be the quorum leader until the fsync completes",
       );
       this.hooks.onStalled((this.#stalled = true));
     });

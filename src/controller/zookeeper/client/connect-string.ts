@@ -11,15 +11,16 @@ export type ConnectString =
 /** @returns the chroot is empty, or a path without a slash at its end */
 export function readConnectString(text: string): ConnectString {
   const plain = text.trim();
-  if (plain === "") return { wrong: `it names no server: write host:port, as in "${EXAMPLE}"` };
+  if (plain === "") return { wrong: `no server is specified: write host:port, as in "${EXAMPLE}"` };
   const quoted = /^["'](.*)["']$/.exec(plain)?.[1];
-  if (quoted !== undefined) return { wrong: `settings have no quotes: write only "${quoted}"` };
+  if (quoted !== undefined) return { wrong: `the value must not be quoted: write only "${quoted}"` };
   const scheme = /^[a-z]+:\/\//i.exec(plain)?.[0];
-  if (scheme !== undefined) return { wrong: `it is not a URL: write "${plain.slice(scheme.length)}"` };
+  if (scheme !== undefined) return { wrong: `the value must not be a URL: write "${plain.slice(scheme.length)}"` };
 
   const slash = plain.indexOf("/");
   const [hosts, path] = slash < 0 ? [plain, ""] : [plain.slice(0, slash), plain.slice(slash)];
-  if (path.includes(",")) return { wrong: `the chroot follows the last server, once: write it as in "${EXAMPLE}"` };
+  if (path.includes(","))
+    return { wrong: `the chroot must appear once, after the last server: write it as in "${EXAMPLE}"` };
   const fault = path === "" ? null : pathError(path);
   if (fault !== null) {
     const corrected = `/${path
@@ -40,7 +41,7 @@ export function readConnectString(text: string): ConnectString {
 }
 
 function readServer(text: string): Remote | { readonly wrong: string } {
-  if (text === "") return { wrong: `a server is missing beside a comma or before the chroot: write "${EXAMPLE}"` };
+  if (text === "") return { wrong: `a server is missing next to a comma or before the chroot: write "${EXAMPLE}"` };
   if (/\s/.test(text)) return { wrong: `"${text}" contains a space: write commas between servers, as in "${EXAMPLE}"` };
   const parts = /^(?:\[([0-9a-f:.%a-z]+)\]|([^:[\]]+))(?::(.*))?$/i.exec(text);
   if (parts === null) {
@@ -54,7 +55,7 @@ function readServer(text: string): Remote | { readonly wrong: string } {
   const host = parts[1] ?? parts[2] ?? "";
   if (parts[1] === undefined && !/^[\w.-]+$/.test(host))
     return {
-      wrong: `"${text}" has a character that no host name has: write host:port, as in "zk1:${DEFAULT_PORT}"`,
+      wrong: `"${text}" contains a character that is invalid in a host name: write host:port, as in "zk1:${DEFAULT_PORT}"`,
     };
   const port = parts[3] === undefined ? DEFAULT_PORT : readPort(parts[3]);
   if (port !== null) return { host, port };

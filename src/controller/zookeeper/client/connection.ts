@@ -28,7 +28,7 @@ import { dialFaultText } from "./servers.js";
 /** This is enough for a list of 100,000 children with names of 36 characters. */
 const FRAME_IN_MAX_BYTES = 4 * 1024 * 1024;
 
-const NOT_ZOOKEEPER = "it does not speak ZooKeeper's protocol";
+const NOT_ZOOKEEPER = "the server does not use the ZooKeeper protocol";
 
 export interface ReplyHeader {
   readonly xid: number;
@@ -84,7 +84,7 @@ export class ServerConnection {
     this.#user = user;
     const { host, port } = options.server;
     const { timeoutMs } = options;
-    this.#timeout = world.clock.after(timeoutMs, () => this.end("no answer"));
+    this.#timeout = world.clock.after(timeoutMs, () => this.end("no response"));
     const dial = world.network.connect({ host, port, timeoutMs });
     world.own(
       dial.then(
@@ -138,7 +138,7 @@ export class ServerConnection {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       this.#deliver("at once");
-      return this.end(this.#isHandshakeDone ? `an answer is larger than ${FRAME_IN_MAX_BYTES} bytes` : NOT_ZOOKEEPER);
+      return this.end(this.#isHandshakeDone ? `a response is larger than ${FRAME_IN_MAX_BYTES} bytes` : NOT_ZOOKEEPER);
     }
     this.#deliver("in order");
   }
@@ -202,7 +202,7 @@ export class ServerConnection {
       this.#world.clock.soon(() => {
         if (this.#ended) return;
         if (leftMs() > 0) this.#watchSilence(silenceMaxMs);
-        else this.end(`no answer for ${Math.round(silenceMaxMs)} ms`);
+        else this.end(`no response for ${Math.round(silenceMaxMs)} ms`);
       }),
     );
   }
@@ -224,12 +224,12 @@ export class ServerConnection {
     if (this.#ended) return;
     this.#deliver("at once");
     if (this.#isHandshakeDone)
-      return this.end(end === "closed" ? "it closed the connection" : `the connection was ${end}`);
+      return this.end(end === "closed" ? "the server closed the connection" : `the connection was ${end}`);
     const cause =
       this.#options.handshake.lastZxidSeen > 0n
         ? "have lost transactions that this client has seen"
         : "not be a ZooKeeper server";
-    this.end(`it closes connections at once: it may have no quorum yet, or ${cause}`);
+    this.end(`the server closes connections immediately: it may have no quorum yet, or ${cause}`);
   }
 }
 

@@ -53,7 +53,7 @@ export class Servers {
 
   /** Why there is no connection, in a sentence. */
   get awaits(): string {
-    if (this.#reasons.size === 0) return "ZooKeeper was not reached yet";
+    if (this.#reasons.size === 0) return "not connected to ZooKeeper yet";
     const known = [...this.#reasons].map(([server, why]) => `${addressText(server)} (${why})`).sort();
     return `ZooKeeper cannot be reached: ${known.join(", ")}`;
   }
@@ -65,9 +65,9 @@ export class Servers {
 
 const FAULT_TEXTS: { readonly [code in NetworkFault["code"]]?: string } = {
   refused: "connection refused",
-  unresolved: "its name does not resolve",
-  "timed-out": "no answer",
-  unreachable: "no route to it",
+  unresolved: "host name does not resolve",
+  "timed-out": "no response",
+  unreachable: "no route to host",
   reset: "connection reset",
 };
 

@@ -225,11 +225,11 @@ export class Session {
   #onReply({ xid, zxid, error }: ReplyHeader, body: JuteReader): void {
     if (zxid > this.#lastZxid) this.#lastZxid = zxid;
     if (xid === XIDS.setWatches) {
-      if (error !== null) this.#connection?.end(`it refused the watches: ${error}`);
+      if (error !== null) this.#connection?.end(`the server rejected the watches: ${error}`);
       return;
     }
     const request = this.#queue.answered(xid);
-    if (request === null) return this.#connection?.end("its responses are out of order");
+    if (request === null) return this.#connection?.end("the server's responses are out of order");
     this.answeredMs = Math.max(this.answeredMs, request.sentMs);
     request.answer(error === null ? { ok: true, zxid, body } : { ok: false, zxid, error });
     this.#send();

@@ -92,9 +92,12 @@ export class Candidate {
   }
 
   #control(client: ZooKeeper, fence: ElectedController["fence"]): void {
-    this.resign("it was elected again");
+    this.resign("this broker was re-elected");
     this.controller = this.config.nodeId;
-    this.world.logger.info({ event: "controller-claimed", epoch: fence.epoch }, "elected: reading the metadata");
+    this.world.logger.info(
+      { event: "controller-claimed", epoch: fence.epoch },
+      "elected controller: loading the metadata",
+    );
     const active = new ElectedController(this.world, client, this.config, fence, (why) => {
       if (this.active !== active) return;
       this.resign(why);

@@ -94,7 +94,7 @@ export class ElectedController {
     const startMs = clock.nowMs();
     try {
       const watched = await this.client.watch(BROKERS, "recursive"); // before the brokers are read
-      if (!watched.ok) return this.#lose(`ZooKeeper does not list the brokers (${watched.error})`);
+      if (!watched.ok) return this.#lose(`cannot list the brokers in ZooKeeper (${watched.error})`);
       const image = await loadMetadata(clock, this.client, this.fence, clusterId);
       if (this.#ended) return;
       this.log.begin(image, this.config.nodeId);
@@ -172,7 +172,10 @@ export class ElectedController {
       return fromJson<LivingBroker>(brokerPath(id), data).kontiki?.rpc ?? null;
     } catch (error) {
       if (!(error instanceof ZnodeError)) throw error;
-      this.world.logger.warn({ broker: id, detail: error.message }, "this broker cannot be reached");
+      this.world.logger.warn(
+        { broker: id, detail: error.message },
+        "cannot reach broker: its registration in ZooKeeper is invalid",
+      );
       return null;
     }
   }

@@ -56,6 +56,6 @@ export function brokerIn(data: Uint8Array): NodeId {
 export function epochIn(data: Uint8Array): number {
   const text = Buffer.from(data).toString("utf8");
   if (!/^\d{1,9}$/.test(text))
-    throw new ZnodeError(`${CONTROLLER_EPOCH} in ZooKeeper holds no number: ${text.slice(0, 80)}`);
+    throw new ZnodeError(`${CONTROLLER_EPOCH} in ZooKeeper is not a number: ${text.slice(0, 80)}`);
   return Number(text);
 }

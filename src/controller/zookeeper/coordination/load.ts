@@ -28,7 +28,7 @@ const AT_ONCE = 1_000;
 export class LoadFault extends Error {
   override readonly name = "LoadFault";
   constructor(readonly error: ZkError) {
-    super(`ZooKeeper answered ${error} while its metadata was read`);
+    super(`ZooKeeper returned ${error} while the metadata was being loaded`);
   }
 }
 

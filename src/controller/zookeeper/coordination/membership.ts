@@ -61,7 +61,7 @@ export class ZooKeeperMembership implements Membership {
   #clusterId = "";
   /** Of the node that stands for this broker. */
   #epoch: bigint | null = null;
-  #awaits: string | null = "ZooKeeper was not reached yet";
+  #awaits: string | null = "not connected to ZooKeeper yet";
   /** Why the controller refuses this broker. */
   #refusal: string | null = null;
   #closed = false;
@@ -132,7 +132,7 @@ export class ZooKeeperMembership implements Membership {
     if (response?.kind === "refused" && response.error !== "REQUEST_TIMED_OUT" && response.message !== this.#refusal) {
       this.#refusal = response.message;
       const { error, message } = response;
-      this.world.logger.warn({ controller: this.controller, error, detail: message }, "registration refused");
+      this.world.logger.warn({ controller: this.controller, error, detail: message }, "broker registration rejected");
     }
     this.world.clock.after(RETRY_MS, () => this.#session?.register(call));
   }
@@ -168,7 +168,7 @@ export class ZooKeeperMembership implements Membership {
   async leave(): Promise<void> {
     this.#closed = true;
     this.#changed.notify();
-    this.#candidate.resign("this node stops");
+    this.#candidate.resign("this node is shutting down");
     await this.#client?.close();
   }
 

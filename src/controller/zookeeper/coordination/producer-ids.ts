@@ -30,5 +30,5 @@ export async function takeProducerIds(
     if (taken.ok) return { ok: true, first, count: Number(BLOCK_IDS) };
     if (taken.error !== "bad-version" && taken.error !== "node-exists") break; // another broker was quicker
   }
-  return { ok: false, error: "COORDINATOR_NOT_AVAILABLE", message: "ZooKeeper did not give out producer ids" };
+  return { ok: false, error: "COORDINATOR_NOT_AVAILABLE", message: "could not allocate producer ids in ZooKeeper" };
 }

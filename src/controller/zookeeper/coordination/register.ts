@@ -9,9 +9,9 @@ import type { ZkError } from "../wire/messages.js";
 import { brokerPath, CLUSTER_ID, CONTROLLER, FOLDERS, REGISTRATIONS } from "./paths.js";
 import { fromJson, toJson, type LivingBroker } from "./znodes.js";
 
-export const TOO_OLD = "this ZooKeeper has no persistent watches: run ZooKeeper 3.6 or later";
+export const TOO_OLD = "this ZooKeeper version does not support persistent watches: run ZooKeeper 3.6 or later";
 const KAFKA_LIVES_THERE =
-  "a cluster of Apache Kafka lives there: give this one a chroot of its own in zookeeper.connect, as in host:2181/kontiki";
+  "the path is in use by an Apache Kafka cluster: set a separate chroot in zookeeper.connect, as in host:2181/kontiki";
 
 /** Folders, the chroot above all, and watches on the controller and on this broker's own node. @throws ZnodeError */
 export async function prepareNodes(
@@ -46,7 +46,7 @@ async function findCluster(
   const id = found.ok ? fromJson<{ readonly id: string }>(CLUSTER_ID, found.value.data).id : null;
   if (own !== "" && own !== id)
     return {
-      wrong: `the disk belongs to cluster ${own}, and ZooKeeper has ${id === null ? "no cluster there" : `cluster ${id}`}: check zookeeper.connect and its chroot`,
+      wrong: `the log directory belongs to cluster ${own}, but ZooKeeper has ${id === null ? "no cluster at this path" : `cluster ${id}`}: check zookeeper.connect and its chroot`,
     };
   if (id === null) return { id };
   const registrations = await client.exists(REGISTRATIONS); // which our own clusters have before they have an id
@@ -64,7 +64,9 @@ export async function joinCluster(
   if ("wrong" in cluster) return { id: null, missing: cluster.wrong };
   if (cluster.id !== null) return { id: cluster.id, missing: null };
   const created = await client.create(CLUSTER_ID, toJson({ version: "1", id: world.random.uuid() }));
-  return created.ok ? joinCluster(world, client, own) : { id: null, missing: "another broker founds the cluster" };
+  return created.ok
+    ? joinCluster(world, client, own)
+    : { id: null, missing: "another broker is bootstrapping the cluster" };
 }
 
 /** @returns the broker's epoch, which is the transaction that made its node; or what is in the way @throws ZnodeError */
@@ -84,14 +86,14 @@ export async function registerBroker(
   const other = fromJson<LivingBroker>(path, data);
   const own = other.kontiki;
   if (own === undefined)
-    return `broker id ${broker.nodeId} is taken by a broker of another kind at ${other.host}:${other.port}: give this node another id, or its own chroot in zookeeper.connect`;
+    return `broker id ${broker.nodeId} is in use by a non-Kontiki broker at ${other.host}:${other.port}: use a different node id, or a separate chroot in zookeeper.connect`;
   if (stat.ephemeralOwner === client.sessionId && own.incarnation === broker.incarnation) return stat.czxid; // the response to an earlier try was lost
   // The lock on its disk proves that the process which left this node has ended.
   if (own.directories.some((id) => broker.directories.includes(id))) {
     await client.delete(path, stat.version);
     return registerBroker(world, client, broker, rpc);
   }
-  return `broker id ${broker.nodeId} is taken by ${other.host}:${other.port}, which has another disk: give this node another id, or wait until that one's session has ended`;
+  return `broker id ${broker.nodeId} is in use by ${other.host}:${other.port}, which has a different disk: use a different node id, or wait until that broker's session expires`;
 }
 
 export async function unregisterBroker(client: ZooKeeper, id: NodeId): Promise<string | null> {
@@ -116,5 +118,5 @@ function nodeOf(broker: BrokerRegistration, rpc: RpcAddress, wallMs: number): Li
 }
 
 function refused(error: ZkError): string {
-  return `ZooKeeper does not serve yet (${error})`;
+  return `ZooKeeper is not serving requests yet (${error})`;
 }

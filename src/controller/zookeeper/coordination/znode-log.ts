@@ -127,7 +127,7 @@ export class ZnodeLog implements DecisionLog {
 function reasonOf(answer: MultiAnswer): string {
   if (answer.ok) return "";
   if (answer.error === "bad-version" && answer.at === 0) return "another controller has been elected";
-  if (answer.error === "connection-loss") return "ZooKeeper was lost before it had answered a write";
+  if (answer.error === "connection-loss") return "the ZooKeeper connection was lost before a write was acknowledged";
   if (answer.error === "session-expired") return "the session with ZooKeeper has expired";
-  return `ZooKeeper refused a write (${answer.error}): another program has changed the nodes`;
+  return `ZooKeeper rejected a write (${answer.error}): another program has modified the znodes`;
 }

@@ -26,7 +26,7 @@ export function fromJson<T>(path: string, data: Uint8Array): T {
   } catch {
     // reported below
   }
-  throw new ZnodeError(`${path} in ZooKeeper holds no JSON object: ${text.slice(0, 80)}`);
+  throw new ZnodeError(`${path} in ZooKeeper is not a JSON object: ${text.slice(0, 80)}`);
 }
 
 /** Of a broker that lives: an ephemeral node. */

@@ -288,7 +288,7 @@ export class ClientConnection {
     if (this.connection.queuedBytes() > QUEUED_MAX_BYTES) {
       this.world.logger.warn(
         { client: this.connection.remote },
-        "client connection closed: it does not read its responses",
+        "client connection closed: the client is not reading responses",
       );
       this.drop();
     }

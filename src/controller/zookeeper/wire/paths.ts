@@ -12,7 +12,7 @@ export function pathError(path: string): string | null {
   if (path.endsWith("/")) return "ends with a slash";
   if (path.includes("//")) return "has two slashes in a row";
   if (path.includes("/.") && path.split("/").some((name) => name === "." || name === ".."))
-    return "has a part that is only dots";
+    return "has a path component that consists only of dots";
   return FORBIDDEN.test(path) ? "has a character that ZooKeeper does not allow" : null;
 }
 

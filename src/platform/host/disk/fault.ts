@@ -11,7 +11,7 @@ export function diskFault(error: unknown, path: string): DiskFault {
 }
 
 export const MORE_FILES =
-  'raise the limit of open files: "ulimit -n 100000" before the start, LimitNOFILE=100000 in the systemd unit, or on Kubernetes in that of the container runtime';
+  'raise the open file limit: run "ulimit -n 100000" before startup, or set LimitNOFILE=100000 in the systemd unit (on Kubernetes, the unit of the container runtime)';
 
 const FULL = "free some space or enlarge the disk";
 

@@ -16,10 +16,10 @@ export function readInputFile(
     return mostBytes === Infinity ? readFileSync(path) : readUpTo(path, mostBytes);
   } catch (error) {
     const code = isError(error) && "code" in error ? error.code : null;
-    if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `there is no file ${path}`, isMissing: true };
+    if (code === "ENOENT" || code === "ENOTDIR") return { wrong: `file ${path} does not exist`, isMissing: true };
     if (code === "EISDIR") return { wrong: `${path} is a directory, not a file` };
-    if (code === "EACCES") return { wrong: `${path} is not readable for this user` };
-    if (code === "ELOOP") return { wrong: `${path} is a link that leads in a circle` };
+    if (code === "EACCES") return { wrong: `${path} is not readable by this user` };
+    if (code === "ELOOP") return { wrong: `${path} is a symbolic link loop` };
     throw error;
   }
 }
@@ -28,8 +28,8 @@ export function readInputFile(
 export function tooLargeText(what: string, mostBytes: number, bytes = mostBytes): string {
   const [size, limit] = [sizeText(bytes), sizeText(mostBytes)];
   return size === limit
-    ? `${what} has more than ${limit}, which is the limit`
-    : `${what} has ${size}, and the limit is ${limit}`;
+    ? `${what} exceeds the limit of ${limit}`
+    : `${what} is ${size}, which exceeds the limit of ${limit}`;
 }
 
 export interface FolderEntry {
@@ -98,7 +98,7 @@ export function readStoreFile(from: string, inFolder: readonly string[]): Uint8A
   try {
     if (!fs.statSync(from, { throwIfNoEntry: false })?.isDirectory()) return readInputFile(from);
     const first = path.join(from, inFolder[0] ?? "");
-    if (!fs.existsSync(first)) return { wrong: `${from} is a folder without ${inFolder.join(" and ")}` };
+    if (!fs.existsSync(first)) return { wrong: `directory ${from} does not contain ${inFolder.join(" and ")}` };
     const now = path.dirname(fs.realpathSync(first));
     const parts: Uint8Array[] = [];
     for (const name of inFolder) {

@@ -71,7 +71,7 @@ async function lockByOpening(file: string, exclusive: number): Promise<HeldLock 
 async function lockByPath(file: string, short: string): Promise<HeldLock | null> {
   const own = `.${randomBytes(4).toString("hex")}`;
   const server = await listen(short + own);
-  if (server === null) throw new Error("the lock's own name is taken");
+  if (server === null) throw new Error("the temporary name of the lock socket is already in use");
   try {
     for (let attempt = 0; attempt < TRIES; attempt++) {
       if (link(short + own, short)) {

@@ -4,10 +4,10 @@ import * as path from "node:path";
 import { errorCode, errorMessage } from "../../base/realm.js";
 
 const WRONG: { readonly [code: string]: string } = {
-  EEXIST: "it exists; --force replaces it",
-  ENOENT: "its folder does not exist",
-  ENOTDIR: "its folder does not exist",
-  EACCES: "this user may not write there",
+  EEXIST: "the file already exists; use --force to replace it",
+  ENOENT: "the parent directory does not exist",
+  ENOTDIR: "the parent directory does not exist",
+  EACCES: "permission denied",
   EROFS: "the file system is read-only",
   ENOSPC: "the disk is full",
 };
@@ -16,7 +16,8 @@ const WRONG: { readonly [code: string]: string } = {
 export function whyUnwritable(file: string, { replace }: { readonly replace: boolean }): string | null {
   return attempt(() => {
     const found = fs.lstatSync(file, { throwIfNoEntry: false });
-    if (found !== undefined && !found.isFile()) return found.isDirectory() ? "it is a folder" : "it is no plain file";
+    if (found !== undefined && !found.isFile())
+      return found.isDirectory() ? "the path is a directory" : "the path is not a regular file";
     if (found !== undefined && !replace) return WRONG["EEXIST"] ?? null;
     fs.accessSync(path.dirname(file), fs.constants.W_OK);
     return null;

@@ -39,7 +39,7 @@ export function commandOverHttp(to: {
         );
       },
     );
-    request.on("timeout", () => request.destroy(Object.assign(new Error("no answer"), { code: "ETIMEDOUT" })));
+    request.on("timeout", () => request.destroy(Object.assign(new Error("no response"), { code: "ETIMEDOUT" })));
     request.on("error", failed);
     request.end();
   });

@@ -117,11 +117,12 @@ async function judge(
 ): Promise<HttpAnswer | StreamedAnswer> {
   const [path = "/", words = ""] = (request.url ?? "/").split("?", 2);
   const command = request.method === "POST" && Object.hasOwn(commands, path) ? commands[path] : undefined;
-  if (command === undefined && request.method !== "GET" && request.method !== "HEAD") return text(405, "only GET\n");
+  if (command === undefined && request.method !== "GET" && request.method !== "HEAD")
+    return text(405, "method not allowed: use GET\n");
   const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
   if (command === undefined && route === undefined) return text(404, "not found\n");
   const mayCommand = () => request.headers[COMMAND_HEADER] !== undefined && isFromHere(request);
-  if (command !== undefined && !mayCommand()) return text(403, "only from this machine\n");
+  if (command !== undefined && !mayCommand()) return text(403, "only requests from localhost are allowed\n");
   try {
     return (
       (await (command === undefined ? route?.() : command(new URLSearchParams(words)))) ?? text(404, "not found\n")

@@ -51,8 +51,12 @@ function receive(
   let bytes = 0;
   const judge = async (): Promise<LocalAnswer> => {
     if (!isFromHere(request) || isFromPage(request))
-      return refusal(403, "only programs of this machine may ask, at localhost or 127.0.0.1: no web page, no proxy");
-    if (bytes > BODY_MAX_BYTES) return refusal(413, `the body has ${bytes} bytes, and the limit is ${BODY_MAX_BYTES}`);
+      return refusal(
+        403,
+        "only direct requests from local programs to localhost or 127.0.0.1 are allowed: requests from web pages and proxies are rejected",
+      );
+    if (bytes > BODY_MAX_BYTES)
+      return refusal(413, `the request body of ${bytes} bytes exceeds the limit of ${BODY_MAX_BYTES}`);
     return answer({ method: request.method ?? "", target: request.url ?? "", body: Buffer.concat(parts) });
   };
   request.on("data", (part: Buffer) => (bytes += part.length) <= BODY_MAX_BYTES && parts.push(part));

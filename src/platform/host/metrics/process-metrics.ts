@@ -36,8 +36,8 @@ export function observeProcess(meter: Meter): void {
       {},
       "counter",
     );
-  disk("read", "Bytes that this process had fetched from disks.");
-  disk("write", "Bytes that this process had written to disks.");
+  disk("read", "Bytes read from disk by this process.");
+  disk("write", "Bytes written to disk by this process.");
 }
 
 const RESOLUTION_MS = 20;
@@ -70,7 +70,7 @@ export function observeThread(meter: Meter, thread: string): void {
   gauge("nodejs_eventloop_lag_p99_seconds", "The 99th percentile of the recorded event loop delays.", "p99");
   gauge(
     "nodejs_eventloop_utilization",
-    "Share of the time since the last reading in which the event loop was busy.",
+    "Fraction of time that the event loop was busy since the previous sample.",
     "busy",
   );
   gauge("nodejs_heap_size_total_bytes", "Process heap size from Node.js in bytes.", "heapTotal");
@@ -84,7 +84,7 @@ export function observeThread(meter: Meter, thread: string): void {
   ])
     meter.observe(
       `kafka_${pool}_percent`,
-      "Share of the time since the last reading in which the thread that serves clients had nothing to do.",
+      "Fraction of time that the request handler thread was idle since the previous sample.",
       async (scrape) => 1 - (await scrape.share(read)).busy,
     );
 }

@@ -199,7 +199,7 @@ export class HostNetwork implements Network {
         // TCP may connect a socket to itself on a free local port, and a dead node would look alive.
         const itself = socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress;
         if (itself)
-          return refuse(new NetworkFault("refused", "the connection reached itself: the port has no listener"));
+          return refuse(new NetworkFault("refused", "TCP self-connection: no process is listening on the port"));
         settle();
         if (tls === undefined) return resolve(this.#wrap(socket, sink));
         const done = this.life.keep(() => void socket.destroy());
@@ -207,7 +207,7 @@ export class HostNetwork implements Network {
         dialTls(socket, tls, { timeoutMs })
           .then(({ socket: its, peer }) => {
             if (its.destroyed)
-              reject(new NetworkFault("reset", "the other side closed the connection after the TLS handshake"));
+              reject(new NetworkFault("reset", "the peer closed the connection after the TLS handshake"));
             else resolve(this.#wrapStream(its, peer));
           }, reject)
           .finally(done);

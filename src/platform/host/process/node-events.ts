@@ -6,7 +6,7 @@ type Words = { readonly [event in EventName]?: string };
 
 /** The events that are shown, with their text. Warnings and errors are always shown as logged; everything else is only in the nodes' own logs. */
 const SHOWN: Words = {
-  "cluster-founded": "cluster founded",
+  "cluster-founded": "cluster created",
   "controller-elected": "controller elected",
   "voter-added": "voter added",
   "voter-removed": "voter removed",
@@ -16,17 +16,17 @@ const SHOWN: Words = {
   "broker-registered": "broker joined",
   "broker-fenced": "broker fenced",
   "broker-unfenced": "broker unfenced",
-  "broker-resumed": "may lead again",
+  "broker-resumed": "eligible to lead",
   "broker-drained-of-leaders": "leaders moved",
-  "broker-disk-stalled": "disk hangs",
-  "broker-silent": "broker silent",
+  "broker-disk-stalled": "disk unresponsive",
+  "broker-silent": "missed heartbeats",
   "isr-shrank": "isr shrank",
   "isr-grew": "isr grew",
   "topic-created": "topic created",
   "topic-deleted": "topic deleted",
   "certificates-renewed": "new certificates",
   "access-denied": "access denied",
-  "access-denials-left-out": "more denied",
+  "access-denials-left-out": "more access denied",
   "role-halted": "halted",
   "node-failed": "node failed",
 };

@@ -134,7 +134,7 @@ export function onUncaughtError(callback: (error: Error) => void): void {
 /** Anything can be thrown, and a log would show most of it as `{}`. */
 function asError(thrown: unknown): Error {
   if (isError(thrown)) return thrown;
-  return new Error(`thrown, though it is no error: ${inspect(thrown, { showHidden: true, depth: 3 })}`);
+  return new Error(`a non-Error value was thrown: ${inspect(thrown, { showHidden: true, depth: 3 })}`);
 }
 
 /** Flushes the log and ends the process. */

@@ -35,14 +35,14 @@ export function runWithSidecar(): Promise<never> | null {
   if (text === "") return null;
   const address = quitAddress(text);
   if (address !== null) return run(address, environment);
-  printError(`${VARIABLE}=${text}: give an address on this machine, such as http://localhost:15020/quitquitquit\n`);
+  printError(`${VARIABLE}=${text}: specify a local address, such as http://localhost:15020/quitquitquit\n`);
   return exit(USAGE);
 }
 
 async function run(address: QuitAddress, environment: NodeJS.ProcessEnv): Promise<never> {
   if (!(await hasStarted(address)))
     printError(
-      `no sidecar listens at ${address.host}:${address.port} after ${START_MS / 1_000} s: continuing without\n`,
+      `no sidecar is listening at ${address.host}:${address.port} after ${START_MS / 1_000} s: continuing without a sidecar\n`,
     );
   const child = spawn(process.execPath, [...process.execArgv, ...process.argv.slice(1)], {
     env: environment,

@@ -140,7 +140,7 @@ class ServerStream implements RawStream {
   abort(): void {
     if (this.#over) return;
     this.#over = true;
-    this.call.emit("error", { code: grpcJs().status.UNAVAILABLE, details: "the role has ended" });
+    this.call.emit("error", { code: grpcJs().status.UNAVAILABLE, details: "the broker or controller has stopped" });
   }
 
   #finish(end: RpcEnd): void {

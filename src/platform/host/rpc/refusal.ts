@@ -13,9 +13,9 @@ const REASON_MAX_BYTES = 500;
 /** Why a trusted certificate is not accepted, and what to do. @param own  this node's certificate chain */
 export function notANodeReason(subject: string | null, own: string | undefined): string {
   if (subject === "")
-    return "the certificate has an empty subject, and its alternative names are not a node's: if it belongs to a node, add User:DNS:NAME with its DNS name to super.users on all nodes";
+    return "the certificate has an empty subject, and its subject alternative names do not match a node: if it belongs to a node, add User:DNS:NAME with its DNS name to super.users on all nodes";
   const ours = own === undefined ? "" : `, ${subjectOfChain(own)}`;
-  return `${subject ?? "no certificate"} is not a node of this cluster: use the same subject for all nodes${ours}, or add each to super.users`;
+  return `${subject ?? "a peer without a certificate"} is not a node of this cluster: use the same subject for all nodes${ours}, or add each subject to super.users`;
 }
 
 export function refusalFrame(reason: string): Buffer {
@@ -31,5 +31,5 @@ export function refusalFrame(reason: string): Buffer {
 export function reasonIn(opening: Uint8Array): string | null {
   if (opening[3] !== GOAWAY) return null;
   const text = Buffer.from(opening.subarray(HEADER_BYTES + FIXED_BYTES, HEADER_BYTES + FIXED_BYTES + REASON_MAX_BYTES));
-  return text.toString("latin1").replace(/[^ -~]/g, "?") || "it gives no reason";
+  return text.toString("latin1").replace(/[^ -~]/g, "?") || "no reason given";
 }

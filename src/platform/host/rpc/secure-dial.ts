@@ -67,20 +67,23 @@ function firstBytes(socket: net.Socket, timeoutMs: number): Promise<void> {
       const bytes = socket.read() as Buffer | null; // a Buffer, since no encoding is set
       if (bytes === null) return;
       const reason = reasonIn(bytes);
-      if (reason !== null) return settle(new NetworkFault("untrusted", `it rejects this node: ${reason}`));
+      if (reason !== null) return settle(new NetworkFault("untrusted", `the peer rejected this node: ${reason}`));
       socket.unshift(bytes);
       settle(null);
     };
     const fail = (error: Error) =>
       settle(
         errorCode(error).startsWith("ERR_SSL_")
-          ? new NetworkFault("untrusted", `it rejects this node's certificate: ${error.message}`, {
+          ? new NetworkFault("untrusted", `the peer rejected this node's certificate: ${error.message}`, {
               cause: error,
             })
           : new NetworkFault("reset", error.message, { cause: error }),
       );
     const closed = () => settle(new NetworkFault("reset", "the connection was closed after the TLS handshake"));
-    const timer = setTimeout(() => settle(new NetworkFault("timed-out", "it does not speak HTTP/2")), timeoutMs);
+    const timer = setTimeout(
+      () => settle(new NetworkFault("timed-out", "the peer does not support HTTP/2")),
+      timeoutMs,
+    );
     socket.on("readable", look);
     socket.on("error", fail);
     socket.on("close", closed);

@@ -31,7 +31,7 @@ export function rereadableInput(): {
   async function* reread(): AsyncGenerator<Uint8Array, void, void> {
     const now = fstatSync(0);
     if (now.size !== size || now.mtimeMs !== mtimeMs)
-      throw Object.assign(new Error("the file changed while it was checked"), { code: "ESTALE" });
+      throw Object.assign(new Error("the file changed while it was being validated"), { code: "ESTALE" });
     // A script may have read the first lines itself, so the input need not begin at position 0.
     if (length > 0) yield* createReadStream("", { fd: 0, start: size - length, end: size - 1, autoClose: false });
   }

@@ -18,10 +18,10 @@ export class NotTls extends NetworkFault {
 const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
   [/^CERT_HAS_EXPIRED$/, "its certificate has expired: renew it"],
   [/^CERT_NOT_YET_VALID$/, "its certificate is not valid yet: check the clocks of both machines"],
-  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, "its certificate is for other host names"],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID$/, "its certificate does not match the host name"],
   [/^CERT_REVOKED$/, "its certificate was revoked"],
-  [/^INVALID_PURPOSE$/, "its certificate is not for this purpose: check its extended key usage"],
-  [/^(UNSPECIFIED|UNABLE_TO_GET_CERT)$/, "it presented no certificate"],
+  [/^INVALID_PURPOSE$/, "its certificate is not valid for this purpose: check its extended key usage"],
+  [/^(UNSPECIFIED|UNABLE_TO_GET_CERT)$/, "the peer presented no certificate"],
   [
     /^UNABLE_TO_GET_ISSUER_CERT$/,
     "its certificate is from an untrusted authority: the trust store has an intermediate CA without its root",
@@ -34,12 +34,12 @@ const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
 
 /** Alerts from the other side, and failed negotiation. */
 const ABOUT_US: readonly (readonly [RegExp, string])[] = [
-  [/CERTIFICATE_REQUIRED|PEER_DID_NOT_RETURN/, "the client must present a certificate: set ssl.keystore there"],
-  [/ALERT_CERTIFICATE_EXPIRED/, "the other side rejects our certificate, which has expired"],
-  [/ALERT_UNKNOWN_CA/, "the other side does not trust the authority of our certificate"],
+  [/CERTIFICATE_REQUIRED|PEER_DID_NOT_RETURN/, "the client must present a certificate: set ssl.keystore on the client"],
+  [/ALERT_CERTIFICATE_EXPIRED/, "the peer rejected the local certificate, which has expired"],
+  [/ALERT_UNKNOWN_CA/, "the peer does not trust the CA that signed the local certificate"],
   [
     /ALERT_(BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/,
-    "the other side does not trust our certificate",
+    "the peer does not trust the local certificate",
   ],
   [/ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW/, "no common TLS version: check ssl.enabled.protocols"],
   [
@@ -52,7 +52,7 @@ export function tlsFault(error: unknown): NetworkFault {
   if (error instanceof NetworkFault) return error;
   const code = errorCode(error);
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG|HTTP_REQUEST/.test(code))
-    return new NotTls("the other side does not use TLS: this may be a plaintext port", { cause: error });
+    return new NotTls("the peer does not use TLS: this may be a plaintext port", { cause: error });
   const reason = reasonOf(code, error);
   if (reason === null && !/^ERR_(SSL|TLS)_|^ERR_OSSL/.test(code)) return networkFault(error);
   return new NetworkFault("untrusted", reason ?? (isError(error) ? error.message : code), { cause: error });

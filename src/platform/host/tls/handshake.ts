@@ -50,7 +50,7 @@ export const HANDSHAKE_LIMITS: HandshakeLimits = {
 
 const CROWDED = {
   all: "too many pending TLS handshakes",
-  host: "too many pending TLS handshakes from its address",
+  host: "too many pending TLS handshakes from this client address",
 };
 
 /** A client sends one message, and then waits. */
@@ -134,8 +134,7 @@ export class TlsHandshakes {
         leave = typeof place === "string" ? null : place;
         if (typeof place === "string") refuse(new NetworkFault("timed-out", CROWDED[place]));
       };
-      const gone = () =>
-        refuse(new NetworkFault("reset", "the other side closed the connection before a TLS handshake"));
+      const gone = () => refuse(new NetworkFault("reset", "the peer closed the connection before a TLS handshake"));
       socket.on("error", gone);
       socket.once("end", gone);
       socket.once("close", gone);
@@ -153,8 +152,8 @@ function foreignIn(opening: Buffer): string | null {
   if (/^(PROX|\r\n\r\n)/.test(opening.toString("latin1", 0, 4)))
     return "a PROXY protocol header: disable it in the load balancer";
   if (opening[0] === 0)
-    return "a plaintext request on a TLS listener: set security.protocol=SSL in the client, or SASL_SSL if the listener requires a login";
-  return "not a TLS handshake, on a TLS listener";
+    return "a plaintext request on a TLS listener: set security.protocol=SSL in the client, or SASL_SSL if the listener requires SASL authentication";
+  return "received non-TLS data on a TLS listener";
 }
 
 function handshake(
@@ -179,7 +178,7 @@ function handshake(
   }
   const alert = serving.clients === "none" || lastWords !== undefined ? null : new LastAlert(socket, plain);
   socket.on("error", (error) => done(tlsFault(error)));
-  const left = () => done(new NetworkFault("reset", "the other side left during the TLS handshake"));
+  const left = () => done(new NetworkFault("reset", "the peer disconnected during the TLS handshake"));
   socket.once("close", left);
   socket.once("end", left);
   socket.once("secure", () => {
@@ -271,7 +270,7 @@ export function dialTls(
       return refuse(error);
     }
     socket.on("error", refuse);
-    socket.once("close", () => refuse(new NetworkFault("reset", "the other side left during the TLS handshake")));
+    socket.once("close", () => refuse(new NetworkFault("reset", "the peer disconnected during the TLS handshake")));
     // With TLS 1.3 our certificate is rejected after our side of the handshake, often in the same packet: wait one turn for that.
     socket.once("secureConnect", () =>
       setImmediate(() => {

@@ -119,7 +119,7 @@ class Comparison {
     if (written !== undefined && other !== undefined) {
       const both = `as '${written.name}' and by its alias '${other.name}'; remove that alias`;
       throw new Undecidable(
-        finding("AMBIGUOUS_FIELD", place, `in the reader's schema is twice in the writer's schema: ${both}`),
+        finding("AMBIGUOUS_FIELD", place, `in the reader's schema matches two fields in the writer's schema: ${both}`),
       );
     }
     if (written !== undefined) return this.compare(field.type, written.type, inside(place, "type"));

@@ -43,7 +43,7 @@ class Decoder {
       // Confluent's serializers write the value of the schema "bytes" without a length.
       const json = type.kind === "bytes" ? this.#bytes(type, this.#reader.remaining) : this.#value(type);
       if (this.#reader.remaining > 0)
-        throw this.#error(`the value ends before the last ${this.#reader.remaining} bytes`);
+        throw this.#error(`${this.#reader.remaining} unexpected bytes after the end of the value`);
       return json;
     } catch (error) {
       throw error instanceof ProtocolError ? this.#error(error.message) : error;
@@ -75,7 +75,7 @@ class Decoder {
       case "string":
         return this.#quoted(this.#text());
       case "enum":
-        return this.#quoted(this.#pick(type.symbols, "enum's symbols"));
+        return this.#quoted(this.#pick(type.symbols, "enum symbols"));
       case "union":
         return this.#union(type);
       case "record":
@@ -119,7 +119,7 @@ class Decoder {
 
   /** The branch is named unless it is null, or the only other one and its value does not look like a named branch. */
   #union(union: UnionType): string {
-    const branch = this.#pick(union.branches, "union's branches");
+    const branch = this.#pick(union.branches, "union branches");
     const json = this.#value(branch);
     const isOnly = union.branches.length === (union.indexes.has("null") ? 2 : 1);
     const looksNamed = (branch.kind === "record" || branch.kind === "map") && this.#soleKey === typeName(branch);
@@ -181,14 +181,14 @@ class Decoder {
   #pick<Item>(items: readonly Item[], what: string): Item {
     const index = this.#reader.varlong();
     const item = items[Number(index)];
-    if (item === undefined) throw this.#error(`${index} is not an index of the ${what}, which are ${items.length}`);
+    if (item === undefined) throw this.#error(`index ${index} is out of range for ${items.length} ${what}`);
     return item;
   }
 
   #length(): number {
     const length = this.#reader.varlong();
     if (length < 0 || length > this.#reader.remaining)
-      throw this.#error(`a length of ${length} bytes, where ${this.#reader.remaining} are left`);
+      throw this.#error(`invalid length of ${length} bytes, with ${this.#reader.remaining} bytes remaining`);
     return Number(length);
   }
 

@@ -187,7 +187,7 @@ class Encoder {
     this.input.hasByteStrings ||= isBinary(json);
     const hasAmount = !isBinary(json) && matches(json, /\d[.,]\d/);
     if (this.input.hasByteStrings && !hasAmount && bigDecimalOf(json) === undefined) return;
-    const meaning = printLogicalBytes(raw, logical).json ?? "no decimal";
+    const meaning = printLogicalBytes(raw, logical).json ?? "an invalid decimal";
     const reason = `with --raw-values ${describeJson(json)} is a byte string that means ${meaning}: write numbers without quotes`;
     if (hasAmount && !this.input.hasByteStrings) throw valueError(this.#path, reason);
     this.options.warn?.(atPath(this.#path, reason));
@@ -216,7 +216,7 @@ class Encoder {
     const names = fitting.slice(0, 5).map(typeName).join(" and ");
     throw valueError(
       this.#path,
-      `${describeJson(json)} fits ${names}: name the branch, as in {"${typeName(first)}": …}`,
+      `${describeJson(json)} matches ${names}: specify the union branch, as in {"${typeName(first)}": …}`,
     );
   }
 
@@ -282,7 +282,7 @@ class Encoder {
     used.values++;
     used.characters += typeof json === "string" ? json.length : json instanceof JsonNumber ? json.text.length : 0;
     if (used.values > DEFAULTS_MAX.values || used.characters > DEFAULTS_MAX.characters)
-      throw valueError(this.#path, "the defaults of the fields that are left out are too large");
+      throw valueError(this.#path, "the default values of the omitted fields are too large");
   }
 
   #refuse(type: AvroType, json: Json): never {

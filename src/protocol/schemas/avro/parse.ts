@@ -111,7 +111,7 @@ class Parser {
     for (const { type, json, scope } of this.#defaults) {
       if (checker.fits(type, json)) continue;
       const expected = type.kind === "union" ? type.branches.map(typeName).join(" or ") : describeType(type);
-      this.#onFlaw?.(scope, `the default is ${describeJson(json)}, which is no valid ${expected}`, scope.place);
+      this.#onFlaw?.(scope, `the default is ${describeJson(json)}, which is not a valid ${expected}`, scope.place);
     }
     return (isNamed(root) ? this.#names.get(root.name.full) : undefined) ?? root;
   }
@@ -271,7 +271,7 @@ class Parser {
 
   #checkName(name: string, scope: Scope): void {
     if (this.#onFlaw === null || NAME.test(name)) return;
-    const rule = "a name has only letters, digits and _, and does not begin with a digit";
+    const rule = "a name must contain only letters, digits and _, and must not begin with a digit";
     this.#onFlaw(scope, `${describeJson(name)} is not a valid name: ${rule}`, `name ${name}`);
   }
 }

@@ -54,7 +54,7 @@ function compareParts(judge: Judge, reader: Combined, writer: Combined): Finding
   if (unmatched.length === 0 || free.length === 0) return findings;
   const reason = isProduct
     ? "the reader's schema has a condition that the writer's schema does not meet"
-    : "the writer's schema has an alternative that the reader's schema does not take";
+    : "the writer's schema has an alternative that the reader's schema does not accept";
   findings.push(differs("", "COMBINED_TYPE_SUBSCHEMAS_CHANGED", reason));
 
   // What is left over on both sides, and of one kind, is probably the part that was edited.

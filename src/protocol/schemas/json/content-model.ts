@@ -86,7 +86,9 @@ function removed(judge: Judge, { at, noun, name, shape }: Member, taken: readonl
   if (reader.kind === "false")
     return [differs(at, `${noun}_REMOVED_FROM_CLOSED_CONTENT_MODEL`, `${lacks}, and allows no others`)];
   const kind = `${noun}_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`;
-  return [differs(at, kind, `${lacks}, and its schema for others does not take it`, { reader, writer: shape })];
+  return [
+    differs(at, kind, `${lacks}, and does not accept it as an additional property or item`, { reader, writer: shape }),
+  ];
 }
 
 /** @param allowed what the writer allows for a member that it does not list */
@@ -95,7 +97,10 @@ function added(judge: Judge, { at, noun, name, shape }: Member, allowed: readonl
   if (writer === undefined) return [];
   const adds = `the reader's schema adds ${name}, where the writer's schema allows`;
   if (writer.kind === "true") {
-    const open = noun === "PROPERTY" ? 'it would have needed "additionalProperties": false' : "its tuple is open";
+    const open =
+      noun === "PROPERTY"
+        ? 'that schema does not set "additionalProperties": false'
+        : "that schema allows additional items";
     return [differs(at, `${noun}_ADDED_TO_OPEN_CONTENT_MODEL`, `${adds} any value: ${open}`)];
   }
   const kind = `${noun}_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`;
@@ -114,7 +119,7 @@ function compareRest(judge: Judge, what: "Properties" | "Items", reader: Shape, 
 function compareDependencies(judge: Judge, reader: Typed, writer: Typed): Finding[] {
   const written = dependenciesOf(judge, writer);
   const { lists, schemas } = dependenciesOf(judge, reader);
-  const beside = (name: string) => `beside ${describeJson(name)}, and the writer's schema does not`;
+  const beside = (name: string) => `when ${describeJson(name)} is present, and the writer's schema does not`;
   const ofLists = [...lists].flatMap(([name, list]) => {
     const [needed, given] = [namesOf(judge, list), namesOf(judge, written.lists.get(name))];
     const missing = [...needed].find((other) => !given.has(other));
@@ -130,7 +135,7 @@ function compareDependencies(judge: Judge, reader: Typed, writer: Typed): Findin
   const ofSchemas = [...schemas].flatMap(([name, schema]) => {
     const [at, counterpart] = [`/dependencies/${name}`, written.schemas.get(name)];
     if (counterpart !== undefined) return descend(judge, at, reader.shapes.of(schema), writer.shapes.of(counterpart));
-    return differs(at, "DEPENDENCY_SCHEMA_ADDED", `the reader's schema demands a schema ${beside(name)}`);
+    return differs(at, "DEPENDENCY_SCHEMA_ADDED", `the reader's schema applies a dependent schema ${beside(name)}`);
   });
   return [...ofLists, ...ofSchemas];
 }

@@ -80,7 +80,7 @@ export class References {
     }
     const circular = inCycle(targets);
     if (isJsonObject(circular))
-      throw new SchemaError(`The $ref ${describeJson(this.refOf(circular) ?? "")} leads only back to itself`);
+      throw new SchemaError(`The $ref ${describeJson(this.refOf(circular) ?? "")} resolves only to itself`);
   }
 
   #scopeOf(schema: Json): Scope {
@@ -165,6 +165,6 @@ function join(base: string, address: string): string {
 function unresolved(ref: string): SchemaError {
   const advice = ref.startsWith("#")
     ? ""
-    : ". Nothing is fetched: register that schema, and list it under this name in the references";
-  return new SchemaError(`The $ref ${JSON.stringify(ref.slice(0, 300))} leads to no schema${advice}`);
+    : ". Remote schemas are not fetched: register that schema, and list it under this name in the references";
+  return new SchemaError(`The $ref ${JSON.stringify(ref.slice(0, 300))} does not resolve to a schema${advice}`);
 }

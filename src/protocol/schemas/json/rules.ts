@@ -29,7 +29,7 @@ function compareTyped(judge: Judge, reader: Typed, writer: Typed): readonly Find
   if (reader.kind === "object") return [...compareObjects(judge, reader, writer), ...bounds];
   if (reader.kind === "array") return [...compareArrays(judge, reader, writer), ...bounds];
   if (reader.kind !== "integer" || writer.kind !== "number") return bounds;
-  const reason = "the reader's schema takes only integers, and the writer's schema allows any number";
+  const reason = "the reader's schema accepts only integers, but the writer's schema allows any number";
   return [...bounds, differs("", "TYPE_NARROWED", reason)];
 }
 

@@ -42,7 +42,7 @@ export function validatorOf({ root, references }: JsonSchema): (value: Json) => 
   const checkAt =
     (depth: number): Check =>
     (schema, value, path) => {
-      if (schema === false) return `At ${path}: the schema allows nothing here`;
+      if (schema === false) return `At ${path}: the schema does not allow any value`;
       if (!isJsonObject(schema)) return null;
       if (depth > DEPTH_MAX) throw new SchemaError(`At ${path}: schemas apply more than ${DEPTH_MAX} levels deep`);
       const place = { schema, path, check: checkAt(depth + 1), matches };
@@ -76,7 +76,8 @@ function expectation({ schema, matches }: Place, value: Json): string | null {
   if (isJsonArray(value)) return ofCount(schema, "Items", value.length, "items");
   if (isJsonObject(value)) return ofCount(schema, "Properties", value.size, "fields");
   if (typeof value !== "string") return null;
-  if (typeof pattern === "string" && matches(pattern, value) === false) return `a match of ${describeJson(pattern)}`;
+  if (typeof pattern === "string" && matches(pattern, value) === false)
+    return `a string matching ${describeJson(pattern)}`;
   return ofCount(schema, "Length", [...value].length, "characters");
 }
 
@@ -134,10 +135,10 @@ function inArray({ schema, path, check }: Place, value: readonly Json[], draft: 
   const ofItem = firstOf(value.entries(), ([i, item]) => check(prefix[i] ?? rest, item, `${path}[${i}]`));
   if (ofItem !== null) return ofItem;
   if (schema.get("uniqueItems") === true && new Set(value.map(canonical)).size < value.length)
-    return `At ${path}: an item is repeated`;
+    return `At ${path}: the array has duplicate items`;
   if (!schema.has("contains")) return null;
   const count = value.filter((item) => check(schema.get("contains"), item, path) === null).length;
-  const expected = ofCount(schema, "Contains", count, "items that fit contains", 1);
+  const expected = ofCount(schema, "Contains", count, 'items that match "contains"', 1);
   return expected === null ? null : `At ${path}: expected ${expected}, found ${count}`;
 }
 
@@ -147,11 +148,11 @@ function combined({ schema, path, check }: Place, value: Json): Misfit {
     const misfits = listOf(schema.get(keyword)).map(apply);
     const fitting = misfits.filter((misfit) => misfit === null).length;
     if (misfits.length > 0 && fitting === 0)
-      return `At ${path}: it fits no part of ${keyword} (${misfits.slice(0, LISTED_MAX).join("; ").slice(0, 1_000)})`;
-    if (keyword === "oneOf" && fitting > 1) return `At ${path}: it fits ${fitting} parts of oneOf`;
+      return `At ${path}: the value matches no subschema of ${keyword} (${misfits.slice(0, LISTED_MAX).join("; ").slice(0, 1_000)})`;
+    if (keyword === "oneOf" && fitting > 1) return `At ${path}: the value matches ${fitting} subschemas of oneOf`;
   }
   if (schema.has("not") && apply(schema.get("not")) === null)
-    return `At ${path}: it fits what the schema excludes by not`;
+    return `At ${path}: the value must not match the "not" subschema`;
   const branch = schema.has("if") ? schema.get(apply(schema.get("if")) === null ? "then" : "else") : undefined;
   return apply(branch) ?? firstOf(listOf(schema.get("allOf")), apply);
 }

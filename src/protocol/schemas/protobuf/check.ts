@@ -28,26 +28,26 @@ function checkMessage(message: Message, refuse: Refuse): void {
   for (const field of message.fields) {
     checkField(field, refuse);
     const first = message.fieldsByNumber.get(field.number);
-    if (first !== field) refuse(field.fullName, `the number ${field.number} is that of ${first?.name} too`);
+    if (first !== field) refuse(field.fullName, `field number ${field.number} is already used by ${first?.name}`);
   }
   for (const { first, last } of [...message.reservedRanges, ...message.extensionRanges])
     if (first < 1 || last < first) refuse(message.fullName, `${first} to ${last} is not a range of field numbers`);
   const used = new Set(message.fields.map((field) => field.oneof));
   for (const oneof of message.oneofs)
-    if (!used.has(oneof)) refuse(qualify(message.fullName, oneof.name), "a oneof needs at least one field");
+    if (!used.has(oneof)) refuse(qualify(message.fullName, oneof.name), "a oneof must have at least one field");
 }
 
 function checkField({ fullName, number, syntax, label, type, defaultValue }: Field, refuse: Refuse): void {
   if (number < 1 || number > MAX_FIELD_NUMBER || (number >= KEPT_BY_PROTOBUF.first && number <= KEPT_BY_PROTOBUF.last))
-    refuse(fullName, `a field's number is from 1 to ${MAX_FIELD_NUMBER}, and not from 19000 to 19999`);
+    refuse(fullName, `a field number must be from 1 to ${MAX_FIELD_NUMBER}, excluding 19000 to 19999`);
   if (syntax !== "proto3") return;
-  if (label === "required") refuse(fullName, "proto3 has no required fields");
-  if (type === "group") refuse(fullName, "proto3 has no groups");
-  if (defaultValue !== null) refuse(fullName, "proto3 has no defaults");
+  if (label === "required") refuse(fullName, "proto3 does not allow required fields");
+  if (type === "group") refuse(fullName, "proto3 does not allow groups");
+  if (defaultValue !== null) refuse(fullName, "proto3 does not allow default values");
 }
 
 function checkEnum(type: Enum, refuse: Refuse): void {
-  if (type.values.length === 0) refuse(type.fullName, "an enum needs at least one value");
+  if (type.values.length === 0) refuse(type.fullName, "an enum must have at least one value");
   checkNames(type.fullName, type.values, refuse);
   checkReserved(type, type.values, refuse);
 }

@@ -15,7 +15,10 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
   const file = fileOfRecords(schema);
   const [first] = file.messages;
   if (first === undefined) {
-    const more = schema.publicImports.length > 1 ? ", and a record cannot say which of its public imports it uses" : "";
+    const more =
+      schema.publicImports.length > 1
+        ? ", and a record cannot identify which of the schema's public imports it uses"
+        : "";
     throw new SchemaError(`The schema declares no message${more}`);
   }
   const written = name === undefined ? first : messageNamed(file, name);
@@ -35,7 +38,8 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
       if (named === undefined) {
         // kafkajs' client writes no path. A message begins with a byte of 8 or more, which as a path would be a count
         // that is negative or at least 4, so it is hardly ever taken for one.
-        if ((payload[0] ?? 8) < 8) throw new SchemaError("The record's index path names no message of the schema");
+        if ((payload[0] ?? 8) < 8)
+          throw new SchemaError("The record's message index does not match any message in the schema");
         return show(first, payload, options);
       }
       const body = reader.rest();
@@ -67,7 +71,7 @@ export function protobufCodec(schema: ProtobufSchema, name?: string): RecordCode
   function choose(counted: Message, skipped: Message, body: Uint8Array, { warn }: DecodeOptions): Message {
     const fitsCounted = fits(counted, body);
     if (fitsCounted !== fits(skipped, body)) return fitsCounted ? counted : skipped;
-    const doubt = `is a ${counted.fullName} if its producer counts map entries in the message index, as Confluent's Python client and Kontiki do, and a ${skipped.fullName} if it skips them, as Confluent's JavaScript client does: "kontiki consume" takes --map-entries counted or skipped`;
+    const doubt = `is a ${counted.fullName} if its producer counts map entries in the message index, as Confluent's Python client and Kontiki do, and a ${skipped.fullName} if it skips them, as Confluent's JavaScript client does: run "kontiki consume" with --map-entries counted or skipped`;
     if (!declaresEntries) throw new SchemaError(`The record ${doubt}`);
     warn?.(`map entries were counted, because the schema declares them. The record ${doubt}`);
     return counted;

@@ -101,11 +101,15 @@ class Comparison {
       const written = members.flatMap(({ number }) => writer.fieldsByNumber.get(number) ?? []);
       const moved = written.filter((field) => field.oneof === null).map(nameOf);
       const path = `${parent}/${oneof.name}`;
-      const where = `in the oneof ${oneof.name} in the reader's schema, and in none in the writer's schema`;
+      const where = `in the oneof ${oneof.name} in the reader's schema, but outside any oneof in the writer's schema`;
       if (moved.length > 1)
         this.#add("MULTIPLE_FIELDS_MOVED_TO_ONEOF", path, `The fields ${moved[0]} and ${moved[1]} are ${where}`);
       else if (moved.length === 1 && written.length > 1)
-        this.#add("FIELD_MOVED_TO_EXISTING_ONEOF", path, `The field ${moved[0]} is with older fields ${where}`);
+        this.#add(
+          "FIELD_MOVED_TO_EXISTING_ONEOF",
+          path,
+          `The field ${moved[0]} is grouped with existing fields ${where}`,
+        );
     }
   }
 

@@ -25,7 +25,7 @@ export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Ref
   for (const field of file.extensions) apply(field, false);
   for (const message of messages) {
     if (interpret(message.options, "MessageOptions").some(({ path }) => RECORD_FEATURE.test(path.join("."))))
-      refuse(message.fullName, "this feature belongs on a file, a field or an enum");
+      refuse(message.fullName, "this feature can be set only on a file, a field or an enum");
     for (const field of [...message.fields, ...message.extensions]) apply(field, message.isMapEntry);
   }
 
@@ -33,7 +33,7 @@ export function applyFeatures(file: ProtoFile, interpret: Interpret, refuse: Ref
     const own = interpret(field.options, "FieldOptions");
     const feature = (name: string) => featureIn(own, name) ?? featureIn(inherited, name);
     if (own.some(({ path }) => path[0] === "packed"))
-      refuse(field.fullName, "editions have features.repeated_field_encoding in place of packed");
+      refuse(field.fullName, "editions use features.repeated_field_encoding instead of packed");
     field.isPacked = feature("repeated_field_encoding") !== "EXPANDED";
     if (isInMap) return;
     if (field.message?.isMapEntry === false && feature("message_encoding") === "DELIMITED") field.type = "group";

@@ -29,11 +29,11 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
       const place = path === "" ? key : `${path}.${key}`;
       const field = type.fieldsByKey.get(key) ?? extensionNamed(type, key);
       if (field === undefined) throw invalid(place, `${type.fullName} has no such field`);
-      if (given.has(field)) throw invalid(place, `${field.name} is set already`);
+      if (given.has(field)) throw invalid(place, `${field.name} is already set`);
       given.add(field);
       if (value === null && !takesNull(field)) continue;
       const other = message.occupant(field);
-      if (other !== undefined) throw invalid(place, `${other.name} is set already`);
+      if (other !== undefined) throw invalid(place, `${other.name} is already set`);
       for (const item of readField(field, value, place, depth)) message.add(field, item);
     }
     const missing = type.fields.find((field) => field.label === "required" && message.occupant(field) === undefined);
@@ -46,7 +46,7 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
     const plain = isJsonObject(json) ? json : decimalFields(json, holder);
     if (plain === undefined) throw invalid(path, `${describeJson(json)} is not a number that fits the decimal's scale`);
     const reason = plain === json ? misleadingDecimal(plain)?.reason : undefined;
-    rejectFlaw(path, reason && `${reason}: write a number such as 12.30 in place of the object`);
+    rejectFlaw(path, reason && `${reason}: write a number such as 12.30 instead of the object`);
     return plain;
   }
 
@@ -104,7 +104,7 @@ export function fromJson(root: Message, rootJson: Json, symbols: Symbols, option
     if (type === null) throw invalid(path, `the schema does not declare the type ${describeJson(url)}`);
     const isSpecial = isAny(type) || specialFormOf(type) !== undefined;
     if (isSpecial && (any.size !== 2 || !any.has("value")))
-      throw invalid(path, `an Any with a ${type.fullName} has exactly the keys "@type" and "value"`);
+      throw invalid(path, `an Any with a ${type.fullName} must have exactly the keys "@type" and "value"`);
     const inner = isSpecial ? (any.get("value") ?? null) : new Map([...any].filter(([key]) => key !== "@type"));
     const value = writeMessage(read(type, inner, path, depth + 1), depth + 1).toString("base64");
     return new Map(Object.entries({ type_url: url, value }));

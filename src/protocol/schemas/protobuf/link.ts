@@ -97,14 +97,17 @@ class Linker {
       const isGroup = field.type === "group";
       if (field.type === null || isGroup) this.#resolveType(field, scope);
       if (isGroup && !(siblings.delete(field.message) && field.message?.name.toLowerCase() === field.name))
-        throw invalid(field.fullName, "the type of a group is declared beside it, and has its name");
+        throw invalid(
+          field.fullName,
+          "a group's message type must be declared in the same scope and have the group's name",
+        );
       this.#default(field);
     }
     for (const field of container.extensions) {
       field.extendee = this.#messageName(field.extendee, scope, field.fullName);
       const first = this.#linking.symbols.extend(field);
       if (first.fullName !== field.fullName)
-        this.#refuse(field.fullName, `the number ${field.number} is that of ${first.fullName} too`);
+        this.#refuse(field.fullName, `field number ${field.number} is already used by ${first.fullName}`);
     }
   }
 
@@ -132,7 +135,7 @@ class Linker {
     if (found?.kind === "message" || found?.kind === "enum") return found;
     const hidden = symbols.resolve(name, scope, "type", () => true);
     if (hidden?.kind === "message" || hidden?.kind === "enum") {
-      this.#refuse(place, `the type ${name} is declared in a file that this one does not import`);
+      this.#refuse(place, `the type ${name} is declared in a file that is not imported`);
       return hidden;
     }
     const advice = missing.length === 0 ? "" : `; the schema has no reference for the import ${missing[0]}`;
@@ -209,8 +212,8 @@ class Linker {
 function fullNameOf(scope: string, { name }: { readonly name: string }): string {
   const fullName = qualify(scope, name);
   if (fullName.length > MAX_FULL_NAME_LENGTH)
-    throw invalid(`${fullName.slice(0, 60)}…`, `a full name has at most ${MAX_FULL_NAME_LENGTH} characters`);
-  if (!isIdentifier(name)) throw invalid(scope || "(file)", `${JSON.stringify(name)} is not a name`);
+    throw invalid(`${fullName.slice(0, 60)}…`, `a full name can have at most ${MAX_FULL_NAME_LENGTH} characters`);
+  if (!isIdentifier(name)) throw invalid(scope || "(file)", `${JSON.stringify(name)} is not a valid name`);
   return fullName;
 }
 

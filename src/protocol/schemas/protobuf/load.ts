@@ -23,7 +23,7 @@ export interface ProtobufSchema {
 export function loadSchema(source: SchemaSource, how: "strict" | "lenient"): ProtobufSchema {
   if (source.text.trim() === "") throw new SchemaError("Invalid Protobuf: the schema is empty");
   if (source.imports.length > SCHEMA_LIMITS.imports)
-    throw new SchemaError(`A schema refers to at most ${SCHEMA_LIMITS.imports} others`);
+    throw new SchemaError(`A schema can reference at most ${SCHEMA_LIMITS.imports} other schemas`);
   const texts = new Map(source.imports.map(({ name, text }) => [name, text]));
   const symbols = new Symbols();
   const loaded = new Map<string, ProtobufSchema | "loading">();

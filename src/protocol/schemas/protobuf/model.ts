@@ -175,7 +175,7 @@ export const UNLINKED_MESSAGE = {
 export const UNLINKED_ENUM = { fullName: "", names: NOT_LINKED, numbers: NOT_LINKED, isClosed: false } as const;
 
 export const UNKNOWN_EDITION = 'the edition must be "2023" or "2024"';
-export const NOT_IN_EDITIONS = 'editions have features in place of "optional", "required" and "group"';
+export const NOT_IN_EDITIONS = 'editions use features instead of "optional", "required" and "group"';
 
 export function optionsOf(list: readonly Option[], bytes: Uint8Array = NO_BYTES): Options {
   return { list, bytes };

@@ -76,7 +76,8 @@ function hasExtension(entry: Entry): boolean {
 
 /** An alias in an enum becomes the first name of its number, as with `buf`. @throws SchemaError if it does not fit */
 export function canonicalDefault(field: Field, literal: Literal): Literal {
-  if (field.label === "repeated" || field.message !== null) throw new SchemaError("only a single scalar can have one");
+  if (field.label === "repeated" || field.message !== null)
+    throw new SchemaError("only a non-repeated scalar field can have a default");
   if (field.enum !== null && !(literal.kind === "word" && field.enum.numbers.has(literal.text)))
     throw new SchemaError(`${brief(literal)} is not a value of ${field.enum.fullName}`);
   return literalOf(field, scalarOf(field, literal));

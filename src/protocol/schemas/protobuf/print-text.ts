@@ -194,7 +194,7 @@ class TextPrinter {
     this.#wantsGap = false;
     this.#bytes += Buffer.byteLength(line) + 1;
     if (this.#bytes > SCHEMA_LIMITS.textBytes)
-      throw new SchemaError(`With its names in full the schema is larger than ${SCHEMA_LIMITS.textBytes} bytes`);
+      throw new SchemaError(`With fully qualified names, the schema is larger than ${SCHEMA_LIMITS.textBytes} bytes`);
     this.#lines.push(line);
   }
 

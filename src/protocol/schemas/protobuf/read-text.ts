@@ -168,13 +168,13 @@ class TextReader {
   #field(siblings: Message[], oneof: Oneof | null): Field {
     const tokens = this.#tokens;
     const label = LABELS.find((candidate) => tokens.take(candidate));
-    if (label !== undefined && oneof !== null) throw tokens.error("a field in a oneof has no label");
+    if (label !== undefined && oneof !== null) throw tokens.error("a field in a oneof cannot have a label");
     const typeName = tokens.dottedName();
     if (isEdition(this.#syntax) && (label === "optional" || label === "required" || typeName === "group"))
       throw tokens.error(NOT_IN_EDITIONS);
     const entry = typeName === "map" && tokens.take("<") ? this.#mapEntryFields() : null;
     if (entry !== null && (label !== undefined || oneof !== null))
-      throw tokens.error("a map has no label, and cannot be in a oneof");
+      throw tokens.error("a map field cannot have a label or be in a oneof");
     const name = tokens.identifier();
     tokens.expect("=");
     const number = this.#integer();
@@ -295,7 +295,7 @@ class TextReader {
 
   #integer(): number {
     const value = integerOf((this.#tokens.take("-") ? "-" : "") + this.#tokens.peek());
-    if (value === null || BigInt.asIntN(32, value) !== value) throw this.#tokens.expected("an integer of 32 bits");
+    if (value === null || BigInt.asIntN(32, value) !== value) throw this.#tokens.expected("a 32-bit integer");
     this.#tokens.next();
     return Number(value);
   }

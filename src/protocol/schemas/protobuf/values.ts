@@ -62,7 +62,7 @@ export function readMessage(type: Message, bytes: Uint8Array, extensionOf: Exten
       const field = message.type.fieldsByNumber.get(tag.number) ?? extensionOf(message.type, tag.number);
       if (field !== undefined && readField(message, field, tag, reader, level)) continue;
       reader.skip(tag, level);
-      message.dropped ??= `field ${tag.number} is left out, because ${field === undefined ? "the schema does not declare it" : "it has another type than in the schema"}`;
+      message.dropped ??= `field ${tag.number} is omitted, because ${field === undefined ? "the schema does not declare it" : "its type does not match the schema"}`;
     }
     return message;
   }

@@ -91,7 +91,7 @@ export function misleadingDecimal(plain: JsonObject): { reason: string; value: s
   if (unscaled === undefined) return undefined;
   const number = decimalText({ unscaled, scale: scale instanceof JsonNumber ? scale.value : Number(scale) });
   return {
-    reason: `the value "${value}" is base64, and stands for the decimal ${number}`,
+    reason: `the value "${value}" is base64, and encodes the decimal ${number}`,
     value: toTwosComplement(unscaled, bytes.length + 1).toString("base64"),
   };
 }

@@ -44,7 +44,7 @@ export class WireReader {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {
       const byte = this.#bytes[this.#position++];
-      if (byte === undefined) throw new SchemaError("the bytes end inside a field");
+      if (byte === undefined) throw new SchemaError("unexpected end of data inside a field");
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return BigInt.asUintN(64, value);
     }
@@ -58,12 +58,12 @@ export class WireReader {
     const number = Math.floor(tag / 8);
     if (number === 0 || number > MAX_FIELD_NUMBER) throw new SchemaError(`${number} is not a field number`);
     if (tag % 8 !== WIRE.groupEnd) return { number, wireType: tag % 8 };
-    if (number !== group) throw new SchemaError(`group ${number} ends, but has not begun`);
+    if (number !== group) throw new SchemaError(`group ${number} has an end tag without a start tag`);
     return null;
   }
 
   take(count: number): Buffer {
-    if (count > this.#bytes.length - this.#position) throw new SchemaError("the bytes end inside a field");
+    if (count > this.#bytes.length - this.#position) throw new SchemaError("unexpected end of data inside a field");
     return this.#bytes.subarray(this.#position, (this.#position += count));
   }
 

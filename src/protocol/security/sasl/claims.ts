@@ -30,7 +30,8 @@ function timeFault(claims: object, skewMs: number, nowMs: number): string | null
 function contentFault(claims: object, { audience, issuer, scopeClaim }: ClaimRules): string | null {
   const odd = TEXTS.find((name) => typeof (claim(claims, name) ?? "") !== "string");
   if (odd !== undefined) return `the token's claim ${odd} is not a string`;
-  if (issuer !== null && claim(claims, "iss") !== issuer) return "the token has another issuer";
+  if (issuer !== null && claim(claims, "iss") !== issuer)
+    return "the token's issuer does not match the expected issuer";
   const meant = claim(claims, "aud");
   const meantFor = typeof meant === "string" ? [meant] : meant;
   if (meantFor !== null && !isTexts(meantFor)) return "the token's audience cannot be read";

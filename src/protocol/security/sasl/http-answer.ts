@@ -8,17 +8,18 @@ const BLANK_LINE = "\r\n\r\n";
 /** @param hasEnded  the connection has ended. @returns null: the response is incomplete */
 export function readHttpAnswer(bytes: Buffer, hasEnded: boolean): HttpAnswer | null {
   const headEnd = bytes.subarray(0, HEAD_MAX_BYTES).indexOf(BLANK_LINE);
-  if (headEnd < 0) return hasEnded || bytes.length >= HEAD_MAX_BYTES ? { wrong: "it does not answer in HTTP" } : null;
+  if (headEnd < 0)
+    return hasEnded || bytes.length >= HEAD_MAX_BYTES ? { wrong: "the response is not valid HTTP" } : null;
   const [first = "", ...lines] = bytes.subarray(0, headEnd).toString("latin1").split("\r\n");
   const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(first)?.[1] ?? "0");
-  if (status === 0) return { wrong: "it does not answer in HTTP" };
+  if (status === 0) return { wrong: "the response is not valid HTTP" };
   const header = (name: string) => {
     const line = lines.find((one) => one.toLowerCase().startsWith(`${name}:`));
     return line === undefined ? null : line.slice(name.length + 1).trim();
   };
   const rest = bytes.subarray(headEnd + BLANK_LINE.length);
   const ended = (body: Uint8Array | null) =>
-    body !== null ? { status, body } : hasEnded ? { wrong: "its response is incomplete" } : null;
+    body !== null ? { status, body } : hasEnded ? { wrong: "the response is incomplete" } : null;
 
   if (/\bchunked$/i.test(header("transfer-encoding") ?? "")) return ended(joinedChunks(rest));
   const length = header("content-length");

@@ -16,10 +16,11 @@ const KEYS_MAX = 200;
 export function readKeySet(text: string): readonly TokenKey[] | { readonly wrong: string } {
   const set = parseObject(text);
   const listed = set === null ? undefined : member(set, "keys");
-  if (!Array.isArray(listed)) return { wrong: "it is not JSON with a list of keys" };
-  if (listed.length > KEYS_MAX) return { wrong: `it holds ${listed.length} keys; at most ${KEYS_MAX} are allowed` };
+  if (!Array.isArray(listed)) return { wrong: "the JWKS is not JSON with a list of keys" };
+  if (listed.length > KEYS_MAX)
+    return { wrong: `the JWKS contains ${listed.length} keys; at most ${KEYS_MAX} are allowed` };
   const keys = listed.flatMap((one: unknown) => (isObject(one) ? readKey(one) : []));
-  return keys.length > 0 ? keys : { wrong: "it has no public key for signed tokens" };
+  return keys.length > 0 ? keys : { wrong: "the JWKS has no public key for verifying token signatures" };
 }
 
 function readKey(jwk: object): readonly TokenKey[] {

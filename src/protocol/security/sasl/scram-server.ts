@@ -81,7 +81,7 @@ export class ScramExchange implements Exchange {
     const cut = message.lastIndexOf(",p=");
     const [boundTo, repeated] = message.slice(0, Math.max(cut, 0)).split(",");
     if (cut < 0 || boundTo !== `c=${binding}`) return refuse("malformed client-final message", user);
-    if (!nonces.some((one) => repeated === `r=${one}`)) return refuse("nonce of another login", user);
+    if (!nonces.some((one) => repeated === `r=${one}`)) return refuse("nonce mismatch", user);
     const exchange = `${messages},${message.slice(0, cut)}`;
     const proof = Buffer.from(message.slice(cut + 3), "base64");
     const isRight = isProof(this.mechanism, credential, exchange, proof);

@@ -84,7 +84,7 @@ export function validateToken(
   rules: ClaimRules,
   nowMs: number,
 ): Verdict {
-  if (keys.length === 0) return wrong("the token's key is not among those of sasl.oauthbearer.jwks.endpoint.url");
+  if (keys.length === 0) return wrong("the token's signing key was not found at sasl.oauthbearer.jwks.endpoint.url");
   if (!keys.some(({ key }) => isSigned(token, key))) return wrong("the token's signature is invalid");
   const claims = parseObject(decoded(token.payload).toString("utf8"));
   if (claims === null) return wrong("the token's claims cannot be read");

@@ -53,7 +53,7 @@ export function decodeVersioned<T, In>(message: Message<T, In>, bytes: Uint8Arra
   const version = reader.int16();
   const [, last] = message.versions;
   const known = above === "read-last" ? Math.min(version, last) : version;
-  if (!message.speaks(known)) throw new ProtocolError(`version ${version} of a record whose last version is ${last}`);
+  if (!message.speaks(known)) throw new ProtocolError(`unsupported record version ${version}: the highest supported version is ${last}`);
   return message.read(reader, known);
 }
 

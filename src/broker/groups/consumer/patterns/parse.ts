@@ -229,7 +229,7 @@ class Parser {
     const said = this.#take("{") ? this.#until("}") : this.#next();
     const name = said.replace(/^\^/, "");
     const set = unicodeClass(name);
-    if (set === null) throw new PatternError(`invalid class of characters: ${said}`);
+    if (set === null) throw new PatternError(`invalid character class: ${said}`);
     return not === (name !== said) ? set : negated(set);
   }
 
@@ -240,7 +240,7 @@ class Parser {
       if (this.#take("[:")) {
         const said = this.#until(":]");
         const source = POSIX[said.replace(/^\^/, "")];
-        if (source === undefined) throw new PatternError(`invalid class of characters: [:${said}:]`);
+        if (source === undefined) throw new PatternError(`invalid character class: [:${said}:]`);
         sets.push(said.startsWith("^") ? negated(classSet(source)) : classSet(source));
         continue;
       }
@@ -252,7 +252,7 @@ class Parser {
       const isRange = this.#sees("-") && !this.#sees("-]");
       if (isRange) this.#next();
       const high = isRange ? this.#member() : low;
-      if (typeof high !== "number" || high < low) throw new PatternError("invalid range of characters");
+      if (typeof high !== "number" || high < low) throw new PatternError("invalid character range");
       sets.push(rangeSet(low, high));
     }
     const set = this.#flags.i ? caseless(united(sets)) : united(sets);
