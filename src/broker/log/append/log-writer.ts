@@ -330,8 +330,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     }
     await this.services.journal.leave(this);
     await this.#latest.roll;
-    if (this.state.abandoned)
-      throw new LogError("closed", `${this.state.key} was closed because its directory was moved or deleted`);
+    if (this.state.abandoned) throw new LogError("closed", `${this.state.key} was closed while waiting for a sync`);
     if (!isSettled)
       throw new DiskFault(
         "full",
