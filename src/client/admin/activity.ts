@@ -99,7 +99,7 @@ export interface GroupSummary {
 export async function describeActivity(broker: KafkaClient, query: ActivityQuery): Promise<Activity | null> {
   const response = await broker.askOwn(DescribeActivityRequest, DescribeActivityResponse, query);
   if (response === null) return null;
-  if (response.errorCode !== 0) throw errorOf("cannot describe the activity", response);
+  if (response.errorCode !== 0) throw errorOf("cannot describe the broker's activity", response);
   const { nowMs, visited, disks, hasDiskNotes, logs } = response;
   const [[layout], [traffic]] = [response.layout, response.traffic];
   return {

@@ -32,7 +32,7 @@ export interface ChangeOptions {
 export function resultOf(
   part: { readonly errorCode: number; readonly errorMessage?: string | null } | undefined,
 ): Result {
-  if (part === undefined) return { error: "UNKNOWN_SERVER_ERROR", message: "the response leaves it out" };
+  if (part === undefined) return { error: "UNKNOWN_SERVER_ERROR", message: "missing from the broker's response" };
   return { error: errorName(part.errorCode), message: part.errorMessage ?? null };
 }
 

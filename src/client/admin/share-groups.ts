@@ -148,7 +148,7 @@ export async function dismissGivenUp(
   const response = await coordinator.askOwn(DismissGivenUpRequest, DismissGivenUpResponse, request);
   if (response === null || response.errorCode === 0) return response !== null;
   const rights = [rightTo(coordinator, "Fetch", topic), rightTo(coordinator, "OffsetCommit", group)];
-  throw errorOf(`cannot dismiss what group ${group} has given up on in ${topic}`, response, ...rights);
+  throw errorOf(`cannot dismiss the discarded records of group ${group} in ${topic}`, response, ...rights);
 }
 
 /** Records in a row that are in flight. The fields from `memberId` on are null unless they are held. */

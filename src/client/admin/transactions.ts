@@ -58,10 +58,10 @@ export async function listTransactions(
   coordinator: number,
   { state, producerId, openFor, pattern }: TransactionFilters = {},
 ): Promise<{ readonly transactions: readonly ListedTransaction[]; readonly unknownStates: readonly string[] }> {
-  if (!client.speaks(ListTransactionsRequest)) throw tooOld(coordinator, "has no transactions");
+  if (!client.speaks(ListTransactionsRequest)) throw tooOld(coordinator, "does not support transactions");
   const response = await client.ask(ListTransactionsRequest, ListTransactionsResponse, (version) => {
     const needed = pattern !== undefined ? PATTERN_FILTER_SINCE : openFor !== undefined ? TIME_FILTER_SINCE : 0;
-    if (version < needed) throw tooOld(coordinator, "cannot filter like this");
+    if (version < needed) throw tooOld(coordinator, "does not support this filter");
     return {
       stateFilters: state,
       producerIdFilters: producerId?.map(BigInt),
@@ -85,7 +85,7 @@ export async function describeTransactions(
   coordinator: number,
   transactionalIds: readonly string[],
 ): Promise<readonly { readonly error: ErrorName; readonly transaction: TransactionDescription }[]> {
-  if (!client.speaks(DescribeTransactionsRequest)) throw tooOld(coordinator, "has no transactions");
+  if (!client.speaks(DescribeTransactionsRequest)) throw tooOld(coordinator, "does not support transactions");
   const response = await client.ask(DescribeTransactionsRequest, DescribeTransactionsResponse, { transactionalIds });
   return response.transactionStates.map((found) => ({
     error: errorName(found.errorCode),

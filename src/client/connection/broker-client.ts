@@ -44,7 +44,7 @@ interface BrokerClientOptions {
 export class UnsupportedApi extends Error {
   override readonly name = "UnsupportedApi";
   constructor(readonly key: number) {
-    super(`the broker does not support API ${key} in a version that this client speaks`);
+    super(`the broker does not support API ${key} in any version that this client supports`);
   }
 }
 

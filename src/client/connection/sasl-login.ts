@@ -24,7 +24,7 @@ export type LoginRefusal =
 export class LoginRefused extends Error {
   override readonly name = "LoginRefused";
   constructor(readonly refusal: LoginRefusal) {
-    super(`login refused: ${refusal.kind}`);
+    super(`authentication failed: ${refusal.kind}`);
   }
 }
 
@@ -52,7 +52,10 @@ export async function logIn(request: Request, login: SaslLogin, nonce: string): 
     if (next === "done") return Number(answer.sessionLifetimeMs);
     authBytes = next.say;
   }
-  throw new LoginRefused({ kind: "bad-server", message: `the login by ${login.mechanism} does not end` });
+  throw new LoginRefused({
+    kind: "bad-server",
+    message: `${login.mechanism} authentication did not complete: too many SASL exchanges`,
+  });
 }
 
 function checked<T>(step: () => T): T {

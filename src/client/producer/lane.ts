@@ -112,7 +112,7 @@ export class Lane<Entry extends { readonly record: NewRecord }> {
     else if (isRepeated) this.#nextEpoch();
     this.#waiting = [...entries.filter((_, i) => !isAtFault(i)), ...this.#waiting];
     return entries.flatMap((entry, i) =>
-      isAtFault(i) ? [{ entry, reason: `${reasons.get(i) ?? message ?? "it was refused"} (${error})` }] : [],
+      isAtFault(i) ? [{ entry, reason: `${reasons.get(i) ?? message ?? "the record was rejected"} (${error})` }] : [],
     );
   }
 

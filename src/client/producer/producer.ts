@@ -282,12 +282,12 @@ export function newProducerId({ cluster, topic }: Route): Promise<ProducerId> {
 
 function producerIdOf(client: KafkaClient, topic: string): Promise<ProducerId> {
   const what =
-    'cannot get a producer id from the metadata quorum, which needs a majority of its voters ("kontiki status" shows them)';
+    'cannot get a producer id from the metadata quorum, which requires a majority of its voters ("kontiki status" shows them)';
   return initProducerId(client, what).catch((error: unknown) => {
     const refusal = refusalIn(error);
     if (refusal?.error !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
     const right = rightTo(client, "Produce", topic);
-    const { message } = refusalOf("this user may not write to any topic", refusal);
+    const { message } = refusalOf("this user is not authorized to write to any topic", refusal);
     throw new UserError(message + grantAdvice(right), { ...refusal, right });
   });
 }

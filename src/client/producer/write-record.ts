@@ -34,7 +34,7 @@ export async function writeRecord(client: KafkaClient, topic: string, given: Rec
     const id = await newProducerId(leaders);
     const producer = new Producer(leaders, id, { giveUpMs: GIVE_UP_MS, firstTurn: Number(id.id % 0x7fffffffn) });
     const outcome = await new Promise<Outcome>((settle) => producer.send({ record, settle }, partition));
-    if (outcome.kind === "refused") throw new UserError(`${topic} refuses the record: ${outcome.reason}`);
+    if (outcome.kind === "refused") throw new UserError(`${topic} rejected the record: ${outcome.reason}`);
     if (outcome.kind === "written")
       return { partition: outcome.partition, offset: outcome.offset, timestamp: outcome.timestamp };
     const { error, isInDoubt } = outcome;

@@ -9,7 +9,7 @@ import type { ClientSettings, QueueSettings } from "./options.js";
 import { QueueError } from "./queue-error.js";
 
 export const NO_SHARE_GROUPS =
-  "the cluster has no share groups with renewed locks: upgrade all its brokers, to a current Kontiki or to Apache Kafka 4.2 with share.version=1";
+  "the cluster does not support share groups with lock renewal: upgrade all its brokers to a current Kontiki, or to Apache Kafka 4.2 with share.version=1";
 
 /** As a shell takes it. */
 const quoted = (word: string): string => (/^[\w@+:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
@@ -29,19 +29,20 @@ export function connectionError(cause: unknown, where: string, settings: ClientS
   const error = (code: QueueError["code"], text: string) => new QueueError(code, `${where} ${text}`, { cause });
   if (cause instanceof UnsupportedApi) return new QueueError("unsupported", NO_SHARE_GROUPS, { cause });
   if (cause instanceof LoginRefused) return error("login-refused", loginAdvice(cause.refusal, settings));
-  if (cause instanceof ProtocolError) return error("unreachable", "does not speak Kafka's protocol");
+  if (cause instanceof ProtocolError) return error("unreachable", "does not use the Kafka protocol");
   const hasTls = settings.tlsFor !== null;
   if (cause instanceof NetworkFault) {
-    if (cause.code === "untrusted") return error("tls", `has failed the TLS handshake: ${cause.detail}; check tls`);
-    const hint = cause.code === "reset" && hasTls ? "; if it speaks plain text, leave tls out" : "";
+    if (cause.code === "untrusted")
+      return error("tls", `failed the TLS handshake: ${cause.detail}; check the tls option`);
+    const hint = cause.code === "reset" && hasTls ? "; for a plaintext listener, omit the tls option" : "";
     return error("unreachable", `cannot be reached (${cause.code})${hint}`);
   }
   if (!(cause instanceof ConnectionLost)) throw cause;
-  if (cause.reason === "speaks-tls") return error("tls", "speaks TLS: give tls: true, or tls: { ca }");
+  if (cause.reason === "speaks-tls") return error("tls", "requires TLS: set tls: true, or tls: { ca }");
   if (cause.reason === "untrusted")
-    return error("tls", "wants a client certificate that it trusts: tls: { cert, key }");
-  if (cause.reason === "no-response") return error("unreachable", `did not answer ${cause.detail}`);
-  if (cause.reason === "malformed") return error("unreachable", "does not speak Kafka's protocol");
+    return error("tls", "requires a trusted client certificate (mTLS): set tls: { cert, key }");
+  if (cause.reason === "no-response") return error("unreachable", `did not respond ${cause.detail}`);
+  if (cause.reason === "malformed") return error("unreachable", "does not use the Kafka protocol");
   const missing = cause.responses === 0 && !hasTls ? "tls" : cause.responses === 1 && !settings.login ? "sasl" : null;
   return error("unreachable", `has closed the connection${missing ? `; it may require the option ${missing}` : ""}`);
 }
@@ -49,17 +50,17 @@ export function connectionError(cause: unknown, where: string, settings: ClientS
 function loginAdvice(refusal: LoginRefusal, { login }: ClientSettings): string {
   switch (refusal.kind) {
     case "unsupported":
-      return "is too old for a login by SASL";
+      return "is too old for SASL authentication";
     case "no-such-mechanism":
-      return `does not offer ${login?.mechanism} but ${refusal.offered.join(", ") || "nothing"}: change sasl.mechanism`;
+      return `does not offer ${login?.mechanism} (enabled mechanisms: ${refusal.offered.join(", ") || "none"}): change sasl.mechanism`;
     case "not-wanted":
-      return "does not accept logins: leave sasl out, or use the port of a listener with SASL";
+      return "does not use SASL on this port: omit the sasl option, or use the port of a SASL listener";
     case "bad-server":
-      return `has failed the login: ${refusal.message}`;
+      return `failed the SASL exchange: ${refusal.message}`;
     case "bad-credentials":
       return login !== null && "user" in login
-        ? `refuses user ${login.user}: sasl.username or sasl.password is wrong`
-        : `refuses sasl.token${refusal.message ? `: ${refusal.message}` : ""}; it may have expired`;
+        ? `rejected user ${login.user}: sasl.username or sasl.password is wrong`
+        : `rejected sasl.token${refusal.message ? `: ${refusal.message}` : ""}; the token may have expired`;
   }
 }
 
@@ -77,7 +78,7 @@ export function brokerError(refusal: Refusal, { group, login }: QueueSettings, t
   const denied = (type: string, names: readonly string[]) =>
     new QueueError(
       "not-authorized",
-      `this user may not read ${type} ${names.join(", ")}; an administrator can allow it with "kontiki acls add --allow ${quoted(user)} ${names.map((one) => `--${type} ${quoted(one)}`).join(" ")} --operation read"`,
+      `this user is not authorized to read ${type} ${names.join(", ")}; an administrator can allow it with "kontiki acls add --allow ${quoted(user)} ${names.map((one) => `--${type} ${quoted(one)}`).join(" ")} --operation read"`,
     );
   switch (errorName(refusal.errorCode)) {
     case "GROUP_AUTHORIZATION_FAILED":
@@ -89,10 +90,10 @@ export function brokerError(refusal: Refusal, { group, login }: QueueSettings, t
     case "GROUP_MAX_SIZE_REACHED":
       return new QueueError(
         "refused",
-        `group ${group} is full: use fewer loops with a higher concurrency, or raise group.share.max.size on the brokers`,
+        `group ${group} is full: use fewer worker loops with a higher concurrency, or raise group.share.max.size on the brokers`,
       );
     case "INVALID_TOPIC_EXCEPTION":
-      return new QueueError("bad-option", `${topics.join(", ")} is no valid name of a topic`);
+      return new QueueError("bad-option", `${topics.join(", ")} is not a valid topic name`);
     case "INVALID_REQUEST":
     case "INVALID_GROUP_ID":
       return new QueueError("refused", `group ${group}: ${refusalText(refusal)}`);

@@ -109,7 +109,7 @@ export class Brokers {
 function noBroker({ cause }: Retriable): unknown {
   const failures: readonly unknown[] = (cause as AggregateError).errors; // as KafkaClient.connect makes it
   const lasting = failures.find((failure) => !(failure instanceof QueueError && isPassing(failure)));
-  const text = `no broker answers; is the cluster running, and is brokers right? ${failures.map(errorMessage).join("; ")}`;
+  const text = `no broker responds; check that the cluster is running and that the brokers option is correct: ${failures.map(errorMessage).join("; ")}`;
   return lasting ?? new QueueError("unreachable", text, { cause: failures[0] });
 }
 
@@ -121,7 +121,7 @@ function impatient(login: SaslLogin, { world, settings }: ClientContext): SaslLo
     ...login,
     async prepare() {
       if ((await within(world.clock, ms, Promise.resolve(login.prepare?.()), "late")) === "late")
-        throw new QueueError("unreachable", `sasl.token has not returned within ${ms} ms`);
+        throw new QueueError("unreachable", `sasl.token did not return within ${ms} ms`);
     },
   };
 }

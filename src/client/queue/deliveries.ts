@@ -53,7 +53,7 @@ export function deliveriesOf(bytes: Uint8Array, acquired: readonly Acquired[]): 
     }
     gap(lastOffset);
   }
-  unreadable(Infinity, "the broker has not sent them");
+  unreadable(Infinity, "the records are missing from the broker's response");
   return deliveries;
 }
 

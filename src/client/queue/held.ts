@@ -78,7 +78,7 @@ export class HeldLocks implements LockOwner {
         old.first <= to &&
         deliveries.some((one) => one.first <= old.last && one.last >= old.first)
       )
-        old.lose("it was delivered again");
+        old.lose("the job was delivered again");
     return deliveries.flatMap((delivery) => {
       const lock = new Lock(this, place, delivery.first, delivery.last);
       this.locks.add(lock);
@@ -88,7 +88,7 @@ export class HeldLocks implements LockOwner {
       void lock.give({ type: delivery.kind === "gap" ? "gap" : "release" });
       if (delivery.kind === "unreadable") {
         const what = `offsets ${lock.first} to ${lock.last} of ${place.topic}-${place.partition}`;
-        this.context.warn(new QueueError("corrupt", `${what} cannot be read, and are given back: ${delivery.why}`));
+        this.context.warn(new QueueError("corrupt", `${what} cannot be read, and are released: ${delivery.why}`));
       }
       return [];
     });
@@ -117,7 +117,7 @@ export class HeldLocks implements LockOwner {
         } else if (NO_RENEWALS.test(refusal.errorMessage ?? "")) {
           if (isRenewal) lock.renewAtMs = Infinity;
           lock.goesAlone = false;
-        } else if (locks.length === 1) lock.lose("the broker no longer holds it for this worker");
+        } else if (locks.length === 1) lock.lose("the job is no longer acquired by this worker");
       }
       const place = locks[0]?.place;
       if (place !== undefined && error !== "NONE" && !isNotHeld) troubles.push({ place, refusal });
@@ -128,7 +128,8 @@ export class HeldLocks implements LockOwner {
   /** Locks are in the memory of a partition's leader. @returns whether the error says that it is another one now */
   loseIfMoved(place: Place, refusal: Refusal): boolean {
     if (remedyFor(errorName(refusal.errorCode)) !== "find-leader") return false;
-    for (const lock of this.#in(place)) lock.lose(`its partition has moved (${errorName(refusal.errorCode)})`);
+    for (const lock of this.#in(place))
+      lock.lose(`the partition's leader has changed (${errorName(refusal.errorCode)})`);
     return true;
   }
 
@@ -164,13 +165,13 @@ export class HeldLocks implements LockOwner {
 function confirm(lock: Lock, { askedMs }: Grant): void {
   if (askedMs < lock.expiresAtMs) return lock.stored();
   lock.mayBeStored = true;
-  lock.lose("it was sent after its lock had ended");
+  lock.lose("the acknowledgement was sent after the lock had expired");
 }
 
 /** A lock whose record is acknowledged does not expire locally: the broker decides. */
 export function expireIfDue(lock: Lock, nowMs: number): void {
   if (lock.dueAnswer === null && lock.expiresAtMs <= nowMs)
     lock.lose(
-      "it was not renewed in time; if jobs block the event loop, or renewals are off, raise share.record.lock.duration.ms of the group",
+      "the lock was not renewed in time; if jobs block the event loop or renewals are disabled, raise the group's share.record.lock.duration.ms",
     );
 }

@@ -84,7 +84,7 @@ export class Lock {
   /** Takes it from its worker, and gives it back to the group. */
   revoke(code: QueueErrorCode, why: string, delayMs = 0): void {
     if (!this.isOpen) return;
-    this.#reason = new QueueError(code, `${this.#name()} was given back: ${why}`);
+    this.#reason = new QueueError(code, `${this.#name()} was released: ${why}`);
     this.#answer({ type: "release", delayMs });
     this.#controller?.abort(this.#reason);
   }
@@ -96,8 +96,8 @@ export class Lock {
   lose(why: string): void {
     if (this.#end !== null) return;
     const error = this.mayBeStored
-      ? new QueueError("unconfirmed", `the answer to ${this.#name()} may or may not be stored: ${why}`)
-      : new QueueError("lock-lost", `the lock of ${this.#name()} is lost, and it may come again: ${why}`);
+      ? new QueueError("unconfirmed", `the acknowledgement of ${this.#name()} may or may not be stored: ${why}`)
+      : new QueueError("lock-lost", `the lock of ${this.#name()} is lost, and the job may be redelivered: ${why}`);
     this.#reason ??= error;
     this.#finish(error);
     this.#controller?.abort(this.#reason);

@@ -72,7 +72,7 @@ export class Loop implements AsyncIterableIterator<Job> {
         this.#fail(
           new QueueError(
             "misuse",
-            "the last job has no answer: call job.done(), job.retry() or job.reject() before the next, or give take() a concurrency above 1",
+            "the previous job was not acknowledged: call job.done(), job.retry() or job.reject() before taking the next job, or pass take() a concurrency above 1",
           ),
         );
       this.#serve();
@@ -80,7 +80,7 @@ export class Loop implements AsyncIterableIterator<Job> {
   }
 
   async return(): Promise<IteratorResult<Job, undefined>> {
-    await this.close("its loop has ended");
+    await this.close("the worker loop has ended");
     return END;
   }
 
@@ -133,7 +133,7 @@ export class Loop implements AsyncIterableIterator<Job> {
   readonly #drain = (): void => {
     if (this.#state !== "open") return;
     this.#state = "draining";
-    for (const lock of [...this.#waiting.keys()]) lock.revoke("closed", "its loop has ended");
+    for (const lock of [...this.#waiting.keys()]) lock.revoke("closed", "the worker loop has ended");
     if (this.#running.size > 0) this.#sessions?.unsubscribe();
     this.#serve();
   };
@@ -141,7 +141,7 @@ export class Loop implements AsyncIterableIterator<Job> {
   #end(): void {
     this.#state = "closed";
     this.signal?.removeEventListener("abort", this.#drain);
-    this.#sessions?.abandon("its loop has ended before the broker answered");
+    this.#sessions?.abandon("the worker loop ended before the broker responded");
     this.#world?.halt("closed");
     this.#onClosed();
     this.#serve();
@@ -158,7 +158,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     for (const { lock, job } of jobs) {
       this.#waiting.set(lock, { job, sinceMs: clock.nowMs() });
       lock.onSettled = () => this.#waiting.delete(lock);
-      if (this.#state !== "open") lock.revoke("closed", "its loop has ended");
+      if (this.#state !== "open") lock.revoke("closed", "the worker loop has ended");
     }
     this.#serve();
   }
@@ -169,13 +169,13 @@ export class Loop implements AsyncIterableIterator<Job> {
     for (const [lock, { job, sinceMs }] of [...this.#waiting]) {
       if (job.deliveryCount > 1 || clock.nowMs() - sinceMs < WAITS_MAX_MS) continue;
       this.#pace = new Pace(); // or this worker would fetch it ahead again
-      lock.revoke("closed", "it has waited");
+      lock.revoke("closed", "the prefetched job waited too long for a free worker");
     }
     this.#serve();
   }
 
   #serve(): void {
-    if (this.#state === "draining" && this.#running.size === 0) void this.close("its loop has ended");
+    if (this.#state === "draining" && this.#running.size === 0) void this.close("the worker loop has ended");
     if (this.#state === "closed")
       for (const { resolve, reject } of this.#takers.splice(0)) {
         if (this.#error === null) resolve(END);
@@ -197,7 +197,7 @@ export class Loop implements AsyncIterableIterator<Job> {
     const { jobTimeoutMs } = this.settings;
     const beganMs = clock.nowMs();
     const timeOut = () => {
-      const why = `delivery ${job.deliveryCount} had no answer within jobTimeoutMs, ${jobTimeoutMs} ms`;
+      const why = `delivery ${job.deliveryCount} was not acknowledged within jobTimeoutMs, ${jobTimeoutMs} ms`;
       lock.revoke("timed-out", why, retryDelayMs(this.settings, job.deliveryCount));
       this.host.warn(lock.signal.reason as QueueError);
     };

@@ -107,7 +107,7 @@ export class Membership {
     if (this.#epoch === JOIN && (error === "GROUP_ID_NOT_FOUND" || error === "INCONSISTENT_GROUP_PROTOCOL"))
       throw new QueueError(
         "refused",
-        `${settings.group} is a group of another type: choose another name, because an application may keep its offsets there; ${commandText("groups describe", settings.group)} shows them (${refusalText(answer)})`,
+        `${settings.group} is a group of another type: choose another name, because an application may store its offsets in that group; ${commandText("groups describe", settings.group)} shows them (${refusalText(answer)})`,
       );
     if (error === "UNKNOWN_MEMBER_ID" || error === "FENCED_MEMBER_EPOCH" || error === "GROUP_ID_NOT_FOUND")
       this.#epoch = JOIN;

@@ -11,7 +11,7 @@ const kindOf = (given: unknown) => Object.prototype.toString.call(given).slice("
 
 /** @throws QueueError "bad-option" */
 export function newJob(topic: string, value: unknown, options: SendOptions): RecordToWrite {
-  if (!isName(topic)) throw wrong('the topic is missing, as in send("mails", { to: "ada@example.org" })');
+  if (!isName(topic)) throw wrong('the topic is missing; example: send("mails", { to: "ada@example.org" })');
   refuseOthers("send()", options, "key headers partition timestamp");
   const { key = null, headers = {}, partition, timestamp } = options;
   if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
@@ -55,5 +55,5 @@ function valueOf(given: unknown): Uint8Array | null {
   }
   if (text !== undefined) return Buffer.from(text);
   const found = given === undefined ? "missing" : `a ${kind}`;
-  throw wrong(`the value is ${found}: send() takes a string, bytes, null, or what JSON can hold`);
+  throw wrong(`the value is ${found}: send() accepts a string, bytes, null, or a JSON-serializable value`);
 }

@@ -31,7 +31,7 @@ export interface QueueSettings extends ClientSettings {
 /** A queue that only sends has no group. */
 export type GivenSettings = Omit<QueueSettings, "group"> & { readonly group: string | null };
 
-export const NO_GROUP = 'group is missing: name a share group, such as "mailers"';
+export const NO_GROUP = 'group is missing: specify a share group, such as "mailers"';
 
 export interface LoopSettings {
   readonly topics: readonly string[];
@@ -51,7 +51,7 @@ export function queueSettings(options: QueueOptions): GivenSettings {
   const { brokers, group = null, from = null, clientId = "kontiki-queue", tls = false, sasl, onWarning } = options;
   if ("group" in options && (!isName(group) || group.trim() === "")) throw wrong(NO_GROUP);
   if (from !== null && from !== "earliest" && from !== "latest") throw wrong('from must be "earliest" or "latest"');
-  if (!isName(clientId)) throw wrong("clientId must be a name");
+  if (!isName(clientId)) throw wrong("clientId must be a non-empty string");
   if (onWarning !== undefined && typeof onWarning !== "function") throw wrong("onWarning must be a function");
   return {
     bootstrap: addressesOf(brokers),
@@ -69,11 +69,11 @@ export function queueSettings(options: QueueOptions): GivenSettings {
 export function loopSettings(topics: string | readonly string[], options: TakeOptions): LoopSettings {
   refuseOthers("a loop", options, "concurrency prefetch jobTimeoutMs retryDelayMs signal");
   const names = [topics].flat();
-  if (names.length === 0 || !names.every(isName)) throw wrong('the topic is missing, as in take("mails")');
+  if (names.length === 0 || !names.every(isName)) throw wrong('the topic is missing; example: take("mails")');
   if (options.signal !== undefined && typeof options.signal?.addEventListener !== "function")
     throw wrong("signal must be an AbortSignal, such as the signal of an AbortController");
   const delays = [options.retryDelayMs ?? RETRY_DELAYS_MS].flat();
-  if (delays.length === 0) throw wrong("retryDelayMs needs at least one number; 0 is for no wait");
+  if (delays.length === 0) throw wrong("retryDelayMs requires at least one number; use 0 for no delay");
   return {
     topics: [...new Set(names)],
     concurrency: whole("concurrency", options.concurrency ?? 1, 1, 100_000),
@@ -119,7 +119,7 @@ export function whole(name: string, value: number, least: number, most: number):
 function addressesOf(brokers: string | readonly string[]): readonly Remote[] {
   const parts = [brokers].flat().flatMap((one) => (isName(one) ? one.split(",") : []));
   const texts = parts.map((one) => one.trim()).filter(isName);
-  if (texts.length === 0) throw wrong('brokers is missing: give "host:port", or a list of them');
+  if (texts.length === 0) throw wrong('brokers is missing: specify "host:port", or a list of addresses');
   return texts.map((text) => {
     const address = readAddress(text, PORT);
     if (address === null) throw wrong(`brokers: ${text} is not host:port`);
@@ -132,10 +132,10 @@ function tlsOf(tls: QueueTls): (host: string) => TlsClientOptions {
   const pem = (name: string, given: NonNullable<QueueTls["ca"]>) => {
     const text = [given].flat().map((one) => (typeof one === "string" ? one : Buffer.from(one).toString()));
     if (text.length > 0 && text.every((one) => one.includes("-----BEGIN "))) return text.join("\n");
-    throw wrong(`tls.${name} must be PEM text: give the content of the file, as readFileSync(path) returns it`);
+    throw wrong(`tls.${name} must be PEM text: pass the content of the file, as returned by readFileSync(path)`);
   };
   const { ca, cert, key, servername } = tls;
-  if ((cert === undefined) !== (key === undefined)) throw wrong("tls.cert and tls.key are only of use together");
+  if ((cert === undefined) !== (key === undefined)) throw wrong("tls.cert and tls.key must be set together");
   const material = {
     own: cert === undefined || key === undefined ? null : { chain: pem("cert", cert), key: pem("key", key) },
     authorities: ca === undefined ? null : pem("ca", ca),
@@ -150,11 +150,11 @@ function loginOf(sasl: QueueSasl): SaslLogin {
   if (mechanism === undefined) throw wrong(`sasl.mechanism must be one of ${MECHANISMS.join(", ")}`);
   if (mechanism !== "OAUTHBEARER") {
     if (!("username" in sasl) || !isName(sasl.username) || !isName(sasl.password))
-      throw wrong(`sasl.username and sasl.password are needed for ${mechanism}`);
+      throw wrong(`sasl.username and sasl.password are required for ${mechanism}`);
     return { mechanism, user: sasl.username, password: sasl.password };
   }
   if (!("token" in sasl) || !(isName(sasl.token) || typeof sasl.token === "function"))
-    throw wrong("sasl.token is needed for OAUTHBEARER: a string, or a function that returns one");
+    throw wrong("sasl.token is required for OAUTHBEARER: a string, or a function that returns one");
   const { token, extensions = {} } = sasl;
   let latest = "";
   return {
@@ -165,9 +165,9 @@ function loginOf(sasl: QueueSasl): SaslLogin {
       try {
         latest = typeof token === "string" ? token : await token();
       } catch (cause) {
-        throw new QueueError("unreachable", `sasl.token has failed: ${String(cause)}`, { cause });
+        throw new QueueError("unreachable", `sasl.token failed: ${String(cause)}`, { cause });
       }
-      if (!isName(latest)) throw wrong("sasl.token has returned no string");
+      if (!isName(latest)) throw wrong("sasl.token did not return a string");
     },
   };
 }

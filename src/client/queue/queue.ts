@@ -23,7 +23,7 @@ export class ShareQueue implements Queue {
       try {
         (options.onWarning ?? host.warn)(warning);
       } catch (cause) {
-        host.warn(new QueueError("misuse", `onWarning has thrown: ${errorMessage(cause)}`, { cause }));
+        host.warn(new QueueError("misuse", `onWarning threw an error: ${errorMessage(cause)}`, { cause }));
       }
     };
     this.#host = { makeWorld: host.makeWorld, warn };
@@ -44,7 +44,8 @@ export class ShareQueue implements Queue {
     handle: (job: Job) => unknown,
     options: TakeOptions = {},
   ): Promise<void> {
-    if (typeof handle !== "function") throw new QueueError("bad-option", "work() takes a function after the topic");
+    if (typeof handle !== "function")
+      throw new QueueError("bad-option", "work() requires a handler function as its second argument");
     const loop = this.#loop(topics, options);
     const { concurrency = 1 } = options;
     // A handler keeps its place until it returns, also where its job was lost or answered before.
@@ -86,7 +87,7 @@ export class ShareQueue implements Queue {
     } catch (cause) {
       job.retryLater();
       if (job.signal.aborted) return;
-      const what = `offset ${job.offset} of ${job.topic}-${job.partition} has failed in delivery ${job.deliveryCount}`;
+      const what = `offset ${job.offset} of ${job.topic}-${job.partition} failed on delivery attempt ${job.deliveryCount}`;
       this.#host.warn(new QueueError("job-failed", `${what}: ${errorMessage(cause)}`, { cause }));
     }
   }

@@ -57,7 +57,7 @@ export class Sender {
     const bytes = JOB_BYTES + maxBytesOf(record);
     if (bytes > UNSENT_MAX_BYTES)
       return Promise.reject(
-        new QueueError("refused", "a job may have at most 64 MiB, and a topic takes 1 MiB by default"),
+        new QueueError("refused", "a job must be at most 64 MiB, and a topic accepts at most 1 MiB by default"),
       );
     if (this.#unsentBytes + bytes > UNSENT_MAX_BYTES)
       return Promise.reject(
@@ -125,7 +125,7 @@ export class Sender {
       firstTurn: Number(id.id % 0x7fffffffn), // or all processes that send one job would fill partition 0
       onRetry: (error, lastedMs) => this.#warnOfRetry(topic.name, error, lastedMs),
       onGap: (cause) => {
-        const text = `${cause.message}: its leader does not know the jobs that were sent before, which may be lost; sending goes on`;
+        const text = `${cause.message}: the partition's leader has no record of previously sent jobs, which may be lost; sending continues`;
         this.host.warn(new QueueError("unconfirmed", text, { cause }));
       },
     });
@@ -150,7 +150,9 @@ export class Sender {
     const nowMs = this.#world.clock.nowMs();
     if (lastedMs < WARN_AFTER_MS || nowMs < this.#warnAtMs) return;
     this.#warnAtMs = nowMs + WARN_EVERY_MS;
-    this.host.warn(new QueueError("unreachable", `jobs for ${topic} wait: ${cause.message}`, { cause }));
+    this.host.warn(
+      new QueueError("unreachable", `jobs for ${topic} are waiting to be sent: ${cause.message}`, { cause }),
+    );
   }
 
   #onFault(error: Error): void {
@@ -164,14 +166,14 @@ export class Sender {
 
 /** Only `unconfirmed` may have been written. */
 function sendError(topic: string, outcome: Exclude<Outcome, { kind: "written" }>): Error {
-  if (outcome.kind === "refused") return new QueueError("refused", `${topic} refuses the job: ${outcome.reason}`);
+  if (outcome.kind === "refused") return new QueueError("refused", `${topic} rejected the job: ${outcome.reason}`);
   const { error: cause, isInDoubt } = outcome;
   if (isInDoubt)
     return new QueueError("unconfirmed", `the job may or may not be in ${topic}: ${cause.message}`, { cause });
   if (!(cause instanceof UserError)) return cause;
   const isLate = cause instanceof Retriable || cause instanceof NotAcknowledged;
   if (refusalIn(cause)?.error === "INVALID_TOPIC_EXCEPTION")
-    return new QueueError("bad-option", `${topic} is no valid name of a topic, or names an internal one`, { cause });
+    return new QueueError("bad-option", `${topic} is not a valid topic name, or is an internal topic`, { cause });
   return new QueueError(isLate ? "unreachable" : isDenied(cause) ? "not-authorized" : "refused", cause.message, {
     cause,
   });

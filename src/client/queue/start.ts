@@ -78,7 +78,8 @@ async function setStart(context: Context, brokers: Brokers): Promise<void> {
     try {
       client = await brokers.open(address, NEWS_MS);
       for (const untilMs = world.clock.nowMs() + NEWS_MS; !(await isSet(client)); await world.clock.sleep(LOOK_MS))
-        if (world.clock.nowMs() >= untilMs) throw new QueueError("unreachable", `a broker does not learn ${RESET}`);
+        if (world.clock.nowMs() >= untilMs)
+          throw new QueueError("unreachable", `a broker has not applied the new ${RESET} yet`);
     } catch (error) {
       throw connectionError(error, addressText(address), settings);
     } finally {
@@ -101,11 +102,11 @@ export async function startSetting(client: BrokerClient, context: Context): Prom
 function check(refusal: Refusal | undefined, { settings }: Context): void {
   if (refusal === undefined || refusal.errorCode === 0) return;
   const error = errorName(refusal.errorCode);
-  const what = `the option from cannot set ${RESET} of group ${settings.group}`;
+  const what = `the "from" option cannot set ${RESET} of group ${settings.group}`;
   if (error === "GROUP_AUTHORIZATION_FAILED")
     throw new QueueError(
       "not-authorized",
-      `${what}, which needs describe-configs and alter-configs on it; or leave from out, and let an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
+      `${what}: this requires the describe-configs and alter-configs permissions on the group. Alternatively, omit "from" and have an administrator run ${commandText("groups alter", settings.group, `--config ${RESET}=${settings.from}`)}`,
     );
   if (error === "INVALID_CONFIG") throw new QueueError("refused", `${what}: ${refusalText(refusal)}`);
   throw brokerError(refusal, settings, settings.topics);

@@ -34,7 +34,7 @@ export class RegistryRefusal extends UserError {
 export class NoRegistry extends UserError {
   constructor() {
     super(
-      "this cluster has no schema registry: turn it on with the brokers' setting kontiki.schemas.listener, or name another with --registry URL",
+      "this cluster has no schema registry: enable it with the broker setting kontiki.schemas.listener, or specify an external registry with --registry URL",
     );
   }
 }

@@ -120,7 +120,7 @@ export class RegistryClient {
       for (const { name, subject, version } of references) {
         if (seen.has(name)) continue;
         if (seen.add(name).size > SCHEMA_LIMITS.imports)
-          throw new UserError(`the schema refers to more than ${SCHEMA_LIMITS.imports} others`);
+          throw new UserError(`the schema refers to more than ${SCHEMA_LIMITS.imports} other schemas`);
         const imported = await this.version(subject, version, { deleted: true });
         await visit(imported);
         imports.push({ name, text: imported.text });
@@ -168,7 +168,7 @@ export class RegistryClient {
     try {
       return shape(JSON.parse(response.body));
     } catch {
-      throw new UserError(`${name} does not answer as a schema registry does (${method} ${target})`);
+      throw new UserError(`${name} did not return a valid schema registry response (${method} ${target})`);
     }
   }
 }
@@ -193,6 +193,11 @@ function refusalOf(name: string, { status, body }: RegistryResponse): RegistryRe
     return new RegistryRefusal(`${name}: ${detail}${advice}`, status, code, detail);
   } catch {
     const detail = `HTTP status ${status}`;
-    return new RegistryRefusal(`${name} does not answer as a schema registry does: ${detail}`, status, status, detail);
+    return new RegistryRefusal(
+      `${name} did not return a valid schema registry response: ${detail}`,
+      status,
+      status,
+      detail,
+    );
   }
 }

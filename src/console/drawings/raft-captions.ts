@@ -26,7 +26,7 @@ export function raftCaptions(before: RaftMoment, moment: RaftMoment): readonly C
   const ofBrokers = moment.brokers.flatMap(({ id, state }): readonly Caption[] => {
     const was = before.brokers.find((one) => one.id === id)?.state;
     if (state === null || was == null || state.position <= was.position) return [];
-    const lesson = "Brokers follow the committed entries, and so all come to the same metadata.";
+    const lesson = "Brokers apply the committed entries in the same order, so they all have the same metadata.";
     return [{ kind: "routine", text: `Broker ${id} applies entry ${state.position}.`, lesson }];
   });
   return [...ofNodes, ...ofBrokers];
@@ -36,7 +36,7 @@ function restarted(id: number, { term, last }: RaftState): Caption {
   return {
     kind: "event",
     text: `Node ${id} starts as a follower in term ${term}, with a log that ends at ${last}.`,
-    lesson: "Term, vote and log are on its disk. Its role is not, and it learns from the leader how much is committed.",
+    lesson: "A node persists its term, vote and log, but not its role. It receives the commit index from the leader.",
   };
 }
 
@@ -48,32 +48,32 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
   if (isNew && is.role === "leader")
     return election(
       `wins term ${is.term} with the votes of ${named("node", votersFor(moment, id, is.term))}`,
-      `It takes a majority: ${majorityOf(moment)}. Any two majorities share a node, and that node votes once in a term, so no term has two leaders.`,
+      `Winning requires a majority: ${majorityOf(moment)}. Any two majorities share a node, and that node votes once in a term, so no term has two leaders.`,
     );
   if (isNew && is.role === "candidate")
     return election(
       `begins term ${is.term} as a candidate, and votes for itself`,
-      "A term is Raft\u2019s clock: it only rises, and has one leader at most. The candidate asks all others for their votes.",
+      "A term is Raft\u2019s logical clock: it only increases, and has at most one leader. The candidate requests votes from all other voters.",
     );
   if (isNew && is.role === "pre-candidate")
     return election(
-      `${was.leader === null ? "has no leader" : "has heard nothing of its leader for too long"}, and asks the others whether it could win`,
-      "A pre-vote changes no term. So a node that is only cut off cannot depose a leader that the others still hear.",
+      `${was.leader === null ? "has no leader" : "has timed out waiting for its leader"}, and requests pre-votes from the other voters`,
+      "A pre-vote does not change the term, so an isolated node cannot depose a leader that still reaches the other voters.",
     );
   if (is.votedFor !== null && is.votedFor !== id && (was.votedFor !== is.votedFor || was.term !== is.term))
     return election(
       `votes for node ${is.votedFor} in term ${is.term}`,
-      "A node has one vote in a term, writes it to its disk first, and gives it only to a log that is at least as complete as its own.",
+      "A node votes once per term, persists the vote first, and votes only for a candidate whose log is at least as up to date as its own.",
     );
   if (was.role === "leader" && is.role !== "leader")
     return is.term > was.term
       ? election(
           `sees the newer term ${is.term}, and steps down`,
-          "Whoever sees a higher term takes it, and becomes a follower.",
+          "A node that sees a higher term adopts that term and becomes a follower.",
         )
       : election(
           "steps down",
-          "A leader gives up when it no longer hears from a majority, or cannot go on: it could commit nothing.",
+          "A leader steps down when it can no longer commit entries, for example after losing contact with a majority.",
         );
   if (is.leader !== null && is.leader !== id && (was.leader !== is.leader || was.term !== is.term))
     return election(
@@ -82,11 +82,11 @@ function ofRole({ id, was, is, moment }: Change): readonly Caption[] {
     );
   if (is.leader === null && moment.nodes.some((one) => one.id === was.leader && one.absence === "down"))
     return election(
-      "notices that its leader is gone",
-      "Where a port refuses connections the process has ended, and nobody waits for the election timeout. Followers take turns, so that the votes are not split.",
+      "detects that its leader has failed",
+      "A refused connection means that the leader\u2019s process has exited, so followers do not wait for the election timeout. They start elections in turn to avoid a split vote.",
     );
   if (is.term > was.term)
-    return election(`takes the newer term ${is.term}`, "Every message carries a term, and the higher one wins.");
+    return election(`adopts the newer term ${is.term}`, "Every message carries a term, and the higher one wins.");
   return [];
 }
 
@@ -98,7 +98,7 @@ function ofLog({ id, was, is, moment }: Change): readonly Caption[] {
       kind: "event",
       text: `Node ${id} drops ${entries(lost, was.last)} of its log.`,
       lesson:
-        "What is dropped was never committed, so nobody was told that it had happened. Where logs differ, the leader\u2019s counts.",
+        "The dropped entries were never committed, so they were never acknowledged. If logs conflict, the leader\u2019s log wins.",
     });
   const added = entries(lost ?? was.last + 1, is.last);
   if (is.role === "leader" && is.last > was.last) captions.push(appended({ id, was, is, moment }, added));
@@ -106,7 +106,7 @@ function ofLog({ id, was, is, moment }: Change): readonly Caption[] {
     captions.push({
       kind: is.last - was.last > 2 ? "event" : "routine",
       text: `Node ${id} copies ${added} from the leader.`,
-      lesson: "A follower takes entries only where the one before them matches its own log, in index and term.",
+      lesson: "A follower accepts entries only if the preceding entry matches its own log in index and term.",
     });
   if (is.commit <= was.commit) return captions;
   if (is.role !== "leader")
@@ -117,7 +117,7 @@ function ofLog({ id, was, is, moment }: Change): readonly Caption[] {
     {
       kind: isFirst ? "event" : "routine",
       text: `Node ${id} commits the log up to ${is.commit}.`,
-      lesson: `A majority has it on disk, so every later leader will have it too.${isFirst ? " With its first commit the new leader is the active controller: it has all metadata already." : ""}`,
+      lesson: `A majority has the entry on disk, so every later leader will have it too.${isFirst ? " With its first commit the new leader becomes the active controller: it already has all metadata." : ""}`,
     },
   ];
 }
@@ -128,14 +128,16 @@ function appended({ id, was, is, moment }: Change, added: string): Caption {
     return {
       kind: "event",
       text,
-      lesson: "A new leader first writes an empty entry of its own term. Committing it commits all before it.",
+      lesson:
+        "A new leader first writes an empty entry in its own term. Committing that entry commits all earlier entries.",
     };
   const reached = moment.nodes.filter((one) => one.isVoter && one.absence === null && !isCut(moment, id, one.id));
   return reached.length < majorityOf(moment) && is.commit === was.last
     ? {
         kind: "event",
         text,
-        lesson: "It does not know yet that it reaches no majority. Without one it cannot commit this.",
+        lesson:
+          "The leader has not yet detected that it cannot reach a majority. Without a majority it cannot commit this entry.",
       }
     : { kind: "routine", text, lesson: "Only the leader writes. It sends the entry to all followers." };
 }

@@ -30,7 +30,7 @@ const TERM_COLOURS = 4;
 const KEYS: readonly Key[] = [
   [(at) => entry(at, 16, "term-1", ""), "committed (a colour for each term)"],
   [(at) => entry(at, 16, "term-1 open", ""), "not known to be committed"],
-  [(at) => entry(at, 16, "term-1", "", true), "Raft\u2019s own entry"],
+  [(at) => entry(at, 16, "term-1", "", true), "Raft control entry"],
   [(at) => commitMark(at, 8), "commit index"],
   [({ x, y }) => appliedMark({ x, y: y - 4 }), "applied"],
 ];

@@ -145,11 +145,11 @@ export function raftSentence(moment: RaftMoment): string {
     running.length === 0
       ? "No node reports its state."
       : leader === undefined
-        ? `No node is known to lead in term ${newest}: it takes ${majorityOf(moment)} of ${voters} votes.`
+        ? `No leader is known in term ${newest}: winning requires ${majorityOf(moment)} of ${voters} votes.`
         : `Node ${leader.id} leads in term ${newest}, and has ${votes(leader.id, newest)}.`,
     ...having("leader")
       .filter((one) => one !== leader)
-      .map(({ id, term }) => `Node ${id} still takes itself for the leader, in the old term ${term}.`),
+      .map(({ id, term }) => `Node ${id} still acts as the leader, in the old term ${term}.`),
     ...having("candidate").map(
       ({ id, term }) => `Node ${id} is a candidate in term ${term}, and has ${votes(id, term)}.`,
     ),

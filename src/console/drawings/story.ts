@@ -14,16 +14,16 @@ export interface Step {
 /** By a part of the kind's name, the first that matches; other kinds are told by their names. */
 const FAULT_TEXTS: readonly (readonly [kind: RegExp, text: string])[] = [
   [/^(kill|zookeeper-killed)$/, "killed"],
-  [/^kill-/, "to be killed in the middle of its work"],
+  [/^kill-/, "to be killed during an operation"],
   [/power/, "without power"],
   [/freeze|frozen/, "frozen"],
-  [/^isolate|isolated/, "cut off"],
-  [/^cut-from/, "cut off from ZooKeeper"],
-  [/^halves/, "cut off from the other half"],
+  [/^isolate|isolated/, "isolated"],
+  [/^cut-from/, "isolated from ZooKeeper"],
+  [/^halves/, "partitioned from the other half"],
   [/^(bridge|ring|one-way)$/, "some links are cut"],
-  [/^flapping/, "links go down and up"],
-  [/^controlled-stop/, "shut down in order"],
-  [/^lying-disk/, "the disk does not keep what it has synced"],
+  [/^flapping/, "links are flapping"],
+  [/^controlled-stop/, "shut down cleanly"],
+  [/^lying-disk/, "the disk loses data despite fsync"],
 ];
 
 export function faultText({ kind, targets }: RecordedFault): string {
@@ -67,8 +67,8 @@ export function captionsOf(before: Moment, moment: Moment): readonly Caption[] {
 function ended(before: Moment, moment: Moment): readonly Caption[] {
   const [who, lesson] =
     moment.kind === "raft"
-      ? ["node", "The quorum goes on as long as a majority of its voters runs, and they reach each other."]
-      : ["broker", "ZooKeeper does not take it for dead before its session has expired."];
+      ? ["node", "The quorum stays available as long as a majority of its voters are running and can reach each other."]
+      : ["broker", "ZooKeeper considers a broker alive until its session expires."];
   return electable(moment)
     .filter(
       ({ id, absence }) =>
@@ -86,7 +86,7 @@ function fencings(before: Moment, { brokers }: Moment): readonly Caption[] {
           {
             kind: "event",
             text: `The controller fences broker ${id}.`,
-            lesson: "Its partitions get other leaders where they can.",
+            lesson: "The broker\u2019s partitions get new leaders if another replica is eligible.",
           },
         ]
       : [{ kind: "routine", text: `Broker ${id} has caught up, and may lead partitions.` }];

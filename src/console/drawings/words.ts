@@ -5,7 +5,7 @@ import type { Absence, Part, Span } from "../../protocol/reports/quorum.js";
 export const ABSENCES: { readonly [absence in Absence]: string } = {
   down: "down",
   frozen: "frozen",
-  silent: "no answer",
+  silent: "no response",
 };
 
 export const ROLES: { readonly [role in Span["role"]]: string } = {
@@ -37,7 +37,7 @@ export function idsOf(parts: readonly { readonly id: number }[]): readonly numbe
 /** A sentence for each that is absent. */
 export function absences(what: string, parts: readonly Part<unknown>[]): readonly string[] {
   return parts.flatMap(({ id, absence }) =>
-    absence === null ? [] : `${what} ${id} ${absence === "silent" ? "does not answer" : `is ${absence}`}.`,
+    absence === null ? [] : `${what} ${id} ${absence === "silent" ? "does not respond" : `is ${absence}`}.`,
   );
 }
 

@@ -21,7 +21,7 @@ function ofServer(was: ZooKeeperServer | undefined, { name, mode, zxid }: ZooKee
         kind: "event",
         text: `Server ${name} leads the ensemble.`,
         lesson:
-          "The ensemble has an election and an epoch of its own, apart from the controller\u2019s. Sessions outlive it.",
+          "The ensemble has its own election and epoch, separate from the controller\u2019s. Sessions survive this election.",
       },
     ];
   if (mode === "looking" && was.mode !== null && was.mode !== mode)
@@ -41,7 +41,7 @@ function ofZnodes(was: Znodes, is: Znodes): readonly Caption[] {
         kind: "event" as const,
         text: `/brokers/ids/${id} is deleted: the session of broker ${id} has ended.`,
         lesson:
-          "A broken connection does not end a session. Unless its client closes it, the whole session timeout passes first.",
+          "A broken connection does not end a session. A session ends when its client closes it, or when the session timeout expires.",
       })),
     ...is.brokers
       .filter((id) => !was.brokers.includes(id))
@@ -59,13 +59,13 @@ function ofZnodes(was: Znodes, is: Znodes): readonly Caption[] {
       ? {
           kind: "election",
           text: "/controller is deleted.",
-          lesson: "It is ephemeral too. All brokers watch it, and now race to create it.",
+          lesson: "The /controller znode is also ephemeral. All brokers watch it, and now race to create it.",
         }
       : {
           kind: "election",
           text: `Broker ${is.controller} creates /controller, and raises the epoch to ${is.epoch}.`,
           lesson:
-            "There are no votes: the first to create the znode wins. ZooKeeper refuses the writes of an older epoch from now on.",
+            "There are no votes: the first broker to create the znode wins. ZooKeeper now rejects writes from older epochs.",
         },
   ];
 }
@@ -79,7 +79,7 @@ function ofConnection(
   if (is.server === was.server) return [];
   if (is.server !== null)
     return [{ kind: "routine", text: `Broker ${id} connects to server ${servers[is.server]?.name ?? ""}.` }];
-  const lesson = "Its session lives on, if it reaches any server before the timeout.";
+  const lesson = "The broker keeps its session if it reaches any server before the session timeout.";
   return [{ kind: "event", text: `Broker ${id} has lost its connection to ZooKeeper.`, lesson }];
 }
 
@@ -90,22 +90,22 @@ function ofRole(id: number, was: ZooKeeperBrokerState, is: ZooKeeperBrokerState)
   if (is.role === "loading" && was.role !== "loading")
     return election(
       "has won, and reads all metadata from ZooKeeper",
-      "A new controller knows nothing yet. This takes longer with every partition.",
+      "A new controller starts without metadata. The time to load it grows with the number of partitions.",
     );
   if (is.role === "controller" && was.role !== "controller")
     return election(
       `is the active controller, in epoch ${is.epoch}`,
-      "It connects to every broker, and pushes all metadata to it.",
+      "The controller connects to every broker and sends it the full metadata.",
     );
   if (is.role === "broker" && was.role !== "broker")
     return election(
       "is no longer the controller",
-      "It gives up when a write of its own fails, or it learns that its session has expired or another was elected.",
+      "A controller resigns when one of its writes fails, its session expires, or it detects that another controller was elected.",
     );
   if (is.role === "broker" && is.epoch > was.epoch)
     return election(
       `follows the controller of epoch ${is.epoch}`,
-      "From now on it ignores controllers of older epochs.",
+      "From now on the broker ignores controllers of older epochs.",
     );
   return [];
 }

@@ -70,7 +70,7 @@ function follows(broker: Broker, controller: Broker): boolean {
 /** For a broker that is not known to be connected. */
 function sessionRemark({ id, state }: Broker, znodes: Znodes | null): string | null {
   if (znodes === null) return state === null ? null : "not connected";
-  return znodes.brokers.includes(id) ? "session lives" : "no session";
+  return znodes.brokers.includes(id) ? "session alive" : "no session";
 }
 
 function push(from: Point, to: Point): Shapes {
@@ -145,8 +145,8 @@ function zookeeperSentence({ brokers, servers, znodes }: ZooKeeperMoment): strin
   return [
     ...claims.map(({ id, role, epoch }) =>
       znodes !== null && (znodes.controller !== id || znodes.epoch !== epoch)
-        ? `Broker ${id} still takes itself for the controller, in the old epoch ${epoch}.`
-        : `Broker ${id} is the controller in epoch ${epoch}${role === "loading" ? ", and still reads the metadata" : ""}.`,
+        ? `Broker ${id} still acts as the controller, in the old epoch ${epoch}.`
+        : `Broker ${id} is the controller in epoch ${epoch}${role === "loading" ? ", and is still loading the metadata" : ""}.`,
     ),
     ...(claims.length === 0 ? ["No controller is known to be active."] : []),
     ...absences("Broker", brokers),
@@ -162,7 +162,7 @@ function zookeeperSentence({ brokers, servers, znodes }: ZooKeeperMoment): strin
     leader === undefined
       ? servers.every(({ mode }) => mode === null)
         ? "The roles of the servers are unknown."
-        : "The ensemble has no leader that runs."
+        : "The ensemble has no running leader."
       : `Server ${leader.name} leads the ensemble${leader.zxid === null ? "" : ` in its epoch ${leader.zxid.epoch}`}.`,
     ...(away.length === 0 ? [] : [`Absent from the ensemble: ${listed(away)}.`]),
     ...notDrawn("brokers", brokers.length),

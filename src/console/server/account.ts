@@ -75,7 +75,7 @@ export class Account {
       this.#clock,
       CALL_MAX_MS,
       () => lease.transferMs,
-      () => abort.abort(new Refusal(503, `the cluster has not answered within ${CALL_MAX_MS / 1000} s`)),
+      () => abort.abort(new Refusal(503, `the cluster did not respond within ${CALL_MAX_MS / 1000} s`)),
     );
     const aborted = new Promise<never>((_, reject) =>
       signal.addEventListener("abort", () => reject(signal.reason as UserError)),
@@ -123,7 +123,7 @@ export class Account {
     const client = await KafkaClient.connect(reach, ordered, REQUEST_MS).catch((error: unknown) => {
       if (!(error instanceof UserError) || error instanceof BadCredentials || error.fault?.code === "no-broker")
         throw error;
-      throw new Retriable(`no broker answers: ${error.message}`, error.fault);
+      throw new Retriable(`no broker responds: ${error.message}`, error.fault);
     });
     this.#last = addressText(client.address);
     return client;

@@ -31,10 +31,10 @@ export const CALLS_MAX = { all: 64, perUser: 16 };
 const LOGGED_LENGTH = 500;
 
 const NOT_CONFIDENTIAL =
-  "no login over plain HTTP: open the console by https://, or at localhost; behind a proxy with TLS, set kontiki.console.url, and let the header X-Forwarded-Proto begin with https";
+  "cannot log in over plain HTTP: open the console with https://, or at localhost; behind a TLS proxy, set kontiki.console.url, and make sure that the X-Forwarded-Proto header begins with https";
 
 const NOT_LOCAL =
-  "this console has no logins, so it changes users, ACLs, quotas and brokers' settings only for a browser on its own machine: open it at localhost, or use the command";
+  "this console has no authentication, so users, ACLs, quotas and broker settings can be changed only from a browser on the console's machine: open it at localhost, or use the command line";
 
 export class ConsoleApi implements Api {
   readonly sessions: Sessions;
@@ -63,11 +63,11 @@ export class ConsoleApi implements Api {
     } catch (error) {
       if (error instanceof BadCredentials && account !== null) {
         this.sessions.closeAll(account);
-        return { ...failure(401, "the cluster no longer accepts this login: log in again"), session: null };
+        return { ...failure(401, "the cluster no longer accepts these credentials: log in again"), session: null };
       }
       if (error instanceof UserError) return errorResponse(error);
       this.#logSeldom(call, "error", "console request failed", { route: call.name, cause: traceOf(error) });
-      return failure(500, "the console has a bug: the log has the details");
+      return failure(500, "internal error in the console: see the node's log for details");
     }
   }
 
@@ -104,7 +104,7 @@ export class ConsoleApi implements Api {
       return view(`${name}?${call.query}`, (common) => get({ ...common, query }));
     }
     if (method === "POST" && post !== undefined) return this.#change(call, account, cluster, { ...route, post });
-    if (method === "GET" || read === undefined) throw new Refusal(405, `${name} takes no ${method}`);
+    if (method === "GET" || read === undefined) throw new Refusal(405, `${name} does not support ${method}`);
     const body = objectIn(call.body);
     return view(`${name} ${call.body}`, (common) => read({ ...common, body }));
   }
@@ -117,7 +117,7 @@ export class ConsoleApi implements Api {
     { post, logged, administers = false }: Route & Required<Pick<Route, "post">>,
   ): Promise<object> {
     if (!this.settings.allowsChanges)
-      throw new Refusal(403, "changes are switched off in this console (kontiki.console.changes=false)");
+      throw new Refusal(403, "changes are disabled in this console (kontiki.console.changes=false)");
     if (administers && !mayAdminister(call, account)) throw new Refusal(403, NOT_LOCAL);
     const body = objectIn(call.body);
     const request = (logged === undefined ? call.body : JSON.stringify(body, [...logged])).slice(0, LOGGED_LENGTH);
@@ -189,7 +189,7 @@ export class ConsoleApi implements Api {
   async #limited<T>(account: Account | null, run: () => Promise<T>): Promise<T> {
     const isGreedy = account?.user != null && account.running >= CALLS_MAX.perUser;
     if (isGreedy || this.#running >= CALLS_MAX.all)
-      throw new Refusal(429, "too many requests at once: close some pages of the console", 1_000);
+      throw new Refusal(429, "too many concurrent requests: close some console tabs", 1_000);
     this.#running++;
     try {
       return await run();

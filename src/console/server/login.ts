@@ -29,14 +29,15 @@ export function readLogin(body: ChangeCall["body"], settings: ApiSettings): Logi
   const field = (name: keyof typeof LENGTH_MAX): string => {
     const value = body[name];
     if (typeof value !== "string" || value === "") throw new UsageError(`the ${name} is missing`);
-    if (value.length > LENGTH_MAX[name]) throw new UsageError(`a ${name} has ${LENGTH_MAX[name]} characters at most`);
+    if (value.length > LENGTH_MAX[name])
+      throw new UsageError(`a ${name} must have at most ${LENGTH_MAX[name]} characters`);
     // They separate the fields of PLAIN and OAUTHBEARER: brokers would read another user than the console does.
     if (/[\u0000\u0001]/.test(value)) throw new UsageError(`the ${name} contains a control character`);
     return value;
   };
   const [kind, kinds] = ["token" in body ? "token" : "password", loginKinds(settings)] as const;
-  if (kinds.length === 0) throw new UsageError("this cluster has no logins");
-  if (!kinds.includes(kind)) throw new UsageError(`this cluster takes no ${kind}: log in with a ${kinds[0]}`);
+  if (kinds.length === 0) throw new UsageError("this cluster does not use authentication");
+  if (!kinds.includes(kind)) throw new UsageError(`this cluster does not accept a ${kind}: log in with a ${kinds[0]}`);
   if (kind === "password") return { user: field("user"), password: field("password") };
   return { token: field("token").replace(/^\s*(Bearer\s+)?|\s+$/gi, "") };
 }
@@ -65,7 +66,7 @@ export function hostRuleRefusal({ hostRules }: ClusterAccess, user: string | nul
   if (!hostRules.affected.has(principal) && !hostRules.affected.has(ANY_USER)) return null;
   return new Refusal(
     403,
-    `${user} cannot use the console: an ACL for this user depends on the client's address, and brokers would see that of the console's node. Log in as a user without such an ACL`,
+    `${user} cannot use the console: an ACL for this user depends on the client's address, and brokers would see the address of the console's node. Log in as a user without such an ACL`,
   );
 }
 

@@ -12,7 +12,7 @@ export class Query {
 
   required(name: string): string {
     const text = this.text(name);
-    if (text === null) throw new UsageError(`${name} is missing: add ${name}=... to the address`);
+    if (text === null) throw new UsageError(`${name} is missing: add ${name}=... to the URL`);
     return text;
   }
 

@@ -32,7 +32,7 @@ export function viewResponse(view: object, { acceptsGzip }: { readonly acceptsGz
   const body = JSON.stringify(view);
   const bytes = Buffer.byteLength(body);
   if (bytes > RESPONSE_MAX_BYTES)
-    throw new Refusal(422, `the response would have more than ${RESPONSE_MAX_BYTES >> 20} MiB: ask for less`);
+    throw new Refusal(422, `the response would exceed ${RESPONSE_MAX_BYTES >> 20} MiB: request less data`);
   if (!acceptsGzip || bytes < COMPRESS_FROM_BYTES) return { status: 200, body };
   return { status: 200, body: gzipSync(body, { level: 1 }), isGzipped: true };
 }

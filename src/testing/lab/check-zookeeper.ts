@@ -24,10 +24,10 @@ export async function checkSession(clock: Clock, session: ZooKeeper, own = false
 }
 
 function whyUnconnected(clock: Clock, session: ZooKeeper, own: boolean): Promise<string | null> {
-  const advice = own ? "" : ": start it, or leave the option out";
+  const advice = own ? "" : ": start ZooKeeper, or omit the option";
   return new Promise((resolve) => {
     const late = clock.after(own ? OWN_TIMEOUT_MS : TIMEOUT_MS, () =>
-      resolve(`${session.awaits ?? "it does not answer"}${advice}`),
+      resolve(`${session.awaits ?? "it does not respond"}${advice}`),
     );
     const look = (): void => {
       if (session.state !== "connected") return;
@@ -42,6 +42,6 @@ function whyUnconnected(clock: Clock, session: ZooKeeper, own: boolean): Promise
 async function whyTooOld(session: ZooKeeper): Promise<string | null> {
   const answer = await session.watch("/", "persistent");
   return !answer.ok && answer.error === "unimplemented"
-    ? "it is older than 3.6 and has no persistent watches: use a newer one, or leave the option out"
+    ? "ZooKeeper is older than 3.6 and has no persistent watches: use a newer version, or omit the option"
     : null;
 }

@@ -30,7 +30,9 @@ export interface FoundZooKeeper {
 /** @returns `missing`: why there is none and what to do, in a sentence */
 export async function findZooKeeper(world: World): Promise<FoundZooKeeper | { readonly missing: string }> {
   if ((await runProgram("java", ["-version"], JAVA_MS)).code !== 0)
-    return { missing: "Apache ZooKeeper needs Java, and there is none: apt-get install zookeeper brings both" };
+    return {
+      missing: 'Apache ZooKeeper requires Java, which was not found: "apt-get install zookeeper" installs both',
+    };
   const packaged = await Promise.all(DEBIAN.map((jar) => world.disk.exists(jar)));
   if (packaged.every(Boolean)) return { classPath: DEBIAN.join(":") };
 
@@ -49,7 +51,10 @@ export async function findZooKeeper(world: World): Promise<FoundZooKeeper | { re
     FETCH_MS,
   );
   if (code === null && lines.length === 0)
-    return { missing: "Apache ZooKeeper is not installed: apt-get install zookeeper, or maven, which fetches it" };
+    return {
+      missing:
+        'Apache ZooKeeper is not installed: run "apt-get install zookeeper", or install Maven so that it can be downloaded',
+    };
   if (code !== 0) {
     await world.disk.removeTree(downloaded);
     const why = lines.find((line) => line.includes("ERROR")) ?? "timeout";

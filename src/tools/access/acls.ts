@@ -31,9 +31,9 @@ export async function addAcls(client: KafkaClient, rules: readonly Acl[]): Promi
 export async function deleteAcls(client: KafkaClient, filters: readonly AclFilter[], ask: Ask): Promise<CommandResult> {
   const rules = await rulesThatMatch(client, filters);
   if (rules.length === 0)
-    throw new UserError('no ACL matches, and none was deleted; "kontiki acls list" shows all ACLs');
+    throw new UserError('no ACL matches, so nothing was deleted; "kontiki acls list" shows all ACLs');
   const several = counted(rules.length, "ACL");
-  if (rules.length > 1 && !(await ask(`${rulesTable(rules)}\n\nThese ${several} are going to be deleted.`)))
+  if (rules.length > 1 && !(await ask(`${rulesTable(rules)}\n\nThese ${several} will be deleted.`)))
     throw new UserError("nothing was deleted");
   const results = await deleteMatching(client, rules);
   const failure = results.find(hasFailed);

@@ -6,8 +6,8 @@ export const PASSWORD_LENGTH_MAX = 4_096;
 
 /** @param from where it was given. @throws UsageError, which does not quote it */
 export function checkedPassword(password: string, from: string): string {
-  if (password === "") throw new UsageError(`${from} is empty; a password has at least one character`);
-  if (password.length > PASSWORD_LENGTH_MAX) throw new UsageError(`${from} is longer than any password`);
-  if (/[\r\n\0]/.test(password)) throw new UsageError(`${from} has several lines; a password is one`);
+  if (password === "") throw new UsageError(`${from} is empty; a password must have at least one character`);
+  if (password.length > PASSWORD_LENGTH_MAX) throw new UsageError(`${from} exceeds the maximum password length`);
+  if (/[\r\n\0]/.test(password)) throw new UsageError(`${from} has several lines; a password must be a single line`);
   return password;
 }

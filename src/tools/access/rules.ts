@@ -32,7 +32,7 @@ export function operations(text: string): readonly AclOperation[] {
     const bare = (name: string) => name.replace(/[-_\s]/g, "").toLowerCase();
     const found = (Object.keys(OPERATION_CODES) as AclOperation[]).find((one) => bare(one) === bare(part));
     if (found === undefined)
-      throw new UsageError(`must be one of ${OPERATIONS.topic?.join(", ")}, and for --cluster others`);
+      throw new UsageError(`must be one of ${OPERATIONS.topic?.join(", ")}, or a cluster operation with --cluster`);
     return found;
   });
 }
@@ -60,7 +60,7 @@ export function rulesOf(words: RuleWords): readonly Acl[] {
       if (operation === null || permission === null || principal === null)
         throw new UsageError("missing --operation, --producer or --consumer");
       if (OPERATIONS[type]?.includes(operation) === false)
-        throw new UsageError(`--operation ${operation}: a ${type} has only ${OPERATIONS[type].join(", ")}`);
+        throw new UsageError(`--operation ${operation}: a ${type} supports only ${OPERATIONS[type].join(", ")}`);
       refuseWildcard(type, name);
       return { type, name, operation, permission, principal, host: host ?? ANY, pattern: pattern ?? "literal" };
     },
@@ -73,8 +73,8 @@ function refuseWildcard(type: AclResourceType, name: string): void {
   const start = name.slice(0, name.indexOf("*"));
   throw new UsageError(
     start === ""
-      ? `no topic is called ${name}: rules are for a whole name, for the beginning of names with --prefixed, or for all topics with --topic '*'`
-      : `no topic is called ${name}: for all that begin with ${start}, give --topic ${start} --prefixed`,
+      ? `${name} is not a valid topic name: an ACL matches a literal name, a prefix with --prefixed, or all topics with --topic '*'`
+      : `${name} is not a valid topic name: to match all topics that begin with ${start}, use --topic ${start} --prefixed`,
   );
 }
 
@@ -113,11 +113,14 @@ function grantsOf(words: RuleWords): readonly Grant[] {
   const on = (type: AclResourceType, names: readonly string[], ...allowed: readonly (AclOperation | null)[]) =>
     names.flatMap((name) => allowed.map((operation): Grant => ({ type, name, operation })));
   if (words.producer === true || words.consumer === true) {
-    if (words.operation !== undefined) throw new UsageError("give either --operation, or --producer and --consumer");
-    if (topic.length === 0) throw new UsageError("--producer and --consumer need a --topic");
-    if (words.consumer === true && group.length === 0) throw new UsageError("--consumer needs a --group as well");
+    if (words.operation !== undefined)
+      throw new UsageError("--operation cannot be combined with --producer or --consumer");
+    if (topic.length === 0) throw new UsageError("--producer and --consumer require --topic");
+    if (words.consumer === true && group.length === 0) throw new UsageError("--consumer also requires --group");
     if (words.cluster === true && words.producer !== true)
-      throw new UsageError("--cluster has no effect with --consumer: use a command of its own, with --operation");
+      throw new UsageError(
+        "--cluster has no effect with --consumer: run a separate command with --cluster and --operation",
+      );
     // A transactional copier writes under an id and commits offsets for a group, so either shortcut covers ids and groups too.
     const all = [
       ...(words.producer === true ? on("topic", topic, "write", "describe", "create") : []),

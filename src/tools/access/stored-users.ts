@@ -37,7 +37,9 @@ export async function checkedCredentials(
 ): Promise<readonly StoredCredential[]> {
   const running = (await client.metadata([])).clusterId;
   if (running !== clusterId)
-    throw new UserError(`${where} has the metadata of cluster ${clusterId}, and the brokers are of cluster ${running}`);
+    throw new UserError(
+      `${where} has the metadata of cluster ${clusterId}, but the brokers belong to cluster ${running}`,
+    );
   if (canDescribeUsers(client) && (await client.may("describe"))) {
     const shown = (await describeUserScramCredentials(client, null)).flatMap(({ name, credentials: all }) =>
       all.map(({ mechanism }) => ({ user: name, mechanism })),
@@ -46,17 +48,17 @@ export async function checkedCredentials(
     const differing = usersOf([...both.values()].filter((same) => same.length === 1).flat());
     if (differing.length > 0)
       throw new UserError(
-        `the brokers and the metadata in ${where} differ in user ${someNames(differing)}; try again, with the current metadata of a controller or of ZooKeeper`,
+        `the brokers and the metadata in ${where} disagree about user ${someNames(differing)}; try again with current metadata from a controller or from ZooKeeper`,
       );
   } else
     note(
-      `the users in ${where} were not compared with those that the brokers have: that needs describe on the cluster`,
+      `the users in ${where} were not compared with the brokers' users: this requires the Describe permission on the cluster`,
     );
   const isAccepted = ({ mechanism, credential }: StoredCredential) => isAcceptableCredential(mechanism, credential);
   const refused = credentials.filter((credential) => !isAccepted(credential));
   if (refused.length > 0)
     note(
-      `left out: the password of ${someNames(refused.map(({ user, mechanism }) => `${user} for ${mechanism}`))}, which does not have ${ITERATIONS.min} to ${ITERATIONS.max} iterations`,
+      `skipped the password of ${someNames(refused.map(({ user, mechanism }) => `${user} for ${mechanism}`))}: the SCRAM iteration count must be ${ITERATIONS.min} to ${ITERATIONS.max}`,
     );
   return credentials.filter(isAccepted);
 }
@@ -85,7 +87,7 @@ export async function storeHashes(client: KafkaClient, credentials: readonly Sto
   const users = [...groupBy(credentials, ({ user }) => user).values()];
   for (let i = 0; i < users.length; i += PER_REQUEST) {
     const result = await importCredentials(client, users.slice(i, i + PER_REQUEST).flat());
-    if (result === null) throw new Retriable("a broker has closed the connection: does it run an older build?");
+    if (result === null) throw new Retriable("a broker closed the connection: it may be running an older build");
     if (hasFailed(result)) return result;
   }
   return { error: "NONE", message: null };

@@ -73,14 +73,14 @@ export async function deleteUser(client: KafkaClient, name: string): Promise<Com
     client,
     mechanisms.map((mechanism) => ({ name, mechanism, password: null })),
   );
-  const text = `deleted user ${name}; its ACLs stay: "kontiki acls list --principal ${name}"`;
+  const text = `deleted user ${name}; its ACLs were kept: see "kontiki acls list --principal ${name}"`;
   return { text, data: { name, deleted: true } };
 }
 
 async function unknownUser(client: KafkaClient, name: string, advice: string): Promise<UserError> {
   const known = (await describeUserScramCredentials(client, null)).map((user) => user.name);
   const near = didYouMean(name, known);
-  return new UserError(`there is no user ${name}${near === "" ? ";" : near} ${advice}`);
+  return new UserError(`user ${name} does not exist${near === "" ? ";" : near} ${advice}`);
 }
 
 function credentialText({ mechanism, iterations }: User["credentials"][number]): string {
@@ -92,7 +92,7 @@ async function alterEach(client: KafkaClient, changes: readonly CredentialChange
   const changed: string[] = [];
   for (const change of changes) {
     const [result] = await alterUserScramCredentials(client, [change]);
-    const done = changed.length === 0 ? "" : ` for ${change.mechanism}; ${changed.join(" and ")} is changed already`;
+    const done = changed.length === 0 ? "" : ` for ${change.mechanism}; ${changed.join(" and ")} was already changed`;
     if (hasFailed(result))
       throw refusalOf(`cannot change user ${change.name}${done}`, result, rightTo(client, "AlterUserScramCredentials"));
     changed.push(change.mechanism);

@@ -23,16 +23,16 @@ const LINES_MAX = 50_000;
 const WRAP_UP_MS = 250;
 
 const ABOUT = {
-  status: "as kontiki status",
+  status: "output of kontiki status",
   explanations: "why partitions are unhealthy and groups lag",
   versions: "builds and machines",
-  quorum: "as kontiki voters",
-  disks: "as kontiki disks list",
-  topics: "the unhealthy ones first, then the largest",
-  groups: "those that lag most first",
-  events: "what the nodes remember, the oldest first",
-  settings: "of brokers, without defaults and secrets",
-  metrics: "of each node",
+  quorum: "output of kontiki voters",
+  disks: "output of kontiki disks list",
+  topics: "unhealthy topics first, then by size",
+  groups: "highest consumer lag first",
+  events: "recent events of all nodes, oldest first",
+  settings: "broker settings, excluding defaults and secrets",
+  metrics: "per node",
 } as const;
 type Name = keyof typeof ABOUT;
 
@@ -52,7 +52,7 @@ export async function collect(
   const beganMs = clock.nowMs();
   const until = <T>(ms: number, work: Promise<T>) =>
     new Promise<T>((resolve, reject) => {
-      const late = () => reject(new UserError(`no answer within ${withinMs / 1_000} s (--timeout)`));
+      const late = () => reject(new UserError(`no response within ${withinMs / 1_000} s (--timeout)`));
       const timer = clock.after(beganMs + ms - clock.nowMs(), late);
       work.then(resolve, reject).finally(() => timer.cancel());
     });
@@ -132,7 +132,7 @@ function ownSecrets({ reach }: KafkaClient): readonly string[] {
 function cleaned(first: KafkaClient, section: Section): Section {
   const own = ownSecrets(first);
   const lines = scrubbed(section.text, own).split("\n");
-  const cut = lines.length > LINES_MAX ? [`${thousands(lines.length - LINES_MAX)} more lines are left out`] : [];
+  const cut = lines.length > LINES_MAX ? [`${thousands(lines.length - LINES_MAX)} more lines omitted`] : [];
   return {
     ...section,
     text: [...lines.slice(0, LINES_MAX), ...cut].join("\n"),

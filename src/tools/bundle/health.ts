@@ -92,7 +92,7 @@ export async function explanationsContent(
 ): Promise<Content> {
   const ofPartitions = async () => {
     const all = (await status)?.data.unhealthy;
-    if (all === undefined) return { found: [], missing: ["partitions: there is no status"] };
+    if (all === undefined) return { found: [], missing: ["partitions: the cluster status is unavailable"] };
     const gravest = all.toSorted((a, b) => Number(b.leader < 0) - Number(a.leader < 0));
     const chosen = [...groupBy(gravest, (one) => one.reason).values()].flatMap((same) => same.slice(0, 1));
     return eachInTime(asking, chosen.slice(0, EXPLAINED.partitions), partitionKey, (one) =>
@@ -101,7 +101,7 @@ export async function explanationsContent(
   };
   const ofGroups = async () => {
     const all = (await groups)?.groups;
-    if (all === undefined) return { found: [], missing: ["groups: they could not be listed"] };
+    if (all === undefined) return { found: [], missing: ["groups: the group list is unavailable"] };
     const troubled = all.filter(({ lag, state }) => (lag ?? 0) > 0 || !["Stable", "Empty"].includes(state));
     return eachInTime(
       asking,

@@ -22,7 +22,7 @@ export async function topicsContent(client: KafkaClient, asking: Asking): Promis
     asking.inTime(topicSizes(client)).catch((error: unknown) => void missing.push(reasonOf(error))),
   ]);
   if (sized !== undefined && sized.missing.length > 0)
-    missing.push(`sizes are without the replicas on ${named("broker", sized.missing)}: no answer`);
+    missing.push(`sizes exclude the replicas on ${named("broker", sized.missing)}: no response`);
   const all = topics
     .map((topic) => ({
       ...topicSummary(topic),
@@ -33,7 +33,9 @@ export async function topicsContent(client: KafkaClient, asking: Asking): Promis
   const { rows, more } = bounded(all, asking.rowsMax);
   const readable = rows.filter((topic) => topic.showsSettings).map((topic) => topic.name);
   if (readable.length < rows.length)
-    missing.push(`this user may not describe the settings of ${counted(rows.length - readable.length, "topic")}`);
+    missing.push(
+      `this user is not authorized to describe the settings of ${counted(rows.length - readable.length, "topic")}`,
+    );
   const settings = await ownSettings(client, readable);
   const listed = rows.map(({ name, partitions, replicas, unhealthy, bytes }) => {
     return { name, partitions, replicas, unhealthy, bytes, settings: settings.get(name) ?? [] };
@@ -68,7 +70,7 @@ async function ownSettings(client: KafkaClient, topics: readonly string[]) {
 
 /** @param view null from a broker that keeps no events */
 export function eventsContent(view: EventsView | null): Content {
-  if (view === null) throw new UserError("the broker runs an older build or Apache Kafka, which keep no events");
+  if (view === null) throw new UserError("the broker runs an older build or Apache Kafka, and does not record events");
   const events = view.events.map((event) => ({
     at: new Date(event.atMs).toISOString(),
     by: event.by,
@@ -85,13 +87,13 @@ export function eventsContent(view: EventsView | null): Content {
     state?.awaits == null ? [] : [`now: ${role} ${node}: ${state.awaits}`],
   );
   const text = [
-    ...(view.hasMore ? ["older events are left out"] : []),
+    ...(view.hasMore ? ["older events are omitted"] : []),
     rows.length === 0 ? "no events" : table(["TIME", "NODE", "EVENT"], rows),
     ...waiting,
   ].join("\n");
   const missing = [
     ...missingTexts(view.sources),
-    ...(view.seesNodes ? [] : ["events of nodes: this user may not describe the cluster"]),
+    ...(view.seesNodes ? [] : ["node events: this user is not authorized to describe the cluster"]),
   ];
   return { text, data: { events, hasMore: view.hasMore, sources: view.sources }, missing };
 }

@@ -37,7 +37,7 @@ export async function brokersOf(client: KafkaClient): Promise<readonly Node[]> {
 async function requireRight(client: KafkaClient): Promise<void> {
   if (await client.may("describe-configs")) return;
   const advice = grantAdvice(rightOn(client, "cluster", "describe", "describe-configs"));
-  throw new UserError(`this user may not describe the cluster and its settings${advice}`);
+  throw new UserError(`this user is not authorized to describe the cluster and its settings${advice}`);
 }
 
 export type Reports = Awaited<ReturnType<typeof reportsOf>>;
@@ -51,7 +51,8 @@ export async function reportsOf(asking: Asking, nodes: readonly Node[]) {
     ({ id, address }) =>
       asking.connected(async (client) => {
         const answer = await describeMetrics(client, { nodeId: id, seriesMax: SERIES_MAX });
-        if (answer === null) throw new UserError("the broker runs an older build or Apache Kafka, which do not tell");
+        if (answer === null)
+          throw new UserError("the broker runs an older build or Apache Kafka, and does not report node details");
         const refusal = hasFailed(answer) ? refusalOf("refused", answer) : null;
         if (refusal !== null) throw new UserError(answer.message ?? refusal.message, refusal.fault);
         return { node: id, ...answer, metrics: answer.metrics.toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
@@ -97,7 +98,7 @@ export async function settingsContent(asking: Asking, nodes: readonly Node[]): P
     nodes,
     ({ id }) => `node ${id}`,
     async ({ id, address }) => {
-      if (address === null) throw new UserError("a controller without a broker does not describe its settings");
+      if (address === null) throw new UserError("a controller-only node does not report its settings");
       return asking.connected((client) => settingsOf(client, id), address);
     },
   );

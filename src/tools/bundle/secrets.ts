@@ -36,7 +36,7 @@ const PATTERNS: readonly (readonly [RegExp, string])[] = [
 export function scrubbed(text: string, own: readonly string[] = []): string {
   let rest = text;
   for (const secret of own) if (secret.length >= OWN_MIN_LENGTH) rest = rest.replaceAll(secret, HIDDEN);
-  rest = rest.replace(LONG_WORD, (word) => `[${word.length} characters left out]`);
+  rest = rest.replace(LONG_WORD, (word) => `[${word.length} characters omitted]`);
   for (const [pattern, by] of PATTERNS) rest = rest.replace(pattern, by);
   return rest.replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/g, "\ufffd");
 }

@@ -30,7 +30,7 @@ export function bounded<T>(all: readonly T[], most: number): { rows: readonly T[
 }
 
 export const leftOut = (count: number): readonly string[] =>
-  count > 0 ? [`and ${thousands(count)} more: --limit lists more`] : [];
+  count > 0 ? [`and ${thousands(count)} more: raise --limit to list them`] : [];
 
 /** What `work` finds for each in time, and for the others why not. */
 export async function eachInTime<T, R>(

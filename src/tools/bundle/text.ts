@@ -11,9 +11,9 @@ export interface Bundle {
 }
 
 export const CONTAINS =
-  "names of hosts, folders, topics, groups, clients and users; addresses; settings that differ from their defaults; counts, sizes and offsets";
+  "names of hosts, directories, topics, groups, clients and users; addresses; settings that differ from their defaults; counts, sizes and offsets";
 export const OMITS =
-  "records, with their keys and headers; passwords, private keys, tokens, JAAS lines and credentials in URLs; values of settings that a broker does not know; access rules; the nodes' logs";
+  "records, including their keys and headers; passwords, private keys, tokens, JAAS lines and credentials in URLs; values of unrecognized settings; ACLs; the nodes' logs";
 
 export function bundleText({ createdAt, summary, sections }: Bundle): string {
   const bodies = sections.map(sectionLines);
@@ -22,9 +22,9 @@ export function bundleText({ createdAt, summary, sections }: Bundle): string {
     "",
     ...wrapped(summary),
     "",
-    ...wrapped(`Read it before you send it. It has: ${CONTAINS}.`),
+    ...wrapped(`Review this bundle before you send it. It contains: ${CONTAINS}.`),
     "",
-    ...wrapped(`It does not have: ${OMITS}. ${HIDDEN} stands where something was taken out.`),
+    ...wrapped(`It does not contain: ${OMITS}. ${HIDDEN} marks a redacted value.`),
     "",
     ...contents(sections, lines).split("\n"),
   ];
@@ -43,7 +43,8 @@ function sectionLines({ name, text, missing }: Section): readonly string[] {
 }
 
 function contents(sections: readonly Section[], lines: readonly number[]): string {
-  const state = ({ text, missing }: Section) => (missing.length === 0 ? "whole" : text === "" ? "missing" : "in part");
+  const state = ({ text, missing }: Section) =>
+    missing.length === 0 ? "complete" : text === "" ? "missing" : "partial";
   const rows = sections.map((one, i) => [lines[i] ?? 0, one.name, state(one), one.about]);
   return table(["LINE", "SECTION", "STATE", "CONTENT"], rows);
 }

@@ -2,6 +2,7 @@
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount } from "../../platform/format/amounts.js";
 import { named } from "../../platform/format/lists.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../protocol/wire/phrases.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
@@ -93,7 +94,8 @@ const hidden = (name: string, value: string): string =>
 async function send(cluster: ClusterClient, change: BrokerChange, options: { readonly validateOnly: boolean }) {
   const { broker = null } = change;
   const configs = settingChanges(change);
-  if (configs.length === 0) throw new UserError("nothing to change: give --config name=value or --remove-config name");
+  if (configs.length === 0)
+    throw new UserError("nothing to change: specify --config name=value or --remove-config name");
   const request = (at: KafkaClient) =>
     incrementalAlterConfigs(at, [{ type: "broker", name: String(broker ?? ""), configs }], options);
   if (broker !== null) await brokerIds(cluster, broker);
@@ -112,15 +114,18 @@ function refusal(cluster: ClusterClient, broker: number | null, configs: readonl
   const [name, value] = configs.find(([key]) => words.includes(key)) ?? [];
   const reworded = (why: string) => new UserError(`${what}: ${why}; ${NOTHING}`, plain.fault);
   if (name === undefined) return plain;
-  if (message.includes("at default cluster level")) return reworded(`${name} is set for one broker: add --broker ID`);
-  if (!message.includes("Cannot update these configs dynamically")) return plain;
+  if (message.includes(PER_BROKER_ONLY)) return reworded(`${name} is a per-broker setting: add --broker ID`);
+  if (!message.includes(NOT_DYNAMIC)) return plain;
   const live = changeableName(name);
   if (live !== name && /^\d+$/.test(value ?? ""))
     return reworded(
-      `${name} needs a restart, but --config ${live}=${value}${name.endsWith(".hours") ? "h" : "min"} does the same at once`,
+      `${name} requires a restart, but the equivalent --config ${live}=${value}${name.endsWith(".hours") ? "h" : "min"} takes effect immediately`,
     );
-  const file = broker === null ? "the file of each node, and restart one after the other" : "its file, and restart it";
-  return reworded(`${name} is read only when a node starts: put it into ${file}`);
+  const file =
+    broker === null
+      ? "each node's configuration file, and perform a rolling restart"
+      : "the node's configuration file, and restart the node";
+  return reworded(`${name} cannot be changed at runtime: set it in ${file}`);
 }
 
 function presentText(values: readonly BrokerSetting[]): string | null {
@@ -139,13 +144,15 @@ function notesOn(
 ): readonly string[] {
   const from = (source: BrokerSetting["source"]) => now.flatMap((one) => (one.source === source ? one.brokers : []));
   const own = broker === null ? from("broker") : [];
-  const stays = (where: string) => `${name} stays as it is: it is set ${where}`;
+  const stays = (where: string) => `${name} is unchanged, because it is set ${where}`;
   return [
     ...own.map(
       (id) =>
-        `broker ${id} keeps its own value of ${name}; "kontiki brokers alter --broker ${id} --remove-config ${name}" removes that`,
+        `broker ${id} keeps its own value of ${name}; "kontiki brokers alter --broker ${id} --remove-config ${name}" removes the override`,
     ),
-    ...(value === null && from("file").length > 0 ? [stays(`in the file of ${named("node", from("file"))}`)] : []),
+    ...(value === null && from("file").length > 0
+      ? [stays(`in the configuration file of ${named("node", from("file"))}`)]
+      : []),
     ...(value === null && broker !== null && from("cluster").length > 0 ? [stays("cluster-wide")] : []),
   ];
 }

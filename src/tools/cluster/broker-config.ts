@@ -68,7 +68,7 @@ export function readBrokerSettings(client: KafkaClient, choice: SettingsChoice):
     const silent = ids.filter((id) => !brokers.includes(id));
     if (brokers.length === 0)
       throw new UserError(
-        `no answer from ${named("broker", silent)}, and only a broker itself knows its settings; "kontiki brokers list" shows which are up`,
+        `no response from ${named("broker", silent)}, and a broker's settings can only be read from that broker; "kontiki brokers list" shows which brokers are up`,
       );
     const each = answers.flatMap(({ id, configs }) => configs.filter(isWanted).map((one) => ({ id, ...shown(one) })));
     const alike = groupBy(each, ({ name, value, source }) => JSON.stringify([name, value, source]));
@@ -87,7 +87,9 @@ export async function brokerIds(cluster: ClusterClient, wanted: number | null): 
   const ids = described.cluster.brokers.map(({ brokerId }) => brokerId).sort((a, b) => a - b);
   if (wanted === null) return ids;
   if (ids.includes(wanted)) return [wanted];
-  const lacks = described.listsAll ? "does not exist; the brokers are" : "is down or does not exist; up are";
+  const lacks = described.listsAll
+    ? "does not exist; the brokers are"
+    : "is down or does not exist; the live brokers are";
   throw new UserError(`broker ${wanted} ${lacks} ${ids.join(", ")}`);
 }
 
@@ -112,7 +114,7 @@ export function settingValueText({ name, value, source, isSecret }: Omit<BrokerS
 
 export async function showBrokerSettings(client: KafkaClient, choice: SettingsChoice): Promise<CommandResult> {
   const data = await readBrokerSettings(client, choice);
-  const notes = data.silent.length === 0 ? [] : [`note: without ${named("broker", data.silent)}: no answer`];
+  const notes = data.silent.length === 0 ? [] : [`note: ${named("broker", data.silent)} omitted: no response`];
   const none =
     choice.name === null
       ? "all settings have their defaults; --all shows them"

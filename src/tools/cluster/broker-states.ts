@@ -1,6 +1,7 @@
 /** What only a broker itself knows: whether it reaches the controller, and why it was not admitted. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
+import { DISK_UNRESPONSIVE } from "../../protocol/wire/phrases.js";
 import { answered } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";
@@ -19,7 +20,7 @@ export async function brokerStates(
 }
 
 export function hasHungDisk(state: ReportedState | null | undefined): boolean {
-  return state?.troubles.some((text) => text.includes("its disk has not responded")) ?? false;
+  return state?.troubles.some((text) => text.includes(DISK_UNRESPONSIVE)) ?? false;
 }
 
 /** One line for each problem, with all brokers that report it. */

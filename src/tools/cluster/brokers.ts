@@ -91,7 +91,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
     throw new UserError(`broker ${id} does not exist; the brokers are ${states.map((one) => one.id).join(", ")}`);
   if (state === "up" || state === "not answering")
     throw new UserError(
-      `broker ${id} is running, or was a moment ago: stop it first, because a running broker registers again`,
+      `broker ${id} is running or has only just stopped: stop it first, because a running broker registers again`,
     );
   if (state === "down") {
     const result = await unregister(client, id);
@@ -108,7 +108,7 @@ export async function unregisterBroker(client: KafkaClient, id: number): Promise
       : `. ${counted(count, "partition")} still ${count === 1 ? "has" : "have"} a replica on it:`;
   const rows = left.map((one) => [one.topic, one.partitions, moveCommand(one, others)]);
   const text = [
-    `broker ${id} ${state === "down" ? "is unregistered" : "was unregistered already"}${still}`,
+    `broker ${id} ${state === "down" ? "is unregistered" : "was already unregistered"}${still}`,
     ...(left.length === 0 ? [] : [table(["TOPIC", "PARTITIONS", "TO DO"], rows)]),
     ...aloneNotes(left, id),
     ...(votes
@@ -150,6 +150,6 @@ function aloneNotes(left: readonly RemainingReplicas[], id: number): readonly st
   const alone = left.flatMap(({ topic, alone }) => alone.map((partition) => partitionKey({ topic, partition })));
   if (alone.length === 0) return [];
   return [
-    `note: only broker ${id} has all records of ${alone.join(", ")}: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"`,
+    `note: only broker ${id} has all records of ${alone.join(", ")}: restart it with its disk and reassign these partitions first. If the disk is lost, see "kontiki topics give-up --help"`,
   ];
 }

@@ -68,7 +68,7 @@ export function authenticationLines(report: AuthenticationReport): readonly stri
   if (report.enabled === false) return ["warning: no listener authenticates its clients: see docs/operate/security.md"];
   if (isAuthenticationVerified(report)) return ["the brokers' settings show no listener that bypasses authentication"];
   const text =
-    "not checked for listeners that bypass authentication: that needs a reachable broker with Kontiki 0.4.0 or later, and the DescribeConfigs permission on the cluster";
+    "not checked for listeners that bypass authentication: this check requires a reachable broker with Kontiki 0.4.0 or later, and the DescribeConfigs permission on the cluster";
   const warnings = sharedLines(report.bypasses.map(({ broker, detail }) => ({ id: broker, text: detail })));
   const notes = sharedLines(report.unchecked.map((id) => ({ id, text })));
   return [...warnings.map((line) => `warning: ${line}`), ...notes.map((line) => `note: ${line}`)];

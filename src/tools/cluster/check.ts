@@ -26,13 +26,13 @@ const DIALLED_SETTING = "kontiki.advertise.dialled";
 /** For a listener that advertises no address: see src/broker/server/dialled-address.ts. */
 const DIALLED: readonly string[] = [
   "",
-  "This listener advertises no address, so each client is told one that fits its own connection:",
+  "This listener has no advertised address, so the address returned to a client depends on how the client connects:",
   table(
     ["CLIENT", "IS SENT TO"],
     [
-      ["with TLS", "the name that it dialled"],
+      ["with TLS", "the host name that the client connected to"],
       ["on the container's host", "localhost"],
-      ["on a network of the broker", "the broker's address there"],
+      ["on a network of the broker", "the broker's address on that network"],
       ["anywhere else", "the host name of the broker's machine or container"],
     ],
   ),
@@ -42,7 +42,7 @@ const DIALLED: readonly string[] = [
 export async function check(client: KafkaClient, { requireAuth = false } = {}): Promise<CommandResult> {
   const { brokers, clusterId } = await client.metadata([]);
   if (brokers.length === 0)
-    throw new UserError(`${addressText(client.address)} knows no broker that is up: "kontiki status" shows why`);
+    throw new UserError(`${addressText(client.address)} reports no live brokers: "kontiki status" shows why`);
   const advertised = brokers.map(({ nodeId, host, port }) => ({ id: nodeId, host, port })).sort((a, b) => a.id - b.id);
   const [{ listener, isDialled }, found] = await Promise.all([
     listenerOf(client, advertised),
@@ -71,7 +71,7 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}): 
   const by = listener === null ? "the listener that you connected through" : `listener ${listener}`;
   const rows = results.map((one) => [one.id, addressText(one), one.result]);
   const text = [
-    `${addressText(client.address)} answers, and sends clients of ${by} to:`,
+    `${addressText(client.address)} responds, and advertises these addresses for ${by}:`,
     table(["BROKER", "ADDRESS", "FROM HERE"], rows),
     wrong.length === 0
       ? `${advertised.length === 1 ? "the broker is" : `all ${advertised.length} brokers are`} reachable from here`
@@ -99,7 +99,7 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}): 
   return { text: text.join("\n"), data, exitCode: healthy ? 0 : UNHEALTHY };
 }
 
-const DOWN = 'it is down: start it again; "kontiki status" shows more';
+const DOWN = 'the broker is down: restart it; "kontiki status" shows details';
 
 /** No broker answers: either the address is wrong, or the broker is down. */
 function mayBeDown(found: ProbeResult | undefined): boolean {
@@ -118,10 +118,10 @@ function summary(
   const unsure = there.filter((one) => one.running === null);
   if (there.length === 0) return `${of(wrong)} down`;
   if (unsure.length === there.length)
-    return `${of(there)} not reachable from here: down, which "kontiki status" may show, or at another address than ${by} advertises`;
+    return `${of(there)} not reachable from here: either down (see "kontiki status"), or not at the address that ${by} advertises`;
   const also =
     unsure.length === 0 ? "" : `; of these, ${unsure.map(({ id }) => id).join(", ")} may be down: see "kontiki status"`;
-  return `${by} is wrong for clients on this machine: ${of(there)} not reachable at the address that it advertises${also}`;
+  return `${by} is misconfigured for clients on this machine: ${of(there)} not reachable at the advertised address${also}`;
 }
 
 /** With the TLS settings and login of this command. */
@@ -145,7 +145,7 @@ export function diagnose(found: ProbeResult, at: Address, reached: Address): Dia
     case "other-node":
       return {
         result: found.id === null ? "another broker answers" : `broker ${found.id} answers`,
-        advice: `one address leads to several brokers, like that of a load balancer in front of all of them: it works for the first connection only. Give each broker an address of its own, with {id} in ${ADVERTISED}`,
+        advice: `several brokers share one address, for example behind a load balancer. A shared address works only for bootstrapping. Give each broker its own address, with {id} in ${ADVERTISED}`,
       };
     case "other-cluster":
       return {
@@ -161,10 +161,13 @@ export function diagnose(found: ProbeResult, at: Address, reached: Address): Dia
       return {
         result: "no broker answers",
         advice:
-          "a program accepts the connection but does not answer like a broker: it may be another service, a port that expects TLS, or a load balancer or port forward without a broker behind it",
+          "the port accepts connections but does not respond to Kafka requests: it may belong to another service, require TLS, or be a load balancer or port forward without a broker behind it",
       };
     case "wrong-certificate-name":
-      return { result: "certificate for another name", advice: `have every name of ${ADVERTISED} in the certificate` };
+      return {
+        result: "certificate for another name",
+        advice: `add every host name in ${ADVERTISED} to the certificate`,
+      };
     case "unreachable":
       return { result: REASON[found.code] ?? "not reachable", advice: adviceFor(found.code, at, reached) };
   }
@@ -181,19 +184,19 @@ const REASON: { readonly [code: string]: string } = {
 
 function adviceFor(code: string, at: Address, reached: Address): string {
   if (code === "untrusted")
-    return "its certificate is not trusted here, although that of the bootstrap address is: have all brokers' certificates signed by the same authority, or add the other one to ssl.truststore.location";
+    return "this client trusts the bootstrap broker's certificate, but not this broker's: sign all broker certificates with the same CA, or add the other CA to ssl.truststore.location";
   const isSameHost = at.host === reached.host || (isLoopback(at.host) && isLoopback(reached.host));
   if (isSameHost && at.port !== reached.port)
-    return `port ${reached.port} of the same machine answers: ${ADVERTISED} must name the port that clients connect to (of a NodePort, load balancer or container), not the one that the broker listens on`;
+    return `port ${reached.port} of the same machine responds: ${ADVERTISED} must contain the port that clients connect to (of a NodePort, load balancer or container), not the port that the broker listens on`;
   if (isLoopback(at.host))
     return `${at.host} means the client's own machine, and no broker listens on that port here: set ${ADVERTISED} to a name or address that other machines can reach`;
   if (isInternal(at.host))
-    return `this name or address exists only in the brokers' own network${isLoopback(reached.host) ? ", and a port forward leads to one broker only" : ""}: connect from inside, or through a listener for clients outside (in the chart: listeners.external.enabled, and --bootstrap with its port)`;
+    return `this name or address exists only in the brokers' own network${isLoopback(reached.host) ? ", and a port forward reaches only one broker" : ""}: connect from inside that network, or through an external listener (in the chart: listeners.external.enabled, and --bootstrap with its port)`;
   if (code === "unresolved")
-    return `add the name to the DNS that clients here use, or set ${ADVERTISED} to a name that they can resolve`;
+    return `add the host name to the DNS that these clients use, or set ${ADVERTISED} to a name that they can resolve`;
   if (code === "refused")
-    return `nothing listens there: the port in ${ADVERTISED} is not the one that is forwarded to the broker, or the broker has just stopped ("kontiki status" shows it)`;
-  return "packets do not arrive: check firewalls, security groups and network policies on the way, and whether the address can be routed from here";
+    return `nothing is listening at this address: the port in ${ADVERTISED} is not forwarded to the broker, or the broker has just stopped (see "kontiki status")`;
+  return "packets do not reach the broker: check firewalls, security groups and network policies, and that the address is routable from this machine";
 }
 
 /** Names that Kubernetes gives to pods and services, and names without a dot, which resolve in one network only. */
@@ -227,6 +230,6 @@ async function listenerOf(
 function adviceWhereDialled(listener: string | null, reached: Address, brokers: number): string {
   const variable = `KAFKA_ADVERTISED_LISTENERS=${listener ?? "PLAINTEXT"}://`;
   return brokers === 1
-    ? `a broker cannot see the address and port that are forwarded to it: start it with ${variable}${addressText(reached)}`
-    : `each of several brokers has to advertise its address: start each with ${variable}HOST:PORT, as clients reach it`;
+    ? `a broker cannot detect the address and port that are forwarded to it: start it with ${variable}${addressText(reached)}`
+    : `in a multi-broker cluster, every broker must advertise the address that clients use: start each with ${variable}HOST:PORT`;
 }

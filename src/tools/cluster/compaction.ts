@@ -48,9 +48,9 @@ export async function topicOnDisks(
 
 /** Why a log does not shrink, in words for people. */
 const HELD_BY: { readonly [by: string]: string } = {
-  active: "segment in use",
-  "replica behind": "replica that is behind",
-  damage: "damaged records",
+  active: "active segment",
+  "replica behind": "lagging replica",
+  damage: "corrupt records",
 };
 
 export function compactionTable(partitions: readonly PartitionCompaction[]): string {

@@ -51,13 +51,13 @@ export function deletedEarlyNotes(deleted: readonly DeletedEarly[], { offer }: A
   const topics = lossesByTopic(deleted);
   const notes = topics.slice(0, TOPICS_NAMED).map(({ topic, records, bytes, brokers, lastAgeMs }) => {
     const keep = commandOn("topics alter", topic, "--config", `${UNDER_PRESSURE}=keep`);
-    return `to make room, ${named("broker", brokers)} deleted ${counted(records, "record")} (${sizeText(bytes)}) of ${topic} before their time, the last ${durationText(lastAgeMs)} ago; ${offer(keep)} makes producers wait instead`;
+    return `to free disk space, ${named("broker", brokers)} deleted ${counted(records, "record")} (${sizeText(bytes)}) of ${topic} before their retention expired, most recently ${durationText(lastAgeMs)} ago; ${offer(keep)} makes producers wait instead`;
   });
   const more = topics.length - TOPICS_NAMED;
   return more > 0
     ? [
         ...notes,
-        `records of ${counted(more, "more topic")} were deleted early too: ${offer("kontiki disks list --json")} has all`,
+        `records of ${counted(more, "more topic")} were also deleted early: ${offer("kontiki disks list --json")} lists all of them`,
       ]
     : notes;
 }
@@ -77,9 +77,9 @@ export function sparedNotes(topic: string, settings: Settings): readonly string[
   if (settings.get(UNDER_PRESSURE) !== "delete" || isDeletedEarly(settings)) return [];
   const why =
     settings.get("cleanup.policy") !== "delete"
-      ? "its cleanup.policy is not delete alone"
+      ? "its cleanup.policy is not exactly delete"
       : Number(settings.get("retention.bytes")) >= 0
-        ? "it has a retention.bytes"
-        : "its retention.ms means for ever";
+        ? "its retention.bytes is set"
+        : "its retention.ms is unlimited";
   return [`${UNDER_PRESSURE}=delete has no effect on ${topic}, because ${why}`];
 }

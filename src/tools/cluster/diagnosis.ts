@@ -228,7 +228,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
   const shortened = lossesByTopic(disks.deletedEarly).map(({ topic }) => topic);
   const caveats = [
     ...missing.map((one) => one.stopped),
-    ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early for lack of room`]),
+    ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early to free disk space`]),
     ...(shared.length === 0 ? [] : [sharedRacksText(shared.length)]),
     ...(criticalRack === null ? [] : [`the quorum depends on rack ${criticalRack.rack}`]),
   ];
@@ -256,6 +256,6 @@ function brokerStateProblems(brokers: readonly BrokerInfo[], refused: ReadonlyMa
     .filter((one) => one.state !== "up")
     .map(({ id, state }) => {
       const why = refused.get(id);
-      return `broker ${id} is ${state}${why === undefined ? "" : `, though it runs${why === "" ? "" : `: ${why}`}`}`;
+      return `broker ${id} is ${state}${why === undefined ? "" : `, although its process is running${why === "" ? "" : `: ${why}`}`}`;
     });
 }

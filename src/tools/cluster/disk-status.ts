@@ -80,9 +80,9 @@ export function diskProblems(disks: readonly DiskStatus[]): readonly string[] {
     const disk = `disk ${folder} of broker ${broker}`;
     if (state === "failed")
       return [`${disk} has failed${failure === null ? "" : ` (${failure.replace(/^failed: /, "")})`}`];
-    if (state === "none") return [`${disk} is full and takes no records, nor offsets of groups`];
+    if (state === "none") return [`${disk} is full and rejects writes, including offset commits`];
     if (state !== "reserve") return [];
-    return [`${disk} has reached its reserve of ${sizeText(reserveBytes)} and takes no records`];
+    return [`${disk} has less free space than its reserve of ${sizeText(reserveBytes)} and rejects writes`];
   });
 }
 
@@ -103,7 +103,7 @@ export function disksText(disks: readonly DiskStatus[]): readonly string[] {
 
 export function diskAdvice(disks: readonly DiskStatus[], adviser = adviserFor(null)): readonly string[] {
   const replace = ({ broker, folder }: DiskStatus) =>
-    `mount or repair the disk at ${folder} and restart broker ${broker}; if it is lost, mount an empty one, and ${adviser.offer(`kontiki disks replace ${broker} ${quoted(folder)}`)} fills it from the other replicas`;
+    `mount or repair the disk at ${folder} and restart broker ${broker}; if the disk is lost, mount an empty disk and run ${adviser.offer(`kontiki disks replace ${broker} ${quoted(folder)}`)} to rebuild it from the other replicas`;
   const failed = disks.filter(({ state }) => state === "failed");
   const short = disks.filter(({ state }) => state === "near" || state === "reserve" || state === "none");
   const room = new Set(short.map((disk) => howToMakeRoom(disk, adviser)));
@@ -114,7 +114,7 @@ function takeoverReminder(disks: readonly DiskStatus[]): readonly string[] {
   const brokers = new Set(disks.filter((disk) => disk.keepsKafkaFiles).map(({ broker }) => broker));
   if (brokers.size === 0) return [];
   return [
-    `Kafka's files are still kept on ${named("broker", [...brokers])}, so retention and compaction free no room for what was taken over. Once you will not go back to Kafka, run "kontiki takeover finish" on each node, with its --config`,
+    `Kafka's files are still kept on ${named("broker", [...brokers])}, so retention and compaction cannot free the disk space of records from before the takeover. Once you no longer need to roll back to Kafka, run "kontiki takeover finish" on each node, with its --config`,
   ];
 }
 
@@ -122,14 +122,14 @@ function howToMakeRoom(
   { broker, folder, freeBytes, totalBytes, logBytes, topics, keepsKafkaFiles }: DiskStatus,
   adviser: Adviser,
 ): string {
-  if (keepsKafkaFiles) return `to make room on broker ${broker}, finish the takeover, or enlarge the disk`;
+  if (keepsKafkaFiles) return `to free disk space on broker ${broker}, finish the takeover, or enlarge the disk`;
   const otherBytes = totalBytes - freeBytes - logBytes;
   const largest = topics.find(({ name, bytes }) => bytes > 0 && !name.startsWith("__")) ?? topics[0];
   if (otherBytes > logBytes || largest === undefined)
-    return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are not its logs: remove other files there, or enlarge the disk`;
+    return `${sizeText(Math.max(0, otherBytes))} of disk ${folder} of broker ${broker} are used by files other than partition logs: remove those files, or enlarge the disk`;
   if (largest.name.endsWith("-stray"))
-    return `to make room on broker ${broker}, delete the folder ${largest.name} in ${folder}, or enlarge the disk`;
-  return `to make room, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;
+    return `to free disk space on broker ${broker}, delete the directory ${largest.name} in ${folder}, or enlarge the disk`;
+  return `to free disk space, enlarge the disk, or ${howToShrink(largest, adviser)}; ${adviser.offer("kontiki topics list --size")} shows all topics`;
 }
 
 /** Retention does nothing to a topic that is only compacted. */
@@ -141,8 +141,8 @@ function howToShrink({ name, compaction }: TopicOnDisk, { offer }: Adviser): str
   if (compaction?.heldBy === "min.compaction.lag.ms")
     return `let newer records of ${name} be compacted: ${alter("min.compaction.lag.ms=0")}`;
   if (compaction !== undefined)
-    return `move or delete ${name}: it is compacted, so it keeps the newest record of each key, and a tombstone needs room too`;
-  return `keep less of ${name}: ${alter("retention.ms=MILLISECONDS")} or "retention.bytes=BYTES", which counts for each partition`;
+    return `move or delete ${name}: a compacted topic keeps the newest record of each key, and writing tombstones also requires disk space`;
+  return `reduce the retention of ${name}: ${alter("retention.ms=MILLISECONDS")} or "retention.bytes=BYTES", which applies per partition`;
 }
 
 /** Why a replica cannot take records, as far as its disk is the reason. */
@@ -190,7 +190,7 @@ function strays(broker: number, { path, replicas }: LogDir): readonly string[] {
   const names = new Set(replicas.map(({ topic }) => topic).filter((topic) => topic.endsWith("-stray")));
   if (names.size === 0) return [];
   return [
-    `broker ${broker} has set ${someNames([...names], 2)} aside in ${path}: these topics were deleted or moved while it was down, or belong to another cluster; delete the folders if you do not need them`,
+    `broker ${broker} has stray partition directories in ${path} (${someNames([...names], 2)}): these topics were deleted or moved while the broker was down, or belong to another cluster; delete the directories if you do not need them`,
   ];
 }
 

@@ -30,7 +30,7 @@ export async function topicSizes(
 ): Promise<{ readonly sizes: ReadonlyMap<string, TopicSize>; readonly missing: readonly number[] }> {
   if (!(await client.may("describe")))
     throw new UserError(
-      `cannot show sizes: this user may not describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}`,
+      `cannot show sizes: this user is not authorized to describe the cluster${grantAdvice(rightTo(client, "DescribeLogDirs"))}`,
     );
   return withConnections(client, async ({ clients, cluster }) => {
     const disks = await disksOf(clients);

@@ -74,7 +74,7 @@ export function sparedNotes(cuts: readonly PartitionCut[]): readonly string[] {
   const open = cuts.filter(({ spared }) => spared > 0).map(({ partition }) => partition);
   if (open.length === 0) return [];
   return [
-    `a transaction is open in ${named("partition", open)}: the records from its first one on stay; "kontiki transactions list" shows it`,
+    `a transaction is open in ${named("partition", open)}: its first record and all later records are kept; "kontiki transactions list" shows the transaction`,
   ];
 }
 
@@ -83,7 +83,7 @@ export function behindNotes(groups: readonly GroupBehind[]): readonly string[] {
   const names = someNames(groups.map(({ group, records }) => `${group} (${thousands(records)})`));
   const [subject, its] = groups.length === 1 ? ["has", "its"] : ["have", "their"];
   return [
-    `${counted(groups.length, "group")} ${subject} not read all of these records: ${names}; ${its} consumers go on where their auto.offset.reset says`,
+    `${counted(groups.length, "group")} ${subject} not read all of these records: ${names}; ${its} consumers will resume according to their auto.offset.reset`,
   ];
 }
 

@@ -56,14 +56,14 @@ export async function emptyAfterAsking(
   });
   if (plan.records === 0) return result(`${shown}\n${name} has no records to delete; ${NOTHING}`, false);
   if (dryRun) return result(`${shown}\nwould delete ${records}; ${NOTHING}`, false);
-  if (!(await ask(`${shown}\n\nThis deletes ${records} for good.`)))
+  if (!(await ask(`${shown}\n\nThis permanently deletes ${records}.`)))
     throw new UserError(`emptying ${name} was not confirmed; ${NOTHING}`);
   await emptyTopic(client, plan);
   return result(`${shown}\ndeleted ${records}`, true);
 }
 
 export async function schemaLossOfEmptying(client: KafkaClient, { name, records }: EmptyPlan): Promise<string | null> {
-  return records === 0 ? null : schemaLoss(client, name, `this deletes ${counted(records, "record")} of it`);
+  return records === 0 ? null : schemaLoss(client, name, `this deletes ${counted(records, "record")} of that topic`);
 }
 
 /** Changes nothing. @throws UserError for all that would keep `emptyTopic` from carrying the plan out */
@@ -82,7 +82,7 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
   // Such a number is a slip or a date, and taking it for the end would delete everything.
   if (typeof before === "number" && before > end)
     throw new UserError(
-      `cannot empty topic ${name} before offset ${before}: it ends at ${end}; write a time as 2026-12-31T23:59, -7d or @1798761599`,
+      `cannot empty topic ${name} before offset ${before}: it ends at ${end}; to specify a time, write 2026-12-31T23:59, -7d or @1798761599`,
     );
   const records = partitions.reduce((sum, one) => sum + one.records, 0);
   const { offsets, isComplete } = records === 0 ? NO_GROUPS : await offsetsInTopic(client, name);
@@ -90,11 +90,17 @@ export async function planEmptying(client: KafkaClient, name: string, choice: Em
     .map(([group, committed]) => ({ group, records: unreadIn(partitions, committed) }))
     .filter((group) => group.records > 0);
   const notes = [
-    ...(sinceMs === null ? [] : [`each partition is kept from its first record since ${timeText(sinceMs)} on`]),
-    ...(policy.includes("compact") && records > 0 ? ["the topic is compacted: keys lose their last value too"] : []),
+    ...(sinceMs === null
+      ? []
+      : [`each partition keeps its first record at or after ${timeText(sinceMs)}, and all later records`]),
+    ...(policy.includes("compact") && records > 0
+      ? ["the topic is compacted: even the latest value of a key can be deleted"]
+      : []),
     ...sparedNotes(partitions),
     ...behindNotes(groups),
-    ...(isComplete ? [] : ["not all groups could be asked whether they have read these records"]),
+    ...(isComplete
+      ? []
+      : ["not all groups' offsets could be fetched, so other groups may not have read these records yet"]),
   ];
   return { name, id: topic.id, partitions, records, groups, notes };
 }
@@ -115,7 +121,8 @@ export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, part
         const [result, what] = [results[i], `cannot empty partition ${partition} of ${topic}`];
         if (result !== undefined && hasFailed(result))
           return errorOf(what, result, rightOn(client, { topic }, "delete"));
-        if ((result?.start ?? -1) < offset) return new Retriable(`${what}: it still starts before ${offset}`);
+        if ((result?.start ?? -1) < offset)
+          return new Retriable(`${what}: its log start offset is still below ${offset}`);
         left.delete(partition);
         return [];
       });
@@ -128,7 +135,9 @@ export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, part
     (error: unknown) => {
       const cause = isRefusedWith(error, "POLICY_VIOLATION") ? compacted(topic) : error;
       const done = planned.map(({ partition }) => partition).filter((partition) => !left.has(partition));
-      throw cause instanceof UserError && done.length > 0 ? cause.append(`; done: ${named("partition", done)}`) : cause;
+      throw cause instanceof UserError && done.length > 0
+        ? cause.append(`; already emptied: ${named("partition", done)}`)
+        : cause;
     },
   );
 }
@@ -136,12 +145,12 @@ export function emptyTopic(client: KafkaClient, { name: topic, id: topicId, part
 function chosenPartitions(client: KafkaClient, topic: TopicDescription, wanted: readonly number[] | null) {
   const { name, partitions } = topic;
   const what = `cannot empty topic ${name}`;
-  if (topic.isInternal) throw new UserError(`${what}: the cluster keeps its own state there`);
+  if (topic.isInternal) throw new UserError(`${what}: it is an internal topic`);
   if (!isAuthorized(topic.rights, "delete"))
     throw refusalOf(what, { error: "TOPIC_AUTHORIZATION_FAILED" }, rightOn(client, { topic: name }, "delete"));
   const missing = wanted?.find((partition) => partition >= partitions.length);
   if (missing !== undefined)
-    throw new UserError(`${what}: it has no partition ${missing}; its last is ${partitions.length - 1}`);
+    throw new UserError(`${what}: it has no partition ${missing}; its last partition is ${partitions.length - 1}`);
   return wanted ?? partitions.map(({ partition }) => partition);
 }
 
@@ -155,12 +164,12 @@ async function cleanupPolicy(client: KafkaClient, { name, rights }: TopicDescrip
 function compacted(name: string): UserError {
   if (name === SCHEMAS_TOPIC)
     return new UserError(
-      `cannot empty topic ${name}: it is compacted, and stores the schemas of the schema registry; "kontiki schemas delete SUBJECT" deletes one subject, and "${commandOn("topics delete", name, "--dry-run")}" shows what deleting all would lose`,
+      `cannot empty topic ${name}: it is compacted, and stores the schemas of the schema registry; "kontiki schemas delete SUBJECT" deletes one subject, and "${commandOn("topics delete", name, "--dry-run")}" previews deleting all schemas`,
     );
   const settings = [`${POLICY}=compact,delete`, "retention.ms=-1", "retention.bytes=-1"];
   const command = commandOn("topics alter", name, ...settings.map((setting) => `--config ${setting}`));
   return new UserError(
-    `cannot empty topic ${name}: brokers delete no records on request where ${POLICY} is only compact; "${command}" allows it, and deletes nothing by itself`,
+    `cannot empty topic ${name}: brokers reject DeleteRecords if ${POLICY} is only compact; to allow it, run "${command}", which does not delete any records`,
   );
 }
 
@@ -175,7 +184,7 @@ async function cutsOf(
   const leaderless = chosen.filter((partition) => cluster.leaderOf({ topic, partition }) < 0);
   if (leaderless.length > 0)
     throw new Retriable(
-      `cannot empty topic ${topic}: no leader for ${named("partition", leaderless)}; --partition chooses others; ${NOTHING}`,
+      `cannot empty topic ${topic}: no leader for ${named("partition", leaderless)}; use --partition to select other partitions; ${NOTHING}`,
     );
   const cuts = await cluster.atLeaders(places, async (leader, led) => {
     const numbers = led.map(({ partition }) => partition);
@@ -188,7 +197,7 @@ async function cutsOf(
       const [start, end, stable] = [starts.get(partition), ends.get(partition), stables.get(partition)];
       const first = recent === null ? -1 : recent.get(partition);
       if (start === undefined || end === undefined || stable === undefined || first === undefined)
-        throw new Retriable(`the leader leaves out partition ${partition} of ${topic}`);
+        throw new Retriable(`the leader's response omits partition ${partition} of ${topic}`);
       return cutOf({ partition, start, stable, end }, offset ?? (first < 0 ? end : first));
     });
   });

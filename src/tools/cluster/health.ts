@@ -30,12 +30,12 @@ const BELOW_MIN_ISR = clause("below-min-isr", "too few in-sync replicas for acks
 /** Only the controller removes a lost broker from an ISR, and acks=all waits for the whole ISR. */
 const STUCK_ISR = clause("isr-stuck", "acks=all waits until the quorum has a leader");
 /** A replica on a full disk stays in the ISR if too few others have disk space. Its leader then rejects writes. */
-export const NO_ROOM = clause("isr-disk-full", "no room on a replica in sync");
+export const NO_ROOM = clause("isr-disk-full", "an in-sync replica is out of disk space");
 const CORRUPT: readonly ReasonCode[] = ["corrupt", "corrupt-only-copy"];
 
 /** @param from the first offset with a corrupt record on the leader */
 export function damageReason(from: number, { isrNodes }: Pick<Placement, "isrNodes">): Reason {
-  const records = `damaged records from offset ${from} on`;
+  const records = `corrupt records starting at offset ${from}`;
   return isrNodes.length > 1
     ? clause("corrupt", `${records}: they are being fetched from another replica`)
     : clause("corrupt-only-copy", `${records}: no other replica is in sync`);
@@ -110,7 +110,7 @@ export function whyUnhealthy(
     ...state(down, "replica-down", "down"),
     ...state([...outside.filter((id) => silent.has(id)), ...lost], "replica-unresponsive", "not answering"),
     ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDisk)]),
-    ...state(late("no-room"), "replica-disk-full", "out of room"),
+    ...state(late("no-room"), "replica-disk-full", "out of disk space"),
     ...state(late(null).filter(lacksProgress), "replica-no-progress", "behind and making no progress"),
     ...state(
       late(null).filter((id) => !lacksProgress(id)),
@@ -165,7 +165,7 @@ export function clientImpact(reasons: readonly Reason[], partitions: number): st
   return [
     ...(stalled === 0 ? [] : [`${stalled} ${of} ${stalled === 1 ? "is" : "are"} stalled: writes are not committed`]),
     ...(damaged === 0 ? [] : [`${damaged} ${of} ${damaged === 1 ? "has" : "have"} records that cannot be read`]),
-    ...(full === 0 ? [] : [`${full} ${of} cannot be written until there is room`]),
+    ...(full === 0 ? [] : [`${full} ${of} cannot be written until disk space is freed`]),
     ...(lacking === 0 ? [] : [[lack, ...(felt.length > 0 ? felt : able)].join(", ")]),
   ].join("; ");
 }
@@ -178,7 +178,7 @@ export const firstStranded = (unhealthy: readonly UnhealthyPartition[]): Unhealt
 
 export function strandedNote({ topic, partition }: UnhealthyPartition, { offer }: Adviser): string {
   const explain = offer(commandOn("explain partition", `${topic}:${partition}`));
-  return `${explain} says what to do, and the last resort if its last complete copy is lost for good`;
+  return `${explain} shows how to recover the partition, including the last resort if its last complete replica is permanently lost`;
 }
 
 /** Three topics by name are enough for a line. */

@@ -71,5 +71,5 @@ export function quorumRack(
 
 export function quorumRackNote({ rack, voters }: QuorumRack, { offer }: Adviser): string {
   const risk = `${named("voter", voters)} are in rack ${rack}: if it fails, the metadata quorum has no majority`;
-  return `${risk}. Run a controller in each of three racks, and make those the voters: see ${offer("kontiki voters set --help")}`;
+  return `${risk}. Run a controller in each of three racks, and make those controllers the voters: see ${offer("kontiki voters set --help")}`;
 }

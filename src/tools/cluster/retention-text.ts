@@ -25,7 +25,7 @@ export function retentionOf(configs: readonly Config[]): Retention | null {
 
 export function retentionText({ policy, ms, bytes }: Retention, configs: readonly Config[]): string {
   const from = (name: string) =>
-    configs.some((config) => config.name === name && config.source === "topic") ? name : `${name}, from the brokers`;
+    configs.some((config) => config.name === name && config.source === "topic") ? name : `${name}, broker default`;
   const amount = (name: string, value: number, unit: string) => {
     const text = amountText(name, String(value));
     return text === String(value) ? `${text} ${unit}` : text;
@@ -34,8 +34,8 @@ export function retentionText({ policy, ms, bytes }: Retention, configs: readonl
     ...(ms === null ? [] : [`for ${amount("retention.ms", ms, "ms")} (${from("retention.ms")})`]),
     ...(bytes === null
       ? []
-      : [`up to ${amount("retention.bytes", bytes, "bytes")} a partition (${from("retention.bytes")})`]),
+      : [`up to ${amount("retention.bytes", bytes, "bytes")} per partition (${from("retention.bytes")})`]),
   ];
   const what = policy.includes("compact") ? "the last record of each key" : "records";
-  return `keeps ${what} ${limits.join(" and ") || "for ever"}`;
+  return `keeps ${what} ${limits.join(" and ") || "forever"}`;
 }

@@ -1,4 +1,5 @@
 /** Is a broker running that cannot be reached from here? The other nodes know, whatever its advertised address is. */
+import { WAITING_FOR } from "../../protocol/wire/phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { askQuorum, type QuorumAnswer } from "../voters/election.js";
@@ -41,7 +42,7 @@ function heardMs({ quorum }: Extract<QuorumAnswer, { kind: "led" }>, id: number)
 }
 
 const isAwaited = (why: string, id: number): boolean =>
-  new RegExp(`\\bnode ${id}\\b`).test(why.split(/\bwaiting for\b/)[1] ?? "");
+  new RegExp(`\\bnode ${id}\\b`).test(why.split(WAITING_FOR)[1] ?? "");
 
 /** @returns by broker; null where it is unknown */
 export async function runningBrokers(

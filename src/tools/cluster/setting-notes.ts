@@ -100,5 +100,5 @@ export async function deletesByStoredDefault(clients: ReadonlyMap<number, KafkaC
 
 export function storedDefaultNote({ offer }: Adviser): string {
   const keep = offer(`kontiki brokers alter --config ${UNDER_PRESSURE}=keep`);
-  return `this cluster deletes the oldest records, read or not, when a disk is nearly full, because the build that created it did so by default; ${keep} makes producers wait instead, and the value delete confirms it`;
+  return `this cluster deletes the oldest records, even unread ones, when a disk is nearly full, because that was the default when the cluster was created; ${keep} makes producers wait instead. To keep the current behavior, set the value to delete`;
 }

@@ -17,7 +17,7 @@ export function activeController(controllerId: number, states: ReadonlyMap<numbe
 export function controllerText(controllerId: number, states: ReadonlyMap<number, ReportedState>): readonly string[] {
   const known = activeController(controllerId, states);
   if (known >= 0) return [`controller: broker ${known}`, ""];
-  return states.size === 0 ? [] : ["controller: none is known", ""];
+  return states.size === 0 ? [] : ["controller: unknown", ""];
 }
 
 export function quorumText(quorum: QuorumInfo | null): readonly string[] {
@@ -58,10 +58,10 @@ export function missingBrokerNotes(
         `${offer("kontiki check")} shows whether broker ${id} has stopped, or clients get a wrong address for it (${address})`,
       ];
     if (state === "down" && revive !== null)
-      return [`${offer(revive)} brings broker ${id} back now; if its process hangs, kill that first`];
+      return [`${offer(revive)} restarts broker ${id} now; if its process is hung, kill the process first`];
     if (state === "down")
       return [
-        `start broker ${id} again, or resume it if it is frozen; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, ${unregister} removes it`,
+        `start broker ${id} again, or resume it if it is frozen. If it is running, its log shows why it cannot join the cluster, such as an invalid certificate or a missing setting. Start it with an empty disk only if its disk is lost: this loses records that no other broker has. To remove the broker permanently, run ${unregister}`,
       ];
     if (state !== "unregistered") return [];
     const [first, ...more] = remainingReplicas(topics, id);

@@ -85,7 +85,7 @@ async function quorumInStep(client: KafkaClient): Promise<string> {
     if (answer.kind === "undescribed") return answer.why;
     const wrong = answer.kind === "leaderless" ? [answer.why] : laggingVoters(describeMembers(answer.quorum));
     if (answer.kind === "led" && wrong.length === 0)
-      return `node ${answer.quorum.leader} leads, ${answer.quorum.voters.length === 1 ? "the only voter" : `all ${answer.quorum.voters.length} voters are caught up`}`;
+      return `node ${answer.quorum.leader} is the leader, ${answer.quorum.voters.length === 1 ? "the only voter" : `all ${answer.quorum.voters.length} voters are caught up`}`;
     if (clock.nowMs() >= untilMs) throw new UserError(wrong.join("; "));
   }
 }
@@ -126,7 +126,7 @@ async function readBack(
   const written = keys.map((key, partition) => `${partition} ${key} ${topic}`);
   if (found.sort().join("\n") !== written.sort().join("\n"))
     throw new UserError(
-      `${counted(written.length, "record")} written, but these were read: ${found.join(", ") || "none"}`,
+      `${counted(written.length, "record")} written, but the records read back differ: ${found.join(", ") || "none"}`,
     );
   return `${counted(found.length, "record")} read back as written`;
 }
@@ -142,7 +142,9 @@ async function deleteLeftBehind(client: KafkaClient): Promise<string> {
       if (!(error instanceof UserError) || (await visibleTopics(client)).includes(name)) throw error; // otherwise another test has deleted it
     }
   }
-  return old.length === 0 ? "no earlier test has left anything behind" : `deleted ${old.join(", ")} of earlier tests`;
+  return old.length === 0
+    ? "no topics are left over from earlier tests"
+    : `deleted ${old.join(", ")}, left over from earlier tests`;
 }
 
 export function isLeftBehind(name: string, nowMs: number): boolean {

@@ -69,7 +69,8 @@ export async function listTopics(
     { figure: sizeText(topic.bytes) },
     { figure: sizeText(topic.diskBytes) },
   ]);
-  const notes = missing.length === 0 ? [] : [`note: without the replicas on ${named("broker", missing)}: no answer`];
+  const notes =
+    missing.length === 0 ? [] : [`note: sizes exclude the replicas on ${named("broker", missing)}: no response`];
   return { text: [table([...LISTED, "SIZE", "ON ALL DISKS"], rows), ...notes].join("\n"), data: sized };
 }
 
@@ -85,7 +86,7 @@ export async function createTopic(
   const [topic] = await createTopics(client, [{ ...options, name, configs }], { timeoutMs: TIMEOUT_MS });
   if (topic.error === "TOPIC_ALREADY_EXISTS")
     throw new TopicExists(
-      `${what}: it exists already (TOPIC_ALREADY_EXISTS); "${commandOn("topics describe", name)}" shows it, and --if-not-exists accepts it`,
+      `${what}: it already exists (TOPIC_ALREADY_EXISTS); "${commandOn("topics describe", name)}" shows the topic, and --if-not-exists suppresses this error`,
       refusalOf(what, topic).fault,
     );
   await accepted(client, name, what, topic, "CreateTopics");
@@ -122,9 +123,12 @@ export async function createUnlessExists(
       return has === null || isSameValue("topic", key, has, withoutUnit(key, value ?? has)) ? [] : `${key}=${has}`;
     }),
   ];
-  const note = differences.length === 0 ? "" : `\nnote: unlike what was asked for, it has ${listed(differences)}`;
+  const note =
+    differences.length === 0
+      ? ""
+      : `\nnote: the existing topic differs from the request: it has ${listed(differences)}`;
   const sizes = isKnown ? { id: topic.id, partitions, replicas } : { id: null, partitions: -1, replicas: -1 };
-  return { text: `${name} exists already; nothing was changed${note}`, data: { name, ...sizes, created: false } };
+  return { text: `${name} already exists; nothing was changed${note}`, data: { name, ...sizes, created: false } };
 }
 
 export async function deleteTopic(
@@ -134,7 +138,9 @@ export async function deleteTopic(
 ): Promise<CommandResult> {
   const loss = deleteSchemas === true ? null : await schemaLoss(client, name);
   if (loss !== null)
-    throw new UserError(`${loss}; "kontiki topics delete ${name} --delete-schemas" allows it; nothing was changed`);
+    throw new UserError(
+      `${loss}; to proceed, run "kontiki topics delete ${name} --delete-schemas"; nothing was changed`,
+    );
   const [result] = await deleteShown(client, [{ name, id }], { timeoutMs: TIMEOUT_MS });
   await accepted(client, name, `cannot delete topic ${name}`, result, "DeleteTopics");
   return { text: `deleted ${name}`, data: { name, deleted: true } };
@@ -158,7 +164,7 @@ export async function describeTopic(client: KafkaClient, name: string): Promise<
   const retention = retentionOf(configs);
   const bytes = sizes.size < partitions.length ? null : [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const summary = [
-    ...(bytes === null ? [] : [`${sizeText(bytes)} without replicas`]),
+    ...(bytes === null ? [] : [`${sizeText(bytes)} before replication`]),
     ...(retention === null ? [] : [retentionText(retention, configs)]),
   ];
   const spared = own.some((config) => config.name === UNDER_PRESSURE) ? sparedNotes(name, valuesOf(configs)) : [];
@@ -219,7 +225,7 @@ export async function alterTopic(
     for (const list of [done, shown]) list.push(counted(partitions, "partition"));
   }
   if (done.length === 0)
-    throw new UserError("nothing to change: give --partitions, --config name=value or --remove-config name");
+    throw new UserError("nothing to change: specify --partitions, --config name=value or --remove-config name");
   const isAsked = removeConfig.length === 0 && config.some(([key]) => key === UNDER_PRESSURE);
   const notes = isAsked ? await sparedAfter(client, name, config) : [];
   const text = [`${name}: ${shown.join(", ")}`, ...notes.map((note) => `note: ${note}`)].join("\n");
@@ -253,7 +259,7 @@ export async function accepted<T extends Result | Refusal>(
   result: T | undefined,
   api: keyof typeof API_PERMISSIONS,
 ): Promise<T> {
-  if (result === undefined) throw new UserError(`${what}: no answer`);
+  if (result === undefined) throw new UserError(`${what}: no response`);
   const refusal = refusalOf(what, result, rightTo(client, api, name));
   if (refusalIn(refusal)?.error === "NONE") return result;
   if (refusalIn(refusal)?.error !== "UNKNOWN_TOPIC_OR_PARTITION") throw refusal;

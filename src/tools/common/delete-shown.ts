@@ -4,7 +4,8 @@ import type { Result } from "../../client/admin/results.js";
 import { canDeleteById, deleteTopics, describeTopic, type TopicOptions } from "../../client/admin/topics.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
-const RECREATED = "it was deleted and created again after its records were counted; the new topic was not deleted";
+const RECREATED =
+  "the topic was deleted and created again after its records were counted; the new topic was not deleted";
 
 /** A topic is deleted by name if its id is unknown: Kafka before 2.8 has none, and a user may lack Describe. */
 export async function deleteShown(

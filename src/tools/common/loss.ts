@@ -39,7 +39,7 @@ export function lossText(losses: readonly Pick<TopicLoss, "records" | "uncounted
   const uncounted = losses.reduce((sum, one) => sum + one.uncountedPartitions, 0);
   const known = counted(records, "record");
   if (uncounted === 0) return known;
-  const unknown = `an unknown number of records in ${counted(uncounted, "partition")} whose leader does not answer`;
+  const unknown = `an unknown number of records in ${counted(uncounted, "partition")} whose leader does not respond`;
   return records === 0 ? unknown : `${known}, and ${unknown}`;
 }
 

@@ -36,7 +36,7 @@ export async function schemaLoss(
     // Soft-deleted subjects count, because their ids are still served.
     const subjects = (hasLeader ? await answered(registry.subjects({ deleted: true })) : null) ?? [];
     const amounts = [
-      loss === undefined ? "this user may not count them" : lossText([loss]),
+      loss === undefined ? "this user is not authorized to count them" : lossText([loss]),
       ...(subjects.length === 0 ? [] : [`${counted(subjects.length, "subject")}: ${someNames(subjects)}`]),
     ];
     return `topic ${topic} stores the schemas of the schema registry (${amounts.join("; ")}), and ${effect}: records that use a deleted schema can no longer be decoded`;
@@ -45,9 +45,9 @@ export async function schemaLoss(
 
 /** The topic is compacted, so any record can replace a version or a setting. */
 export const schemaLossByWriting = (client: KafkaClient, topic: string): Promise<string | null> =>
-  schemaLoss(client, topic, "a record with an existing key replaces or deletes one");
+  schemaLoss(client, topic, "a record with an existing key replaces or deletes a schema");
 
-export const withSchemaAdvice = (loss: string): string => `${loss}; --delete-schemas allows it`;
+export const withSchemaAdvice = (loss: string): string => `${loss}; add --delete-schemas to proceed`;
 
 /** A dry run continues without consent, and names the option. @returns the lines to show. @throws UserError */
 export function requireSchemaConsent(

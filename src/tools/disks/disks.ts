@@ -65,7 +65,7 @@ export function diskNamed(disks: readonly BrokerDisk[], broker: number, folder: 
   const disk = disks.find((disk) => plain(disk.folder) === plain(folder));
   if (disk !== undefined) return disk;
   throw new UserError(
-    `broker ${broker} has no folder ${folder} in log.dirs; it has ${disks.map((disk) => disk.folder).join(", ")}`,
+    `broker ${broker} has no directory ${folder} in log.dirs; it has ${disks.map((disk) => disk.folder).join(", ")}`,
   );
 }
 

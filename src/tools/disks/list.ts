@@ -52,7 +52,7 @@ function disksReport(client: KafkaClient, disks: readonly BrokerDisk[]): Command
   const moves = data.flatMap(({ broker, folder, arriving }) =>
     arriving.map(
       (one) =>
-        `broker ${broker} moves ${partitionKey(one)} to ${folder}: ${sizeText(one.copiedBytes)} of ${sizeText(one.bytes)}`,
+        `broker ${broker} is moving ${partitionKey(one)} to ${folder}: ${sizeText(one.copiedBytes)} of ${sizeText(one.bytes)}`,
     ),
   );
   const notes = [
@@ -62,7 +62,7 @@ function disksReport(client: KafkaClient, disks: readonly BrokerDisk[]): Command
       disks.flatMap(({ deletedEarly }) => deletedEarly),
     ),
     ...moves.slice(0, MOVES_SHOWN),
-    ...(moves.length > MOVES_SHOWN ? [`and ${moves.length - MOVES_SHOWN} more moves: --json has all`] : []),
+    ...(moves.length > MOVES_SHOWN ? [`and ${moves.length - MOVES_SHOWN} more moves: --json lists all of them`] : []),
   ];
   const text = table(["BROKER", "FOLDER", "STATE", "REPLICAS", "DATA", "FREE", "SIZE"], rows);
   return { text: notes.length === 0 ? text : `${text}\n\n${notes.join("\n")}`, data };

@@ -61,7 +61,7 @@ export async function moveToDisk(client: KafkaClient, name: string, options: Dis
     return {
       text: wait
         ? `${counted(count, "replica")} of ${name} ${count === 1 ? "is" : "are"} in ${folder} on ${brokers}`
-        : `${name} is moving to ${folder} on ${brokers}: "kontiki disks list" shows how far it is, "kontiki topics move ${quoted(name)} --cancel" cancels the rest`,
+        : `${name} is moving to ${folder} on ${brokers}: "kontiki disks list" shows the progress, "kontiki topics move ${quoted(name)} --cancel" cancels the remaining moves`,
       data: {
         name,
         done: wait,
@@ -109,7 +109,9 @@ function chosen(
   const all = new Set([...held.values()].flat());
   const unknown = partitions?.find((partition) => !all.has(partition));
   if (unknown !== undefined)
-    throw new UserError(`${topic} has no partition ${unknown}; it has ${counted(all.size, "partition")}, from 0 on`);
+    throw new UserError(
+      `${topic} has no partition ${unknown}; it has ${counted(all.size, "partition")}, numbered from 0`,
+    );
   const wanted = new Set(partitions ?? all);
   const some = [...held]
     .map(([broker, its]) => [broker, its.filter((partition) => wanted.has(partition))] as const)
@@ -118,7 +120,7 @@ function chosen(
   const idle = brokers?.find((broker) => !ids.includes(broker));
   if (idle !== undefined)
     throw new UserError(
-      `broker ${idle} has no replica of ${partitions === null ? topic : "these partitions"}: they are on ${named("broker", ids)}`,
+      `broker ${idle} has no replica of ${partitions === null ? topic : "these partitions"}: the replicas are on ${named("broker", ids)}`,
     );
   return new Map(some.filter(([broker]) => brokers?.includes(broker) ?? true));
 }
@@ -132,15 +134,18 @@ function checked(move: BrokerMove, disks: readonly BrokerDisk[]): BrokerMove {
   const bytes = bytesOf(elsewhere) - bytesOf(target.arriving);
   const refuse = (why: string) => new UserError(`cannot move ${topic} to ${folder} on broker ${broker}: ${why}`);
   if (failure !== null) throw refuse(`that disk has failed (${failure})`);
-  if (cordoned && elsewhere.length > 0) throw refuse("it is in cordoned.log.dirs");
+  if (cordoned && elsewhere.length > 0) throw refuse("the directory is in cordoned.log.dirs");
   if (bytes > (freeBytes ?? Infinity))
-    throw refuse(`${sizeText(bytes)} do not fit into ${sizeText(freeBytes ?? 0)}; move fewer with --partition`);
+    throw refuse(
+      `${sizeText(bytes)} do not fit into ${sizeText(freeBytes ?? 0)} of free disk space; move fewer partitions with --partition`,
+    );
   return { ...move, folder };
 }
 
 async function mustAnswer<T>(cluster: ClusterClient, id: number, ask: (client: KafkaClient) => Promise<T>): Promise<T> {
   const answer = await cluster.tryBroker(id, ask);
-  if (answer === null) throw new UserError(`broker ${id} is down or does not answer: name the others with --broker`);
+  if (answer === null)
+    throw new UserError(`broker ${id} is down or does not respond: select the other brokers with --broker`);
   return answer;
 }
 
@@ -169,7 +174,7 @@ async function waitForMoves(cluster: ClusterClient, moves: readonly BrokerMove[]
       const disks = await cluster.tryBroker(broker, (client) => disksOf(client, broker, partitionsOf(move)));
       const found = statesOf({ ...move, partitions }, disks ?? []);
       const moving = found.filter(({ state }) => state === "moving").map(({ partition }) => partition);
-      if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
+      if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not respond`);
       if (disks === null) silent.add(broker);
       else if (moving.length > 0 && silent.delete(broker))
         await cluster.tryBroker(broker, (client) => submit(client, { ...move, partitions: moving }, options.throttle));

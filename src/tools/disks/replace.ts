@@ -29,7 +29,7 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
     await cluster.lookUp([]); // learns the brokers' addresses
     const replaced = await cluster.tryBroker(broker, (client) => replace(client, options));
     if (replaced === null)
-      throw new UserError(`broker ${broker} is down, does not answer or does not exist: see "kontiki brokers list"`);
+      throw new UserError(`broker ${broker} is down, does not respond or does not exist: see "kontiki brokers list"`);
     const { folder, replicas, leaderless } = replaced;
     const stuck = wait ? await waitUntilInSync(cluster, replicas, { ...options, folder }) : [];
     const waiting = [...leaderless, ...stuck];
@@ -39,7 +39,7 @@ export function replaceDisk(client: KafkaClient, options: ReplaceOptions): Promi
     ];
     if (waiting.length > 0)
       lines.push(
-        `no leader to fetch from: ${someNames(waiting.map(partitionKey))}. Start the other brokers that have them; where the failed disk had the last copy, see "kontiki topics give-up --help"`,
+        `no leader to fetch from: ${someNames(waiting.map(partitionKey))}. Start the other brokers that host these partitions. If the failed disk held the last replica, see "kontiki topics give-up --help"`,
       );
     return {
       text: lines.join("\n"),
@@ -54,7 +54,7 @@ async function replace(client: KafkaClient, { broker, folder: given }: ReplaceOp
   const answer = await replaceLogDir(client, folder);
   const what = `cannot replace ${folder} of broker ${broker}`;
   if (answer === null)
-    throw new UserError(`${what}: it runs an older build or Apache Kafka, and takes a new disk when it is restarted`);
+    throw new UserError(`${what}: the broker runs an older build or Apache Kafka; restart it to use the new disk`);
   if (hasFailed(answer)) throw refusalOf(what, answer, rightOn(client, "cluster", "alter"));
   return { folder, replicas: answer.replicas, leaderless: answer.leaderless };
 }
@@ -83,8 +83,8 @@ async function waitUntilInSync(
     const behind = states.filter((partition) => !partition.isr.includes(broker) || !held.has(partitionKey(partition)));
     if (behind.every(({ leader }) => leader < 0) && (disks !== null || behind.length === 0))
       return behind.map(({ topic, partition }) => ({ topic, partition }));
-    if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not answer`);
-    else if (disk?.state === "full") progress.blocked(`waiting for room in ${folder}, which is full`);
+    if (disks === null) progress.blocked(`waiting for broker ${broker}, which does not respond`);
+    else if (disk?.state === "full") progress.blocked(`waiting for disk space in ${folder}, which is full`);
     if (!progress.isDue) continue;
     const leaders = [...new Set(behind.map(({ leader }) => leader))];
     const sizes = partitionSizes((await Promise.all(leaders.map((id) => logDirectories(cluster, id)))).flat());

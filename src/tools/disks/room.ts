@@ -117,7 +117,7 @@ function roomForUnplaced(
   const short = (what: string) =>
     ({
       is: "short",
-      text: `not enough room for ${what}: ${names || "no disk takes new partitions"}${remedy(disks, aim)}`,
+      text: `not enough disk space for ${what}: ${names || "no disk accepts new partitions"}${remedy(disks, aim)}`,
     }) as const;
   if (all > usable) return short(`${sizeText(once)}, which is ${sizeText(all)} with all replicas`);
   const fits = (one: Incoming) =>
@@ -129,18 +129,19 @@ function roomForUnplaced(
 
 /** Names the disk, what limits it, and what makes room. */
 export function shortText(disk: TargetDisk, bytes: number, aim = unchangedCommand): string {
-  return `not enough room for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
+  return `not enough disk space for ${sizeText(bytes)}: disk ${disk.folder} of broker ${disk.broker} has ${roomText(disk)}${remedy([disk], aim)}`;
 }
 
 function roomText(disk: TargetDisk): string {
-  const limit = disk.atRisk?.length === 0 ? "it reaches its reserve" : "it deletes records under pressure";
+  const limit = disk.atRisk?.length === 0 ? "it reaches its reserve" : "records are deleted early to free space";
   return `${sizeText(Math.max(0, roomOf(disk)))} left before ${limit}`;
 }
 
 function remedy(disks: readonly TargetDisk[], aim: CommandFormatter): string {
   const atRisk = [...new Set(disks.flatMap((disk) => disk.atRisk ?? []))].sort();
-  const risk = atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, by ${UNDER_PRESSURE}=delete)`;
-  return `${risk}; enlarge the disk, or make room: "${aim("kontiki topics list --size")}" shows what takes it`;
+  const risk =
+    atRisk.length === 0 ? "" : ` (${someNames(atRisk)} may lose records, because of ${UNDER_PRESSURE}=delete)`;
+  return `${risk}; enlarge the disk, or free disk space: "${aim("kontiki topics list --size")}" shows the size of each topic`;
 }
 
 function without(disk: TargetDisk, topics: ReadonlySet<string>): TargetDisk {

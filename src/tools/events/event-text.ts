@@ -35,29 +35,29 @@ export function partitionsText(event: ClusterEvent): string {
 
 /** A newer build may send other causes. */
 const LEADER_LOSSES: { readonly [cause: string]: string } = {
-  silence: "it was silent",
-  refused: "its process has ended",
-  "stepped-down": "it has stepped down",
-  "no-majority": "most voters did not answer",
+  silence: "the leader stopped responding",
+  refused: "the leader's process exited",
+  "stepped-down": "the leader stepped down",
+  "no-majority": "a majority of the voters did not respond",
   "disk-stalled": "its disk did not respond",
-  transfer: "it handed over",
+  transfer: "it transferred leadership",
   removed: "it is no longer a voter",
   "newer-term": "another election has begun",
 } satisfies { readonly [cause in LeaderLossCause]: string };
 
 const UNANSWERED: { readonly [reach in Exclude<Reach, "answered">]: string } = {
-  refused: "its port refuses connections, so its process is gone",
+  refused: "connection refused, so its process is not running",
   silent:
-    "its port for other nodes accepts connections but did not respond in time, so it is frozen or too busy, or the link to it is congested or broken",
-  unreachable: "it cannot be reached, so it is cut off or its machine is down",
-  declined: "it runs an older build, or does not accept the asked broker",
+    "its inter-node port accepted the connection but the request timed out, so the node is frozen or overloaded, or the network is congested or broken",
+  unreachable: "it is unreachable because of a network partition, or its machine is down",
+  declined: "it runs an older build, or rejects requests from the queried broker",
 };
 
 /** One sentence for each node whose events are missing. */
 export function missingTexts(sources: readonly EventSource[]): readonly string[] {
   const texts = new Map<number, string>();
   for (const { node, reach } of sources)
-    if (reach !== "answered" && !texts.has(node)) texts.set(node, `node ${node} did not answer: ${UNANSWERED[reach]}`);
+    if (reach !== "answered" && !texts.has(node)) texts.set(node, `node ${node} did not respond: ${UNANSWERED[reach]}`);
   return [...texts.values()];
 }
 
@@ -65,19 +65,19 @@ function ofNode(event: NodeEvent): string {
   const node = `node ${event.node}`;
   switch (event.kind) {
     case "node-started":
-      return `${node} started${event.wasClean ? " after a clean stop" : ""}`;
+      return `${node} started${event.wasClean ? " after a clean shutdown" : ""}`;
     case "node-paused":
-      return `${node} did not run for ${durationText(event.forMs)}: it was frozen, or too busy`;
+      return `${node} was paused for ${durationText(event.forMs)}: its process was frozen or overloaded`;
     case "controller-lost":
       return `${node} lost its session with the controller`;
     case "controller-found":
-      return `${node} has a session with the controller again, after ${durationText(event.afterMs)}`;
+      return `${node} re-established its session with the controller after ${durationText(event.afterMs)}`;
     case "leader-unreachable":
       return `${node} cannot fetch from node ${event.leader} (${event.fault})`;
     case "leader-reached":
-      return `${node} fetches from node ${event.leader} again`;
+      return `${node} resumed fetching from node ${event.leader}`;
     case "disk-slow":
-      return `the disk of ${node} took ${durationText(event.tookMs)} for a sync`;
+      return `the disk of ${node} took ${durationText(event.tookMs)} for an fsync`;
     case "disk-stalled":
       return `the disk of ${node} has not responded for ${durationText(event.silentMs)}`;
     case "disk-responds":
@@ -85,19 +85,19 @@ function ofNode(event: NodeEvent): string {
     case "disk-full":
       return `the disk of ${node} is full: ${event.path} has ${sizeText(event.freeBytes)} free, and a reserve of ${sizeText(event.reserveBytes)}`;
     case "disk-has-room":
-      return `the disk of ${node} has room again: ${event.path} has ${sizeText(event.freeBytes)} free`;
+      return `the disk of ${node} is no longer full: ${event.path} has ${sizeText(event.freeBytes)} free`;
     case "disk-failed":
       return `a disk of ${node} failed: ${event.path} is offline`;
     case "disk-replaced":
-      return `${node} has an empty disk in place of the failed one at ${event.path}`;
+      return `the failed disk of ${node} at ${event.path} was replaced with an empty disk`;
     case "quorum-leader-lost": {
       const cause = event.cause === undefined ? "" : `: ${LEADER_LOSSES[event.cause] ?? event.cause}`;
       return event.leader === event.node
-        ? `${node} stopped leading the quorum in term ${event.term}${cause === "" ? ", and knows no other leader" : cause}`
-        : `${node} lost the quorum's leader of term ${event.term}, node ${event.leader}${cause}`;
+        ? `${node} stopped leading the quorum in term ${event.term}${cause === "" ? ", and no new leader is known" : cause}`
+        : `${node} lost contact with the quorum leader of term ${event.term}, node ${event.leader}${cause}`;
     }
     case "quorum-leader-found":
-      return `${node} knows node ${event.leader} as the quorum's leader in term ${event.term}, after ${durationText(event.afterMs)} without one`;
+      return `${node} recognized node ${event.leader} as the quorum leader in term ${event.term}, after ${durationText(event.afterMs)} without a leader`;
     case "controller-elected":
       return `${node} became the active controller in term ${event.term}`;
     case "controller-resigned":
@@ -105,13 +105,13 @@ function ofNode(event: NodeEvent): string {
     case "broker-registered":
       return `${node} registered${event.isRestart ? " after a restart" : ""}`;
     case "broker-unfenced":
-      return `${node} joined: it serves clients and may lead`;
+      return `${node} joined: it serves clients and can lead partitions`;
     case "broker-fenced":
       return `${node} was fenced${why(event)}`;
     case "broker-drained":
-      return `others lead in place of ${node}${why(event)}`;
+      return `leadership moved off ${node}${why(event)}`;
     case "broker-resumed":
-      return `${node} may lead again`;
+      return `${node} can lead partitions again`;
     default:
       return `${node}: ${kindOf(event)}`;
   }
@@ -119,13 +119,15 @@ function ofNode(event: NodeEvent): string {
 
 function why({ kind, cause, silentMs }: Extract<NodeEvent, { cause: string }>): string {
   if (cause === "silence")
-    return silentMs === undefined ? ": it gave no sign" : ` after ${durationText(silentMs)} without a sign`;
-  if (cause === "refused") return ": its connection broke and its port refuses, so its process is gone";
+    return silentMs === undefined
+      ? ": it stopped sending heartbeats"
+      : ` after ${durationText(silentMs)} without a heartbeat`;
+  if (cause === "refused") return ": its process exited (connection lost, then connection refused)";
   if (cause === "session-expired") return ": its session with ZooKeeper ended";
   if (cause === "disk-stalled") return ": its disk does not respond";
-  if (cause === "stopped") return kind === "broker-drained" ? ": it is stopping" : ": it has stopped on request";
+  if (cause === "stopped") return kind === "broker-drained" ? ": it is shutting down" : ": it was shut down";
   if (cause === "restarted") return ": it has restarted";
-  return cause === "data-lost" ? ": it reported damaged or missing logs" : "";
+  return cause === "data-lost" ? ": it reported corrupt or missing logs" : "";
 }
 
 function ofPartitions(event: PartitionEvent): string {
@@ -140,7 +142,7 @@ function ofPartitions(event: PartitionEvent): string {
     case "leader-lost": {
       const { eligible, previous, cause } = event;
       const awaited = eligible.length === 0 ? "all its replicas" : eligible.map((id) => `node ${id}`).join(" or ");
-      return `no leader, because ${became(previous, cause)} and no other replica can lead: it waits for ${awaited}`;
+      return `no leader, because ${became(previous, cause)} and no other replica is eligible: the partition is waiting for ${awaited}`;
     }
     case "isr-shrank":
       return `node ${event.replica} left the in-sync replicas (${event.inSync} left), because ${became(null, event.cause)}`;
@@ -155,16 +157,16 @@ function ofPartitions(event: PartitionEvent): string {
         event.hasOtherCopy === null
           ? ""
           : event.hasOtherCopy
-            ? ": another replica has it"
+            ? ": another replica has the record"
             : ": no other replica is in sync";
-      return `${by} found a damaged record at offset ${thousands(event.offset)}${others}`;
+      return `${by} found a corrupt record at offset ${thousands(event.offset)}${others}`;
     }
     case "damage-refetched":
-      return `${by} set its damaged records aside, and fetches them again from offset ${thousands(event.offset)}`;
+      return `${by} quarantined its corrupt records, and is fetching them again from offset ${thousands(event.offset)}`;
     case "records-given-up":
-      return `${offsets(event.from, event.to)} given up as lost`;
+      return `${offsets(event.from, event.to)} declared lost`;
     case "log-truncated":
-      return `${by} cut its log from offset ${thousands(event.from)} back to ${thousands(event.to)}, where it differs from the leader's`;
+      return `${by} truncated its log from offset ${thousands(event.from)} to ${thousands(event.to)}, where it diverges from the leader's log`;
     case "log-start-moved":
       return `${offsets(event.from, event.to)} deleted on ${by} ${deletionCause(event)}`;
     default:
@@ -177,12 +179,12 @@ type Of<Kind> = Extract<PartitionEvent, { kind: Kind }>;
 function elected({ leader, previous, cause, from }: Of<"leader-elected">): string {
   const how =
     from === "unclean"
-      ? "; it was not in sync, so records may be lost"
+      ? "; the new leader was not in sync, so records may be lost"
       : from === "elr"
-        ? "; it was not in sync, but has all committed records"
+        ? "; the new leader was not in sync, but has all committed records"
         : "";
   if (cause === "preferred") return `node ${leader} was elected in place of node ${previous}, as the preferred replica`;
-  if (cause === "leaderless") return `node ${leader} was elected, after a time without a leader${how}`;
+  if (cause === "leaderless") return `node ${leader} was elected after a period without a leader${how}`;
   return `node ${leader} was elected, because ${became(previous, cause)}${how}`;
 }
 
@@ -191,20 +193,20 @@ function became(id: number | null, cause: ReplicaCause | "lagging"): string {
   const node = id === null ? "it" : `node ${id}`;
   const its = (what: string) => (id === null ? `its ${what}` : `the ${what} of ${node}`);
   const texts: { readonly [one in typeof cause]: string } = {
-    refused: `${its("process")} was gone`,
-    silence: `${node} gave no sign`,
+    refused: `${its("process")} exited`,
+    silence: `${node} stopped sending heartbeats`,
     "session-expired": `${node} lost its session with ZooKeeper`,
     stopped: `${node} was stopped`,
     restarted: `${node} restarted`,
-    "data-lost": `${node} reported damaged or missing logs`,
+    "data-lost": `${node} reported corrupt or missing logs`,
     "disk-stalled": `${its("disk")} did not respond`,
     "disk-full": `${its("disk")} was full`,
     "disk-failed": `${its("disk")} failed`,
     reassigned: `${its("replica")} was moved`,
     lagging: `${node} fell behind`,
-    unknown: `${node} dropped out (only the active controller of that time knew why)`,
+    unknown: `${node} became unavailable (the cause was recorded only by the controller that was active then)`,
   };
-  return texts[cause] ?? `${node} dropped out (${cause})`;
+  return texts[cause] ?? `${node} became unavailable (${cause})`;
 }
 
 function lagCause({ behindMs, unfetchedMs, diskMs }: Of<"replica-lagged">): string {
@@ -218,7 +220,7 @@ function deletionCause({ cause, limit = 0 }: Of<"log-start-moved">): string {
   if (cause === "retention.ms") return `by retention.ms (${durationText(limit)})`;
   if (cause === "retention.bytes") return `by retention.bytes (${sizeText(limit)})`;
   return cause === "disk-pressure"
-    ? "before their time, because its disk was nearly full"
+    ? "before retention expired, because the disk was nearly full"
     : "on request (DeleteRecords)";
 }
 

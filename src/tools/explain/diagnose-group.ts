@@ -55,14 +55,17 @@ export function diagnoseGroup(facts: GroupFacts): readonly [Finding, ...Finding[
 }
 
 function withoutCoordinator({ group, cluster, noCoordinator }: GroupFacts): readonly [Finding, ...Finding[]] {
-  const effect = `${group} has no coordinator that answers`;
+  const effect = `${group} has no reachable coordinator`;
   if (cluster.noQuorum !== null) return [noQuorum(cluster, effect, "error")];
   const [found] = noCoordinator?.partition == null ? [] : diagnosePartition(cluster, noCoordinator.partition);
   if (found !== undefined && found.cause !== "healthy")
     return [{ ...found, severity: "error", summary: `${effect}: ${found.summary}` }];
   const evidence = noCoordinator === null ? [] : [noCoordinator.why];
   const remedies = [
-    remedy("a coordinator moves within seconds; if this lasts, see what else is wrong", "kontiki status"),
+    remedy(
+      "coordinator failover takes a few seconds; if the problem persists, check the cluster's health",
+      "kontiki status",
+    ),
   ];
   return [{ cause: "no-coordinator", severity: "error", summary: effect, brief: "no coordinator", evidence, remedies }];
 }
@@ -73,7 +76,9 @@ function obstacleOf({ cluster }: GroupFacts, reading: Reading): Finding | null {
   if (offsets === null) return unreadable(cluster, reading);
   const position = Math.max(committed ?? 0, offsets.start);
   const where =
-    committed === null ? "it has committed nothing there" : `it has committed offset ${thousands(committed)}`;
+    committed === null
+      ? "the group has no committed offset in this partition"
+      : `the group has committed offset ${thousands(committed)}`;
   // Some clients do not commit past the marker of the transaction before.
   const isAtStable = position === offsets.stable || (position === offsets.stable - 1 && committed !== null);
   const found =
@@ -88,7 +93,7 @@ function heldUp(group: string, obstacles: readonly Finding[]): readonly Finding[
   return [...groupBy(obstacles, ({ cause }) => cause).values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
     const evidence = [...first.evidence, ...someLines(others.map(({ summary }) => summary))];
-    return { ...first, summary: `${group} is held up: ${first.summary}`, evidence };
+    return { ...first, summary: `${group} is blocked: ${first.summary}`, evidence };
   });
 }
 
@@ -106,7 +111,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
   const by = {
     "retention.ms": "by retention",
     "retention.bytes": "by retention",
-    "disk-pressure": "early, to make room on a nearly full disk",
+    "disk-pressure": "early, to free space on a nearly full disk",
     "delete-records": "on request",
   }[cause];
   const setting = deletion?.cause === "retention.bytes" ? "retention.bytes=BYTES" : "retention.ms=MILLISECONDS";
@@ -114,7 +119,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
     cause: "retention-overtook",
     severity: "error",
     summary: `${group} has lost ${records(lost)} that it had not committed: ${lost === 1 ? "it was" : "they were"} deleted${deletion === undefined ? "" : ` ${by}`}`,
-    brief: `${records(lost)} deleted before it read them`,
+    brief: `${records(lost)} deleted before the group read them`,
     evidence: [
       ...someLines(
         passed.map(
@@ -126,7 +131,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
     ],
     remedies: [
       remedy(
-        "with auto.offset.reset=latest its consumers skip the remaining records too: stop them, and move the group to the first that is left",
+        "with auto.offset.reset=latest, the consumers also skip the remaining records: stop the consumers, and reset the group to the earliest offset",
         commandOn(
           "groups reset",
           group,
@@ -137,7 +142,7 @@ function overtaken({ group, cluster, readings }: GroupFacts): Finding | null {
         ),
       ),
       ...(cause === "retention.ms" || cause === "retention.bytes"
-        ? [remedy("keep records longer", commandOn("topics alter", worst.topic, `--config ${setting}`))]
+        ? [remedy("increase the topic's retention", commandOn("topics alter", worst.topic, `--config ${setting}`))]
         : []),
     ],
   };
@@ -158,7 +163,10 @@ function beyondEnd({ group, readings }: GroupFacts): Finding | null {
       ),
     ),
     remedies: [
-      remedy("see where it stands, stop its consumers, and reset these offsets", commandOn("groups describe", group)),
+      remedy(
+        "check the group's offsets, stop its consumers, and reset the offsets that are out of range",
+        commandOn("groups describe", group),
+      ),
     ],
   };
 }
@@ -171,7 +179,7 @@ function noMembers(facts: GroupFacts): Finding | null {
   const emptiedMs = history?.rebalances[0]?.causes.at(-1)?.atMs ?? history?.sinceMs ?? Infinity;
   const isOutsider = commitMs !== null && commitMs > emptiedMs;
   const isInUse = isOutsider && cluster.nowMs - commitMs < IN_USE_MS;
-  const outsider = ", by a client that is no member: a reset, or consumers that assign partitions themselves";
+  const outsider = ", by a client outside the group: an offset reset, or consumers that assign partitions manually";
   return {
     cause: "no-members",
     severity: "warning",
@@ -185,13 +193,13 @@ function noMembers(facts: GroupFacts): Finding | null {
       ...lagLines(readings),
     ],
     remedies: [
-      remedy("start its consumers; if they run, their logs say why they do not join"),
+      remedy("start the group's consumers; if they are running, check their logs for why they cannot join"),
       isInUse
         ? remedy(
-            "those that assign partitions themselves, as Flink's do, never join: see whether its offsets rise",
+            "consumers that assign partitions manually, such as Flink's, never join: check whether the committed offsets advance",
             commandOn("groups describe", group),
           )
-        : remedy("or, if nobody needs the group any more, delete it", commandOn("groups delete", group, "--dry-run")),
+        : remedy("or delete the group if it is no longer used", commandOn("groups delete", group, "--dry-run")),
     ],
   };
 }
@@ -210,16 +218,16 @@ function unassigned({ group, membership }: GroupFacts, readings: readonly Readin
   return {
     cause: "unassigned",
     severity: "warning",
-    summary: `${group} lags by ${records(totalLag(left))} in partitions of ${topics} that no member is assigned`,
+    summary: `${group} lags by ${records(totalLag(left))} in partitions of ${topics} that are not assigned to any member`,
     brief: `no member reads ${topics}`,
     evidence: lagLines(left),
     remedies: [
-      remedy(`subscribe its consumers to ${topics} again`),
+      remedy(`subscribe the group's consumers to ${topics} again`),
       ...(options.length === 0
         ? []
         : [
             remedy(
-              "or delete the offsets of a topic that it no longer needs",
+              "or delete the offsets of a topic that the group no longer consumes",
               commandOn("groups delete", group, ...options, "--dry-run"),
             ),
           ]),
@@ -236,16 +244,16 @@ function healthy(facts: GroupFacts): Finding {
   const how =
     lag === 0
       ? "no lag"
-      : `a lag of ${records(lag)}, no more than arrive between its commits or in ${PATIENCE_MS / 1_000} s`;
+      : `a lag of ${records(lag)}, which is no more than producers write between two commits or in ${PATIENCE_MS / 1_000} s`;
   return {
     cause: "healthy",
     severity: "ok",
     summary: `${group} is healthy: it has ${who}, and ${how}`,
-    brief: lag === 0 ? "no lag" : "it keeps up",
+    brief: lag === 0 ? "no lag" : "keeping up",
     evidence: [
       ...(uncommitted === 0
         ? []
-        : [`it has committed nothing in ${uncommitted} of ${counted(readings.length, "partition")}`]),
+        : [`the group has no committed offset in ${uncommitted} of ${counted(readings.length, "partition")}`]),
       ...lastRebalance(facts),
     ],
     remedies: [],

@@ -152,9 +152,9 @@ function silent(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   if (activity == null) return null;
   const silentMs = facts.cluster.nowMs - (activity.lastHeartbeatMs ?? activity.sinceMs);
   return finding(facts, "silent-member", loads, {
-    summary: `${facts.group} has partitions that nobody reads, because ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
+    summary: `${facts.group} has partitions that are not being consumed, because ${namesOf(loads)} sent no heartbeat for ${durationText(silentMs)}`,
     brief: `${namesOf(loads)}: no heartbeat`,
-    more: [`the session of ${loads[0]?.name} ends in ${durationText(activity.removedInMs ?? 0)}`],
+    more: [`the session of ${loads[0]?.name} expires in ${durationText(activity.removedInMs ?? 0)}`],
     remedies: [REVIVE_MEMBER],
   });
 }
@@ -168,10 +168,10 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   return finding(facts, "stuck-member", loads, {
     summary: `${lagsBy(facts)}, because ${namesOf(loads)} ${loads.length === 1 ? "has" : "have"} committed no progress for ${durationText(worst.idleMs)}`,
     brief: `${namesOf(loads)}: no progress for ${durationText(worst.idleMs)}`,
-    more: isNew ? ["how often it usually commits is not known yet"] : [],
+    more: isNew ? ["the member's usual commit interval is not known yet"] : [],
     remedies: [
       remedy(
-        "see its log: it may be blocked, paused, slow in a large batch, or fail at one record again and again. This is the first that it has not committed",
+        "check the consumer's log: it may be blocked, paused, processing a large batch, or failing repeatedly on one record. To print the first uncommitted record",
         commandOn("consume", at.topic, `--partition ${at.partition} --from ${offset} --max 1`),
       ),
     ],
@@ -184,7 +184,9 @@ function uncommitted(facts: GroupFacts, loads: readonly Load[]): Finding | null 
     summary: `${facts.group} has an unknown lag, because ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
     brief: "nothing committed",
     remedies: [
-      remedy("see its log: it may have begun at the end, keep its offsets elsewhere, or be stuck at its first records"),
+      remedy(
+        "check the consumer's log: it may have started at the latest offset, store its offsets elsewhere, or be stuck on its first records",
+      ),
     ],
   });
 }
@@ -194,14 +196,14 @@ function behind(facts: GroupFacts, loads: readonly Load[], others: readonly Load
   const measured = loads.filter(({ consuming }) => consuming !== null);
   if (measured.length === 0)
     return finding(facts, "lagging", loads, {
-      summary: `${lagsBy(facts)}, and ${namesOf(loads.slice(0, 1))} is furthest behind; how fast it reads is not known`,
-      brief: `most at ${namesOf(loads.slice(0, 1))}`,
+      summary: `${lagsBy(facts)}, and ${namesOf(loads.slice(0, 1))} is furthest behind; its consumption rate is unknown`,
+      brief: `${namesOf(loads.slice(0, 1))} lags most`,
       more: [arrivalsText(loads)],
       remedies: [
         remedy(
           facts.history === null
-            ? "compare its offsets over time"
-            : "ask again after two commits, or compare its offsets",
+            ? "compare the group's offsets over time"
+            : "run this command again after two commits, or compare the group's offsets over time",
           commandOn("groups describe", facts.group),
         ),
       ],
@@ -213,7 +215,7 @@ const consumed = (loads: readonly Load[]): number => sumOf(loads, ({ consuming }
 const arrived = (loads: readonly Load[]): number => sumOf(loads, ({ arriving }) => arriving);
 
 const arrivalsText = (loads: readonly Load[]): string =>
-  `${rateText(arrived(loads))} have lately arrived in the partitions that lag`;
+  `the lagging partitions recently received ${rateText(arrived(loads))}`;
 
 /** Those that are behind, and read clearly less than another member does. */
 function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly Load[]): Finding | null {
@@ -223,11 +225,11 @@ function slowMembers(facts: GroupFacts, loads: readonly Load[], others: readonly
   if (best === undefined || slow.length === 0) return null;
   const is = slow.length === 1 ? "is" : "are";
   return finding(facts, "slow-member", [...slow, best], {
-    summary: `${lagsBy(facts)}, because ${namesOf(slow)} ${is} slow: ${rateText(slow[0]?.consuming ?? 0)}, where ${best.name} reads ${rateText(best.consuming ?? 0)}`,
+    summary: `${lagsBy(facts)}, because ${namesOf(slow)} ${is} slow: ${rateText(slow[0]?.consuming ?? 0)}, while ${best.name} reads ${rateText(best.consuming ?? 0)}`,
     brief: `${namesOf(slow)} ${is} slow`,
     remedies: [
       remedy(
-        "see what that consumer waits for: its machine, its log, or what it calls for each record. If it is stopped, the others take over",
+        "check the slow consumer's machine, its log, and the services that it calls for each record. If you stop it, the other members take over its partitions",
       ),
     ],
   });
@@ -240,13 +242,13 @@ function outpaced(facts: GroupFacts, loads: readonly Load[], others: readonly Lo
     const who =
       others.length === 0 ? "and is" : `and only ${namesOf(loads)} ${loads.length === 1 ? "is" : "are"} still`;
     return finding(facts, "catching-up", [...loads, ...others], {
-      summary: `${lagsBy(facts)}, ${who} catching up: about ${durationText(leftMs)} to go at ${rateText(consumed(loads))}`,
-      brief: `catching up, ${durationText(leftMs)} to go`,
+      summary: `${lagsBy(facts)}, ${who} catching up: about ${durationText(leftMs)} remaining at ${rateText(consumed(loads))}`,
+      brief: `catching up, ${durationText(leftMs)} remaining`,
       more: [arrivalsText(loads)],
       remedies: leftMs > BACKLOG_MS ? [moreReaders(facts)] : [],
     });
   }
-  const rates = `${rateText(arrived(losing))} arrive, and ${rateText(consumed(losing))} are read`;
+  const rates = `${rateText(arrived(losing))} are produced, and ${rateText(consumed(losing))} are consumed`;
   const [hottest] = losing.flatMap(({ readings }) => readings).sort((a, b) => arrivalsOf(b) - arrivalsOf(a));
   const isHot =
     hottest !== undefined &&
@@ -256,9 +258,11 @@ function outpaced(facts: GroupFacts, loads: readonly Load[], others: readonly Lo
     return finding(facts, "hot-partition", losing, {
       summary: `${lagsBy(facts)}, because ${partitionKey(hottest)} gets most of the records: ${rates}`,
       brief: `${partitionKey(hottest)} gets most records`,
-      more: [arrivalsText(losing), `${counted(others.length, "other member")} without such a lag`],
+      more: [arrivalsText(losing), `${counted(others.length, "other member")} without significant lag`],
       remedies: [
-        remedy("spread the keys of its producers: more consumers do not help, because one reads the whole partition"),
+        remedy(
+          "distribute the record keys more evenly: adding consumers does not help, because each partition is read by one consumer",
+        ),
       ],
     });
   return finding(facts, "producers-faster", losing, {
@@ -275,9 +279,11 @@ function moreReaders({ membership, readings }: GroupFacts): Remedy {
     ([, a], [, b]) => totalLag(b) - totalLag(a),
   );
   if (members < partitions.length)
-    return remedy(`start more consumers: it has ${members}, and ${topic} has work for ${partitions.length}`);
+    return remedy(
+      `start more consumers: the group has ${members}, and ${topic} has enough partitions for ${partitions.length}`,
+    );
   return remedy(
-    "make its consumers faster, or add partitions and then consumers. That cannot be undone, changes which partition a key goes to, and breaks the state of Kafka Streams",
+    "make the consumers faster, or add partitions and then consumers. Adding partitions cannot be undone, changes the mapping of keys to partitions, and breaks Kafka Streams state",
     commandOn("topics alter", topic, `--partitions ${2 * partitions.length}`),
   );
 }

@@ -24,9 +24,9 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
     if (unread?.brief === trouble.clause) return [];
     if (leader < 0) return [because(partition, "lacks a replica", trouble, "warning")];
     const isInSync = isr.includes(id);
-    if (isInSync && trouble.cause === "disk-full") return [because(partition, "takes no records", trouble, "error")];
+    if (isInSync && trouble.cause === "disk-full") return [because(partition, "rejects writes", trouble, "error")];
     if (!isInSync) return [because(partition, `has ${inSyncText(partition)}`, trouble, "warning")];
-    const effect = trouble.cause === "disk-slow" ? "may delay producers" : "has an in-sync replica in trouble";
+    const effect = trouble.cause === "disk-slow" ? "may delay producers" : "has an unhealthy in-sync replica";
     return [because(partition, effect, trouble, "warning")];
   });
   const findings = gravestFirst([
@@ -45,7 +45,7 @@ export function diagnosePartition(cluster: ClusterFacts, partition: PartitionFac
   const stuck = leader < 0 || isr.some((id) => cluster.brokers.get(id)?.reach !== "answered");
   const effect =
     unread !== null
-      ? "gets no new leader"
+      ? "cannot elect a new leader"
       : stuck
         ? "cannot be written with acks=all"
         : "would stop if a broker failed";
@@ -95,7 +95,7 @@ function placeText({ leader, isr, replicas, offsets }: PartitionFacts): string {
 /** @param effect begins with the name of the partition or group */
 export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severity): Finding {
   const { noQuorum: why, isOnZooKeeper, revive } = cluster;
-  const brief = isOnZooKeeper ? "the cluster has no controller that works" : "the cluster has no quorum";
+  const brief = isOnZooKeeper ? "the cluster has no active controller" : "the cluster has no quorum";
   return {
     cause: "no-quorum",
     severity,
@@ -104,9 +104,12 @@ export function noQuorum(cluster: ClusterFacts, effect: string, severity: Severi
     evidence: why === null ? [] : [why],
     remedies: [
       isOnZooKeeper
-        ? remedy("see that most ZooKeeper servers run, and that the brokers reach them", "kontiki status")
+        ? remedy(
+            "make sure that a majority of the ZooKeeper servers are running, and that the brokers can reach them",
+            "kontiki status",
+          )
         : remedy(
-            "start, resume or reconnect the missing controllers, on their disks: a majority is enough",
+            "start, resume or reconnect the missing controllers with their existing disks: a majority of the voters is enough",
             revive ?? "kontiki status",
           ),
     ],
@@ -119,12 +122,14 @@ export function unreadable(cluster: ClusterFacts, partition: PartitionFacts): Fi
   if (leader < 0) return leaderless(cluster, partition);
   const trouble = replicaTrouble(cluster, partition, leader);
   if (offsets !== null && trouble?.cause !== "broker-cut-off") return null;
-  if (trouble !== null) return because(partition, "has no leader that serves it", trouble, "error");
+  if (trouble !== null) return because(partition, "has no available leader", trouble, "error");
   // A new leader tells no offsets until its high watermark has moved, which takes min.insync.replicas.
   return (
     tooFewReplicas(partition, troublesOf(cluster, partition)) ??
     stalled(cluster, partition) ??
-    notYet(`${partitionKey(partition)} is not served by its leader yet`, [`broker ${leader} does not tell its offsets`])
+    notYet(`${partitionKey(partition)} is not served by its leader yet`, [
+      `broker ${leader} does not report the partition's offsets`,
+    ])
   );
 }
 
@@ -134,15 +139,16 @@ function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
     (id) => replicaTrouble(cluster, partition, id) ?? [],
   );
   const [trouble] = troubles;
-  if (trouble === undefined) return notYet(`${partitionKey(partition)} has no leader yet, though its brokers run`, []);
+  if (trouble === undefined)
+    return notYet(`${partitionKey(partition)} has no leader yet, although its brokers are running`, []);
   const holders =
     partition.replicas.length === 1
       ? "with one replica, no other broker can take over"
       : eligible.length === 0
-        ? "no replica is known to have all acknowledged records, so it waits for all of them"
+        ? "no replica is known to have all acknowledged records, so the election waits for all replicas"
         : eligible.length === 1
           ? `only ${named("broker", eligible)} has all acknowledged records`
-          : `${named("broker", eligible)} have all acknowledged records: one of them is enough`;
+          : `${named("broker", eligible)} have all acknowledged records: any of these brokers can become the leader`;
   const mayBeLost = troubles.every(({ cause }) => MAY_BE_LOST.has(cause));
   const remedies = [...troubles.flatMap((one) => one.remedies), ...(mayBeLost ? [giveUp(cluster, partition)] : [])];
   const evidence = [holders, ...trouble.evidence];
@@ -150,7 +156,9 @@ function leaderless(cluster: ClusterFacts, partition: PartitionFacts): Finding {
 }
 
 function notYet(summary: string, evidence: readonly string[]): Finding {
-  const remedies = [remedy("an election takes a moment; if this lasts, see what else is wrong", "kontiki status")];
+  const remedies = [
+    remedy("a leader election takes a moment; if the problem persists, check the cluster's health", "kontiki status"),
+  ];
   return { cause: "no-leader", severity: "error", summary, brief: "no leader yet", evidence, remedies };
 }
 
@@ -161,13 +169,13 @@ function giveUp({ brokers, bootstrap }: ClusterFacts, { topic, partition, replic
   const steps = [
     ...down.map(
       (id) =>
-        `if broker ${id} will never come back, ${offer(`kontiki brokers unregister ${id}`)} removes it from the cluster`,
+        `if broker ${id} is permanently lost, ${offer(`kontiki brokers unregister ${id}`)} removes it from the cluster`,
     ),
-    `${offer(commandOn("topics give-up", `${topic}:${partition}`, "--dry-run"))} shows what is lost`,
-    "the same without --dry-run gives it up",
+    `${offer(commandOn("topics give-up", `${topic}:${partition}`, "--dry-run"))} shows which records would be lost`,
+    "the same command without --dry-run accepts the loss",
   ];
   return remedy(
-    `the last resort, which loses records, only if the last complete copy is lost for good: ${steps.join("; then ")}`,
+    `the last resort, which loses records, only if the last complete replica is permanently lost: ${steps.join("; then ")}`,
   );
 }
 
@@ -178,17 +186,19 @@ export function damage(cluster: ClusterFacts, partition: PartitionFacts): Findin
   return {
     cause: "damaged-record",
     severity: "error",
-    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, because a record is damaged on the disk of broker ${leader}`,
-    brief: `a damaged record in ${partitionKey(partition)}`,
+    summary: `${partitionKey(partition)} cannot be read at offset ${thousands(damagedFrom)}, because a record is corrupt on the disk of broker ${leader}`,
+    brief: `a corrupt record in ${partitionKey(partition)}`,
     evidence: [
       damageReason(damagedFrom, { isrNodes: isr }).reason,
       ...(found ? [pastEvent(found, cluster.nowMs)] : []),
     ],
     remedies:
       isr.length > 1
-        ? [remedy(`wait: another replica takes over. Then check the disk of broker ${leader}`)]
+        ? [remedy(`wait for another replica to become the leader, then check the disk of broker ${leader}`)]
         : [
-            ...(partition.replicas.length > 1 ? [remedy("bring back another replica, which may have the record")] : []),
+            ...(partition.replicas.length > 1
+              ? [remedy("bring another replica back online: it may have an intact copy of the record")]
+              : []),
             giveUp(cluster, partition),
           ],
   };
@@ -202,7 +212,7 @@ export function stalled(cluster: ClusterFacts, partition: PartitionFacts): Findi
   const failover =
     isr.length > 1
       ? "if you stop that broker, another in-sync replica takes over"
-      : "no other replica is in sync, so writes resume only when the disk does";
+      : "no other replica is in sync, so writes resume only when the disk responds again";
   const advice = stall.waitsFor.includes(leader)
     ? `check ${blocker} and its kernel log; ${failover}`
     : `check the disk and network of ${blocker}; a follower leaves the ISR after replica.lag.time.max.ms`;
@@ -228,20 +238,20 @@ function tooFewReplicas(partition: PartitionFacts, troubles: ReadonlyMap<number,
   return {
     cause: "too-few-replicas",
     severity: "error",
-    summary: `${partitionKey(partition)} refuses writes with acks=all, because too few replicas are in sync${why}`,
+    summary: `${partitionKey(partition)} rejects writes with acks=all, because too few replicas are in sync${why}`,
     brief: "too few replicas in sync",
-    evidence: [`it has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
+    evidence: [`the partition has ${inSyncText(partition)}, and min.insync.replicas is ${minIsr}`],
     remedies: [
       ...(isLeaderIsolated
         ? [
             remedy(
-              `every follower is cut off, so first check the network and the inter-broker listener of the leader, broker ${leader}`,
+              `every follower is disconnected, so first check the network and the inter-broker listener of the leader, broker ${leader}`,
             ),
           ]
         : []),
       ...missing.flatMap(({ remedies }) => remedies),
       remedy(
-        "or take writes with fewer copies, and set it back afterwards: acknowledged records are lost if those copies fail",
+        "or temporarily lower min.insync.replicas to accept writes: acknowledged records are lost if the remaining replicas fail",
         commandOn("topics alter", topic, `--config min.insync.replicas=${isr.length}`),
       ),
     ],
@@ -258,28 +268,28 @@ export function openTransaction({ nowMs }: ClusterFacts, partition: PartitionFac
   return {
     cause: "open-transaction",
     severity: hangs ? "error" : "warning",
-    summary: `${partitionKey(partition)} stops read_committed consumers at offset ${thousands(offsets.stable)}, because ${whose} has been open for ${age}`,
-    brief: `${whose} is open for ${age}`,
+    summary: `${partitionKey(partition)} blocks read_committed consumers at offset ${thousands(offsets.stable)}, because ${whose} has been open for ${age}`,
+    brief: `${whose} has been open for ${age}`,
     evidence: [
-      `${records(offsets.end - offsets.stable)} from the last stable offset on are held back`,
+      `${records(offsets.end - offsets.stable)} at or after the last stable offset cannot be read yet`,
       ...(timeoutMs === null
         ? []
-        : [`its coordinator aborts it in ${durationText(sinceMs + timeoutMs - nowMs)}, by its timeout`]),
-      ...(hangs ? ["no coordinator lists it, so it will not end by itself"] : []),
+        : [`the coordinator aborts the transaction when it times out in ${durationText(sinceMs + timeoutMs - nowMs)}`]),
+      ...(hangs ? ["no coordinator lists the transaction, so it is hanging and will never time out"] : []),
     ],
     remedies: [
       id !== null
         ? remedy(
-            "wait if its producer runs, or will resume it as Flink does. Only if not, abort it, which loses its records",
+            "wait if the producer is running or will resume the transaction, as Flink does. Otherwise abort the transaction, which discards its records",
             commandOn("transactions abort", id),
           )
         : hangs
           ? remedy(
-              "abort it",
+              "abort the transaction",
               `kontiki transactions abort --topic ${topic} --partition ${index} --start-offset ${offsets.stable}`,
             )
           : remedy(
-              "find its producer, as a user who may describe it",
+              "find the producer, as a user who is authorized to describe its transactional id",
               `kontiki transactions list --producer-id ${producerId}`,
             ),
     ],
@@ -298,11 +308,11 @@ function healthy({ events, nowMs, replication = NOTHING_REPORTED }: ClusterFacts
     summary: `${partitionKey(partition)} is healthy: broker ${leader} leads, ${copies}`,
     brief: "healthy",
     evidence: [
-      ...(adding.length === 0 ? [] : [`it is being copied to ${named("broker", adding)}`]),
+      ...(adding.length === 0 ? [] : [`the partition is being copied to ${named("broker", adding)}`]),
       ...adding.flatMap((id) => catchUpOf(replication, leader, id) ?? []).map(catchUpText),
-      ...(isDisplaced ? [`its preferred leader, broker ${preferred}, is in sync but does not lead`] : []),
+      ...(isDisplaced ? [`the preferred leader, broker ${preferred}, is in sync but is not the current leader`] : []),
       ...(offsets !== null && offsets.stable < offsets.end
-        ? [`a transaction is open from offset ${thousands(offsets.stable)} on`]
+        ? [`an open transaction starts at offset ${thousands(offsets.stable)}`]
         : []),
       ...(last === undefined ? [] : [`last change, ${pastEvent(last, nowMs)}`]),
     ],

@@ -31,24 +31,24 @@ export function givenUp({ group, cluster, readings }: GroupFacts): Finding | nul
     .sort((a, b) => b.counts.lastMs - a.counts.lastMs);
   const dropped = some.find(({ open }) => open.dropped > 0);
   const lettered = [
-    remedy("see why they have failed", commandOn("dead-letters list", group)),
-    remedy("once that is mended, put them back", commandOn("dead-letters redrive", group)),
+    remedy("check why the records failed", commandOn("dead-letters list", group)),
+    remedy("after fixing the cause, redrive the dead letters", commandOn("dead-letters redrive", group)),
   ];
   return {
     cause: "records-given-up",
     severity: "warning",
-    summary: `${group} has given up on ${givenUpText(total)}`,
-    brief: `${records(total.count)} given up`,
+    summary: `${group} has discarded ${givenUpText(total)}`,
+    brief: `${records(total.count)} discarded`,
     evidence: someLines(
       some.map(
         ({ where, counts, open }) =>
-          `${partitionKey(where)}: ${givenUpText(open)}; the last ${ago(counts.lastMs, cluster.nowMs)}`,
+          `${partitionKey(where)}: ${givenUpText(open)}; most recently ${ago(counts.lastMs, cluster.nowMs)}`,
       ),
     ),
     remedies: [
       ...(total.lettered > 0 ? lettered : []),
       ...(dropped === undefined ? [] : droppedRemedies(group, dropped.where, dropped.counts.droppedOffset)),
-      remedy("or accept it, and count from 0 again", commandOn("dead-letters dismiss", group)),
+      remedy("or dismiss the failures, which resets the count to 0", commandOn("dead-letters dismiss", group)),
     ],
   };
 }
@@ -58,11 +58,11 @@ function droppedRemedies(group: string, where: Omit<Reading, "givenUp">, offset:
   if (offset < (offsets?.start ?? 0)) return [];
   return [
     remedy(
-      "records without a letter stay in their topic until its retention; the logs of its consumers say why they failed. This is the last",
+      "records that were not dead-lettered stay in their topic until retention deletes them; check the consumers' logs for why they failed. To print the last failed record",
       commandOn("consume", topic, `--partition ${partition} --from ${offset} --max 1`),
     ),
     remedy(
-      "to have them again, with all that was done since, stop its consumers and move the group back; --to also takes a time",
+      "to redeliver the failed records, along with records that were already processed, stop the consumers and reset the group's offsets; --to also accepts a time",
       commandOn("groups reset", group, `--topic ${topic}:${partition} --to earliest --dry-run`),
     ),
   ];
@@ -79,11 +79,14 @@ function blockedLetters({ group }: GroupFacts, readings: readonly Reading[]): Fi
   return {
     cause: "dead-letters-blocked",
     severity: "error",
-    summary: `${group} is held up, because its dead letters cannot be written: ${blocked[0]?.inFlight?.deadLetterObstacle}`,
+    summary: `${group} is blocked, because its dead letters cannot be written: ${blocked[0]?.inFlight?.deadLetterObstacle}`,
     brief: "dead letters are blocked",
     evidence: lagLines(blocked),
     remedies: [
-      remedy("mend that; the failed records are kept until then. This shows them", commandOn("groups describe", group)),
+      remedy(
+        "fix the problem with the dead-letter topic; the failed records are kept until then. To list them",
+        commandOn("groups describe", group),
+      ),
     ],
   };
 }
@@ -104,7 +107,7 @@ function failing({ group }: GroupFacts, ranges: readonly Range[]): Finding | nul
     ),
     remedies: [
       remedy(
-        "the logs of its consumers say why they release it, or let its lock expire. This is the record",
+        "check the consumers' logs for why they release the record or let its lock expire. To print the record",
         commandOn("consume", worst.of.topic, `--partition ${worst.of.partition} --from ${worst.first} --max 1`),
       ),
     ],
@@ -129,10 +132,14 @@ function held({ group }: GroupFacts, ranges: readonly Range[]): Finding | null {
     evidence: someLines(
       long.map(
         (one) =>
-          `${rangeText(one)}: held by ${one.member} for ${durationText(one.heldMs)}; the lock ends in ${durationText(one.lockLeftMs)} unless it is renewed`,
+          `${rangeText(one)}: held by ${one.member} for ${durationText(one.heldMs)}; the lock expires in ${durationText(one.lockLeftMs)} unless it is renewed`,
       ),
     ),
-    remedies: [remedy("unless its jobs take that long, see its log; once it is stopped, others get these records")],
+    remedies: [
+      remedy(
+        "if jobs should not take this long, check the member's log; if you stop the member, its records are delivered to other members",
+      ),
+    ],
   };
 }
 
@@ -143,8 +150,8 @@ function lagging({ group, membership }: GroupFacts, readings: readonly Reading[]
     cause: "lagging",
     severity: "warning",
     summary: `${group} lags by ${records(totalLag(readings))}, of which ${thousands(overdue)} have waited for more than ${PATIENCE_MS / 1_000} s`,
-    brief: "records wait for its members",
+    brief: "records are waiting for delivery",
     evidence: lagLines(readings),
-    remedies: [remedy("start more consumers: in a share group several can read one partition")],
+    remedies: [remedy("start more consumers: in a share group, several consumers can read one partition")],
   };
 }

@@ -14,19 +14,21 @@ import { ago, remedy, someLines } from "./words.js";
 const OFTEN = { count: 5, withinMs: 300_000 };
 
 export const SHORTER_POLLS = remedy(
-  "it takes too long between two polls: find what blocks it in its log, or lower max.poll.records",
+  "the consumer takes too long between polls: check its log for the cause, or lower max.poll.records",
 );
 export const REVIVE_MEMBER = remedy(
-  "restart it, or give it CPU and network; the others take over once its session has ended",
+  "restart the consumer, or check its CPU and network; the other members take over when its session expires",
 );
 
 const REMEDIES: { readonly [reason in RebalanceReason]?: Remedy } = {
-  "session-timeout": remedy("members pause for longer than session.timeout.ms, or crash: see their logs, or raise it"),
+  "session-timeout": remedy(
+    "members crash, or pause for longer than session.timeout.ms: check their logs, or raise the timeout",
+  ),
   "rebalance-timeout": SHORTER_POLLS,
   left: remedy(
-    "members that exceed max.poll.interval.ms leave by themselves: lower max.poll.records. Those that restart keep their partitions with group.instance.id",
+    "members that exceed max.poll.interval.ms leave the group: lower max.poll.records. To keep assignments across restarts, set group.instance.id",
   ),
-  "subscription-changed": remedy("give applications with different topics a group.id each"),
+  "subscription-changed": remedy("use a separate group.id for each application that subscribes to different topics"),
 };
 
 /** In a rebalance of the classic protocol the coordinator knows no assignment. */
@@ -52,7 +54,7 @@ export function rebalanceText({ causes, causesLeftOut, tookMs, members, waitedFo
     later.length === 0
       ? ""
       : `; then ${more === 0 ? "" : `${counted(more, "more change")}, `}${later.slice(-2).join(", ")}`;
-  const took = tookMs === null ? "it still lasts" : `took ${durationText(tookMs)}`;
+  const took = tookMs === null ? "still in progress" : `took ${durationText(tookMs)}`;
   return `${first ?? ""}${then} (${took}${waitedFor === null ? "" : `, waiting for ${waitedFor}`}; ${counted(members, "member")})`;
 }
 
@@ -85,7 +87,7 @@ export function rebalanceNow(facts: GroupFacts): Finding | null {
     open === undefined ? "is rebalancing" : `has been rebalancing for ${durationText(nowMs - open.startedMs)}`;
   const lines = alike.map((one) => {
     const leftMs = Math.min(one.dueInMs ?? Infinity, isSilent(one, nowMs) ? (one.removedInMs ?? Infinity) : Infinity);
-    return `${one.member}: ${heartbeatText(one, nowMs)}${leftMs === Infinity ? "" : `; it is removed in ${durationText(leftMs)} at the latest`}`;
+    return `${one.member}: ${heartbeatText(one, nowMs)}${leftMs === Infinity ? "" : `; the member will be removed within ${durationText(leftMs)}`}`;
   });
   const isLong = open === undefined || nowMs - open.startedMs >= PATIENCE_MS;
   return {
@@ -93,13 +95,13 @@ export function rebalanceNow(facts: GroupFacts): Finding | null {
     severity: "warning",
     summary: `${group} ${lasting}${first === undefined ? "" : `, and waits for ${names} to ${AWAITED_TEXTS[first.awaited]}`}`,
     brief: first === undefined ? "rebalancing" : `a rebalance waits for ${names}`,
-    evidence: [`its state is ${membership.state}`, ...lastRebalance(facts), ...someLines(lines)],
+    evidence: [`the group's state is ${membership.state}`, ...lastRebalance(facts), ...someLines(lines)],
     remedies: [
       first !== undefined && (isSilent(first, nowMs) || first.awaited === "return")
         ? REVIVE_MEMBER
         : first !== undefined && isLong
           ? SHORTER_POLLS
-          : remedy("a rebalance takes a few seconds; if this one lasts, ask again"),
+          : remedy("a rebalance takes a few seconds; if it does not finish, run this command again"),
     ],
   };
 }
@@ -114,8 +116,8 @@ export function frequentRebalances({ group, history, cluster: { nowMs } }: Group
     cause: "rebalances-often",
     severity: "warning",
     summary: `${group} has rebalanced ${recent.length} times in ${durationText(nowMs - (recent.at(-1)?.startedMs ?? nowMs))}, ${usual.length} times for the same reason: ${last.text}`,
-    brief: "it keeps rebalancing",
+    brief: "frequent rebalances",
     evidence: someLines(usual.map(({ atMs, text }) => `${ago(atMs, nowMs)}: ${text}`)),
-    remedies: [REMEDIES[last.reason] ?? remedy("the logs of its members say why they ask for it")],
+    remedies: [REMEDIES[last.reason] ?? remedy("check the members' logs for why they request rebalances")],
   };
 }

@@ -71,15 +71,15 @@ function departureOf({ events }: ClusterFacts, partition: PartitionFacts, id: nu
 
 const FROM_HERE = {
   refused: "refuses connections",
-  silent: "accepts connections, and does not answer",
+  silent: "accepts connections, but does not respond",
   unreachable: "cannot be reached from here",
 } as const;
 
 const BY_PEER = {
-  answered: "it answers the other brokers",
-  declined: "it answers the other brokers",
-  refused: "it refuses connections of the other brokers",
-  silent: "it does not answer the other brokers",
+  answered: "it responds to the other brokers",
+  declined: "it responds to the other brokers",
+  refused: "it refuses connections from the other brokers",
+  silent: "it does not respond to the other brokers",
   unreachable: "the other brokers cannot reach it",
 } as const;
 
@@ -108,8 +108,10 @@ function unanswered(replica: Replica): Trouble {
       : [fromHere, ...seenByOthers(replica)];
   const isOut = broker.isFenced || !partition.isr.includes(id) || replica.departure.length > 0;
   if (isHeard(broker) ?? !(isOut || cluster.noQuorum !== null)) {
-    const remedies = [remedy("see whether clients on this machine are sent to a wrong address", "kontiki check")];
-    return { cause: "broker-unreachable", clause: `${name} does not answer this machine`, evidence, remedies };
+    const remedies = [
+      remedy("check whether the advertised address is wrong for clients on this machine", "kontiki check"),
+    ];
+    return { cause: "broker-unreachable", clause: `${name} does not respond to this machine`, evidence, remedies };
   }
   const remedies = [startAgain(cluster, id)];
   if (wasFor(replica, "stopped")) return { cause: "broker-stopped", clause: `${name} was stopped`, evidence, remedies };
@@ -131,14 +133,17 @@ function unanswered(replica: Replica): Trouble {
     };
   return {
     cause: "broker-down",
-    clause: `${name} is down or cut off`,
+    clause: `${name} is down or isolated by a network partition`,
     evidence,
     remedies: [remedy(`check the machine of ${name}, and its network`)],
   };
 }
 
 function startAgain({ revive = null }: ClusterFacts, id: number): Remedy {
-  return remedy(`start broker ${id} again, on its disk; if it has crashed, the last line of its log says why`, revive);
+  return remedy(
+    `start broker ${id} again with its existing disk; if it crashed, the last line of its log shows why`,
+    revive,
+  );
 }
 
 function diskTrouble({ cluster, broker: { id, disks }, partition }: Replica): Trouble | null {
@@ -148,7 +153,7 @@ function diskTrouble({ cluster, broker: { id, disks }, partition }: Replica): Tr
   const meant = disks.filter(({ state }) => (isFull ? state === "reserve" || state === "none" : state === "failed"));
   const sizes = meant.map(
     (one) =>
-      `${sizeText(one.freeBytes)} of ${sizeText(one.totalBytes)} are free, and logs take ${sizeText(one.logBytes)}`,
+      `${sizeText(one.freeBytes)} of ${sizeText(one.totalBytes)} are free, and partition logs use ${sizeText(one.logBytes)}`,
   );
   return {
     cause: isFull ? "disk-full" : "disk-failed",
@@ -163,20 +168,20 @@ function apart(replica: Replica): Trouble | null {
   const { cluster, broker } = replica;
   const { id, state } = broker;
   const name = `broker ${id}`;
-  const says = (state?.troubles ?? []).map((text) => `${name} says: ${text}`);
+  const says = (state?.troubles ?? []).map((text) => `${name} reports: ${text}`);
   const silentMs = broker.byPeer?.state?.diskSilentMs ?? 0;
   if (silentMs >= SILENT_DISK_MS || hasHungDisk(state))
     return slow(id, "hangs", [
-      ...(says.length > 0 ? says : [`it has not responded for ${durationText(silentMs)}`]),
+      ...(says.length > 0 ? says : [`the disk has not responded for ${durationText(silentMs)}`]),
       ...replica.departure.map((one) => pastEvent(one, cluster.nowMs)),
     ]);
-  const evidence = [`${name} answers clients at ${broker.address}`, ...says, ...seenByOthers(replica)];
+  const evidence = [`${name} responds to clients at ${broker.address}`, ...says, ...seenByOthers(replica)];
   if (state?.isServing === false)
     return {
       cause: "broker-starting",
-      clause: `${name} runs, but has not joined the cluster yet`,
+      clause: `${name} is running, but has not joined the cluster yet`,
       evidence: says,
-      remedies: [remedy("wait for it; if that lasts, its log says what it waits for", "kontiki status")],
+      remedies: [remedy("wait for the broker to join; if it does not, check its log for the cause", "kontiki status")],
     };
   if (wasFor(replica, "stopped"))
     return { cause: "broker-stopped", clause: `${name} is stopping`, evidence, remedies: [startAgain(cluster, id)] };
@@ -202,7 +207,7 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
   const since = past.slice(past.findLastIndex(({ kind }) => kind === "isr-grew") + 1);
   const catchUp = cluster.replication && catchUpOf(cluster.replication, partition.leader, id);
   const evidence = [
-    `broker ${id} answers, and is not in sync`,
+    `broker ${id} responds, but is not in sync`,
     ...(catchUp ? [catchUpText(catchUp)] : []),
     ...since.slice(-2).map((one) => pastEvent(one, cluster.nowMs)),
   ];
@@ -221,7 +226,10 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
     clause: `broker ${id} is behind`,
     evidence,
     remedies: [
-      remedy("wait while it copies what it has missed; if it stays behind, see what delays it", "kontiki trace slow"),
+      remedy(
+        "wait for the replica to catch up; if it stays behind, trace slow requests to find the cause",
+        "kontiki trace slow",
+      ),
     ],
   };
 }
@@ -229,7 +237,7 @@ function behind({ cluster, partition, broker: { id }, own }: Replica): Trouble |
 function slow(id: number, how: "hangs" | "is slow", evidence: readonly string[]): Trouble {
   const remedies = [
     remedy(
-      `check the disk of broker ${id}, and what else uses it; this shows which requests still wait for a disk or a follower`,
+      `check the disk of broker ${id}, and other processes that use it. To show which requests are waiting for a disk or a follower`,
       "kontiki trace slow",
     ),
   ];
@@ -237,6 +245,8 @@ function slow(id: number, how: "hangs" | "is slow", evidence: readonly string[])
 }
 
 function cutOff(id: number, from: string, evidence: readonly string[]): Trouble {
-  const remedies = [remedy(`check the network and firewalls between broker ${id} and ${from}; it rejoins by itself`)];
-  return { cause: "broker-cut-off", clause: `broker ${id} is cut off from ${from}`, evidence, remedies };
+  const remedies = [
+    remedy(`check the network and firewalls between broker ${id} and ${from}; the broker rejoins automatically`),
+  ];
+  return { cause: "broker-cut-off", clause: `broker ${id} is disconnected from ${from}`, evidence, remedies };
 }

@@ -78,7 +78,7 @@ export async function explainPartition(
   if (facts === undefined) {
     const { length } = described.partitions;
     throw new UnknownTopic(
-      `${topic} has no partition ${partition}: it has ${counted(length, "partition")}, counted from 0`,
+      `${topic} has no partition ${partition}: it has ${counted(length, "partition")}, numbered from 0`,
     );
   }
   const [first, ...also] = diagnosePartition(cluster, facts);
@@ -98,7 +98,9 @@ export async function explainGroup(
     if (!(error instanceof UnknownGroup) || !survey.isWhole) throw error;
     const full = memoryFull("group", group, survey.probes.values());
     const why =
-      full === null ? [] : ["it may have been rejected:", ...full.evidence, ...full.remedies.map((one) => one.text)];
+      full === null
+        ? []
+        : ["the group's creation may have been rejected:", ...full.evidence, ...full.remedies.map((one) => one.text)];
     throw new UnknownGroup([(await unknownGroup(client, group)).message, ...why].join("\n"));
   });
   const { cluster, readings, noCoordinator, history } = facts;

@@ -53,7 +53,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
   const keys = new Set([...positions.keys(), ...owners.keys()]);
   if (keys.size === 0 && isAbsent(membership)) throw new UnknownGroup(`group ${group} does not exist`);
   if (history === null && survey.metadataBroker.state !== null)
-    survey.unknown.add("the coordinator tells no rebalances, heartbeats or commits: it may run an older build");
+    survey.unknown.add("the coordinator does not report rebalances, heartbeats or commits: it may run an older build");
 
   const metadata = await survey.ask("metadata", async (broker) => {
     // Members name all their topics, also those that this user may not see.

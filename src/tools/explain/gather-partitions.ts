@@ -129,12 +129,12 @@ export async function inspect(
 async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promise<readonly EventsView[]> {
   const { unknown, metadataBroker } = survey;
   if (metadataBroker.state === null) {
-    unknown.add("this is what clients can see: only Kontiki's brokers keep events, and the causes of rebalances");
+    unknown.add("only client-visible state is shown: events and rebalance causes are recorded only by Kontiki brokers");
     return [];
   }
   const views = await gather(filters, async (filter) => {
     const view = await survey.at("metadata", (client) => describeEvents(client, filter));
-    if (view === null) unknown.add(`broker ${metadataBroker.id} tells no events: it may run an older build`);
+    if (view === null) unknown.add(`broker ${metadataBroker.id} does not report events: it may run an older build`);
     return view === null ? [] : [view];
   });
   for (const text of missingTexts(views[0]?.sources ?? [])) unknown.add(`events may be missing, because ${text}`);
@@ -144,7 +144,7 @@ async function eventsOf(survey: Survey, filters: readonly EventFilter[]): Promis
 async function directoriesOf(survey: Survey, partitions: readonly LocatedPartition[]): Promise<ClusterDisks> {
   if (partitions.length === 0) return new Map();
   if (!survey.maySeeCluster) {
-    survey.unknown.add("disks, damaged records and the events of nodes are not shown without DESCRIBE on the cluster");
+    survey.unknown.add("disks, corrupt records and node events are not shown without DESCRIBE on the cluster");
     return new Map();
   }
   const found = await gather(new Set(partitions.flatMap((one) => one.replicas)), async (id) => {
@@ -167,7 +167,7 @@ async function minIsrOf(survey: Survey, partitions: readonly LocatedPartition[])
   const lacking = partitions.filter(lacksReplicas);
   const allowed = lacking.filter(({ rights }) => isAuthorized(rights, "describe-configs"));
   if (allowed.length < lacking.length)
-    survey.unknown.add(`whether enough replicas are in sync is unknown without DESCRIBE_CONFIGS on the topic`);
+    survey.unknown.add("min.insync.replicas cannot be checked without DESCRIBE_CONFIGS on the topic");
   const names = [...new Set(allowed.map((one) => one.topic))];
   return names.length === 0 ? null : survey.at("metadata", (broker) => configValues(broker, "topic", names, [MIN_ISR]));
 }

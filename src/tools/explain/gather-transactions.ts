@@ -18,7 +18,7 @@ export async function holdingTransactions(
   const held = partitions.filter(({ offsets }) => offsets !== null && offsets.stable < offsets.end);
   const readable = held.filter(({ rights }) => isAuthorized(rights, "read"));
   if (readable.length < held.length)
-    survey.unknown.add("whose transaction is open is not shown without READ on the topic");
+    survey.unknown.add("the producer of the open transaction is not shown without READ on the topic");
   const open = await gather(
     groupBy(readable, (one) => one.leader),
     async ([leader, led]) => (await survey.at(leader, (at) => openTransactions(new Map([[leader, at]]), led))) ?? [],

@@ -7,9 +7,9 @@ import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 export const AWAITED_TEXTS: { readonly [what in Awaited]: string } = {
   join: "rejoin",
   assign: "send the assignment",
-  revoke: "give up partitions",
+  revoke: "revoke partitions",
   heartbeat: "fetch its new assignment",
-  return: "come back",
+  return: "reconnect",
 };
 
 const REASON_TEXTS: { readonly [reason in RebalanceReason]: string } = {
@@ -18,9 +18,9 @@ const REASON_TEXTS: { readonly [reason in RebalanceReason]: string } = {
   "session-timeout": "was removed: no heartbeat within its session timeout",
   "rebalance-timeout": "was removed: it did not take part in a rebalance in time",
   "subscription-changed": "changed its subscription",
-  rejoined: "asked for a rebalance",
+  rejoined: "requested a rebalance",
   "topic-changed": "was created or deleted, or got more partitions",
-  other: "the coordinator renewed the assignment",
+  other: "the coordinator recomputed the assignment",
 };
 
 /** Send it last on its connection. @returns null where the broker does not tell, or has no such group */

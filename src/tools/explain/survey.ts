@@ -3,6 +3,7 @@
  * own, so that one that hangs delays no other.
  */
 import { NetworkFault } from "../../platform/world/network.js";
+import { ZOOKEEPER } from "../../protocol/wire/phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";
@@ -52,7 +53,7 @@ export class Survey {
   /** @throws UserError; Retriable at once for a broker that has not answered before */
   async ask<T>(broker: number | "metadata", run: (client: KafkaClient) => Promise<T>): Promise<T> {
     const found = broker === "metadata" ? this.metadataBroker : this.probes.get(broker);
-    if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not answer`);
+    if (found?.reach !== "answered") throw new Retriable(`broker ${broker} does not respond`);
     return this.#cluster.atAddress(found.address, run);
   }
 
@@ -78,14 +79,14 @@ export class Survey {
   async #askQuorum(): Promise<string | null> {
     const { state } = this.metadataBroker;
     // A broker without ZooKeeper still names the last controller.
-    const lost = state?.troubles.find((text) => text.includes("ZooKeeper"));
+    const lost = state?.troubles.find((text) => text.includes(ZOOKEEPER));
     if (lost !== undefined) return lost;
     const hasNone = state !== null && state.controllerId < 0;
     if (state !== null && !hasNone && this.isWhole) return null;
     const answer = await this.at("metadata", (broker) => waitForElection(broker, () => undefined));
     if (answer?.kind === "leaderless") return answer.why;
     if (answer?.kind === "led" || !hasNone) return null;
-    return state.troubles[0] ?? "no broker that answers knows an active controller";
+    return state.troubles[0] ?? "no reachable broker reports an active controller";
   }
 }
 

@@ -70,7 +70,9 @@ function carryOutIfSame(broker: KafkaClient, confirmed: Plan, replan: () => Prom
     } catch (error) {
       throw error instanceof UserError ? new Retriable(error.message, error.fault) : error;
     }
-    throw new Retriable(`cannot give up ${partitionKey(confirmed)}: it has changed since it was shown`);
+    throw new Retriable(
+      `cannot give up ${partitionKey(confirmed)}: the partition has changed since the plan was shown`,
+    );
   });
 }
 
@@ -89,7 +91,9 @@ async function request(broker: KafkaClient, partition: TopicPartition, loss?: Ac
   const result = await giveUpPartition(broker, partition, loss);
   if (result === null) {
     const advice =
-      loss === undefined ? "if it runs an older version, upgrade it" : "see with --dry-run whether it was done";
+      loss === undefined
+        ? "if the broker runs an older version, upgrade it"
+        : "run the command with --dry-run to check whether the change was applied";
     throw new UserError(`${what}: ${addressText(broker.address)} has closed the connection; ${advice}`);
   }
   if (!hasFailed(result)) return result;
@@ -134,11 +138,11 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
   const which = { topic, partition };
   const silent = cluster.brokers.find(({ brokerId, isFenced }) => !isFenced && !clients.has(brokerId));
   if (silent !== undefined)
-    throw new UserError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up and does not answer`);
+    throw new UserError(`cannot give up ${partitionKey(which)}: broker ${silent.brokerId} is up but does not respond`);
   const answers = await gather(clients, async ([id, broker]) => [[id, await request(broker, which)] as const]);
   const state = answers[0]?.[1];
   if (state === undefined || answers.some(([, one]) => one.partitionEpoch !== state.partitionEpoch))
-    throw new UserError(`cannot give up ${partitionKey(which)}: it is changing just now; try again`);
+    throw new UserError(`cannot give up ${partitionKey(which)}: the partition's state is changing; try again`);
   return { state, copies: new Map(answers.flatMap(([id, { copy }]) => (copy === null ? [] : [[id, copy] as const]))) };
 }
 

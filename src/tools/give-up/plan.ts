@@ -65,12 +65,14 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   };
   if (state.leader >= 0) {
     const last = plan.damaged.at(-1);
-    if (last === undefined) throw refuse(`broker ${keep} leads it, and no read has found damage there`);
+    if (last === undefined) throw refuse(`broker ${keep} is its leader, and has not detected any corrupt records`);
     const other = survivors.find((id) => id !== keep && (copies.get(id)?.intactEnd ?? 0) >= last.next);
     if (other !== undefined)
-      throw refuse(`broker ${other} has the damaged records, and repairs them once it is in sync`);
+      throw refuse(
+        `broker ${other} has an intact copy of the corrupt records, and will repair them once it is in sync`,
+      );
     if (firstOffset !== null)
-      throw refuse("it has a leader, so its offsets stay as they are: leave out --first-offset");
+      throw refuse("the partition has a leader, so its offsets do not change: omit --first-offset");
     return plan;
   }
   const lostFrom = kept?.end ?? 0;
@@ -80,8 +82,10 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
     .filter((at) => at + 2 * MARGIN <= FIRST_NEW_OFFSET_MAX);
   const known = Math.max(state.firstNewOffset, ...survivors.map(endOf), ...committed);
   if (firstOffset !== null && firstOffset < known)
-    throw refuse(`offsets below ${known} were in use: --first-offset must be at least that`);
+    throw refuse(`offsets below ${known} were in use: --first-offset must be at least ${known}`);
   if (firstOffset === null && groups === null && keep === null)
-    throw refuse("nothing says how far its offsets went, because the groups cannot be listed: give --first-offset");
+    throw refuse(
+      "the partition's last offset cannot be estimated, because the groups cannot be listed: specify --first-offset",
+    );
   return { ...plan, lostFrom, firstNewOffset: firstOffset ?? (Math.ceil(known / MARGIN) + 1) * MARGIN };
 }

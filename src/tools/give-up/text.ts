@@ -9,11 +9,11 @@ const STATES: { readonly [state: string]: string } = { gone: "unregistered", "fa
 
 const OF_INTERNAL: { readonly [topic: string]: string } = {
   __consumer_offsets:
-    "Groups that this partition coordinates lose those commits: they go back to an earlier one, or to their auto.offset.reset.",
+    "Groups that this partition coordinates lose the affected offset commits: they resume from an earlier commit, or according to auto.offset.reset.",
   __share_group_state:
-    "Share groups lose the progress that this partition stored: acknowledged records may come again, or a group begins anew at its share.auto.offset.reset.",
+    "Share groups lose the progress that this partition stored: acknowledged records may be redelivered, or a group restarts according to its share.auto.offset.reset.",
   __transaction_state:
-    'Transactional ids that this partition coordinates lose that state: restart their producers. Their open transactions may hang: "kontiki transactions list".',
+    'Transactional ids that this partition coordinates lose their transaction state: restart their producers. Their open transactions may hang: see "kontiki transactions list".',
 };
 
 export function planText(plan: Plan): string {
@@ -39,16 +39,18 @@ function lossLines({ keep, lostFrom, damaged, firstNewOffset, groups }: Plan): r
     return damaged.map(({ base, next, isKept }) =>
       isKept
         ? `Restored: offsets ${base} to ${next - 1}, whose records are intact.`
-        : `Lost: the damaged records at offsets ${base} to ${next - 1}. Consumers pass over them.`,
+        : `Lost: the corrupt records at offsets ${base} to ${next - 1}. Consumers skip them.`,
     );
   const reached = Math.max(0, ...(groups ?? []).map(({ committed }) => committed));
   const least =
-    reached > lostFrom ? ` The log went at least to offset ${reached - 1}.` : " Nobody knows where the log ended.";
+    reached > lostFrom
+      ? ` The log had reached at least offset ${reached - 1}.`
+      : " The former log end offset is unknown.";
   return [
     keep === null
       ? `Lost: all records.${least}`
-      : `Lost: all records from offset ${lostFrom} on. Broker ${keep} has those before, and will lead.${least}`,
-    ...(firstNewOffset === null ? [] : [`New records begin at offset ${firstNewOffset}, where consumers go on.`]),
+      : `Lost: all records from offset ${lostFrom} onward. Broker ${keep} has the earlier records, and will become the leader.${least}`,
+    ...(firstNewOffset === null ? [] : [`New records begin at offset ${firstNewOffset}, where consumers resume.`]),
   ];
 }
 
@@ -60,8 +62,8 @@ function effectOn(committed: number, { lostFrom, damaged, firstNewOffset }: Plan
     );
     return missed === 0 ? "misses nothing" : `misses up to ${counted(missed, "record")}`;
   }
-  if (firstNewOffset !== null && committed > firstNewOffset) return "is beyond the new offsets: reset it";
-  return committed > lostFrom ? "has read records that are lost, and misses any after them" : "misses all that is lost";
+  if (firstNewOffset !== null && committed > firstNewOffset) return "is beyond the new log end offset: reset the group";
+  return committed > lostFrom ? "has read some of the lost records, and misses the rest" : "misses all lost records";
 }
 
 function clientLines({ groups, transactions }: Plan): readonly string[] {
@@ -69,12 +71,14 @@ function clientLines({ groups, transactions }: Plan): readonly string[] {
     ...(groups === null
       ? ["The groups could not be listed."]
       : groups.length === 0
-        ? ["No group has an offset here."]
+        ? ["No group has a committed offset in this partition."]
         : []),
     ...(transactions === null ? ["The open transactions could not be listed."] : []),
     ...(transactions === null || transactions.length === 0
       ? []
-      : [`Open transactions that may commit without their records here: ${someNames(transactions, 20)}.`]),
+      : [
+          `Open transactions that may commit although their records in this partition are lost: ${someNames(transactions, 20)}.`,
+        ]),
   ];
 }
 
@@ -82,14 +86,16 @@ function clientLines({ groups, transactions }: Plan): readonly string[] {
 export function hangingLines({ topic, partition, openAt }: Plan): readonly string[] {
   return openAt.map(
     (at) =>
-      `A transaction is open from offset ${at} on. If it stays open, its end is lost: "kontiki transactions abort --topic ${topic} --partition ${partition} --start-offset ${at}"`,
+      `An open transaction starts at offset ${at}. If it stays open, its commit or abort marker was lost: run "kontiki transactions abort --topic ${topic} --partition ${partition} --start-offset ${at}"`,
   );
 }
 
 export function doneText(plan: Plan, after: { readonly leader: number; readonly replicas: readonly number[] }): string {
   const leads =
-    after.leader < 0 ? `broker ${after.replicas[0]} begins it on another disk` : `broker ${after.leader} leads`;
+    after.leader < 0
+      ? `broker ${after.replicas[0]} recreates the partition on another disk`
+      : `broker ${after.leader} leads`;
   const fewer =
-    after.replicas.length < plan.replicas.length ? `, fewer than before: "kontiki topics move" adds others` : "";
+    after.replicas.length < plan.replicas.length ? `, fewer than before: "kontiki topics move" adds replicas` : "";
   return `${partitionKey(plan)}: given up; ${leads}, replicas ${after.replicas.join(",")}${fewer}`;
 }

@@ -37,6 +37,6 @@ export function settingsResult(group: string, settings: ReadonlyMap<string, stri
     .flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   const rows = own.map(([name, value]) => [name, amountText(name, value)]);
-  const text = own.length === 0 ? `group ${group} has no settings of its own` : table(["SETTING", "VALUE"], rows);
+  const text = own.length === 0 ? `group ${group} has no configuration overrides` : table(["SETTING", "VALUE"], rows);
   return { text, data: { group, config: Object.fromEntries(own) } };
 }

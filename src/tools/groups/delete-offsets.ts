@@ -41,7 +41,7 @@ export async function deleteGroupOffsets(
   if (dryRun) return { text: `${shown}\n${offsets} would be deleted; ${NOTHING}`, data };
   await applyOffsetDeletion(client, plan);
   const undo = commandOn("groups reset", group, "--undo FILE", ...(plan.isShare ? ["--share"] : []));
-  return { text: `${shown}\ndeleted ${offsets}; "${undo}", with this output in FILE, restores them`, data };
+  return { text: `${shown}\ndeleted ${offsets}; to restore them, save this output as FILE and run "${undo}"`, data };
 }
 
 /** Checks all topics, so that a wrong name deletes nothing. @throws UserError */
@@ -67,7 +67,7 @@ export async function planOffsetDeletion(
     if (membership.members.some((member) => member.partitions.some((one) => one.topic === topic)))
       throw stillSubscribed(group, topic).append(`; ${NOTHING}`);
     if (partitions === null) return ofTopic;
-    if (isShare) throw new UserError(`a share group can only lose the offsets of a whole topic; ${NOTHING}`);
+    if (isShare) throw new UserError(`a share group's offsets can only be deleted for a whole topic; ${NOTHING}`);
     const missing = partitions.find((partition) => !committed.has(partitionKey({ topic, partition })));
     if (missing !== undefined)
       throw new UserError(`group ${group} has no offset in partition ${missing} of ${topic}; ${NOTHING}`);
@@ -90,7 +90,7 @@ export async function applyOffsetDeletion(client: KafkaClient, plan: OffsetDelet
     } catch (error) {
       const cause = isRefusedWith(error, "GROUP_SUBSCRIBED_TO_TOPIC") ? stillSubscribed(group, topic) : error;
       if (!(cause instanceof UserError) || done.length === 0) throw cause;
-      throw cause.append(`; the offsets in ${someNames(done)} are deleted`);
+      throw cause.append(`; the offsets in ${someNames(done)} were deleted`);
     }
     done.push(topic);
   }

@@ -30,7 +30,7 @@ export async function deleteGroups(
     return { text: `${shown}\n${many} would be deleted; nothing was deleted`, data: { groups, deleted: false } };
   for (const [i, { group }] of groups.entries()) {
     const done = groups.slice(0, i).map((one) => one.group);
-    await deleteOne(client, group, i === 0 ? "" : `; ${done.join(", ")} ${i === 1 ? "is" : "are"} deleted`);
+    await deleteOne(client, group, i === 0 ? "" : `; ${done.join(", ")} ${i === 1 ? "was" : "were"} deleted`);
   }
   return { text: `${shown}\ndeleted ${many}`, data: { groups, deleted: true } };
 }
@@ -41,7 +41,7 @@ async function deleteOne(client: KafkaClient, group: string, done: string): Prom
     await withCoordinator(client, group, (coordinator) => deleteGroup(coordinator, group));
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    const joined = `group ${group} is not deleted, because a member has joined: stop its consumers first`;
+    const joined = `group ${group} was not deleted, because a member has joined: stop its consumers first`;
     throw (refusalIn(error)?.error === "NON_EMPTY_GROUP" ? new UserError(joined, error.fault) : error).append(done);
   }
 }

@@ -29,7 +29,7 @@ export function resetOffset(goal: Goal, { start, end, since }: Bounds, committed
   if (goal === "latest") return end;
   if (goal === "since") return Math.max(start, since);
   const wanted = askedOffset(goal, committed);
-  if (wanted === null) throw new UsageError("--shift-by needs a committed offset in each partition");
+  if (wanted === null) throw new UsageError("--shift-by requires a committed offset in each partition");
   return Math.min(Math.max(wanted, start), end);
 }
 
@@ -59,9 +59,9 @@ export function readPlan(file: string, bytes: Uint8Array, group: string, side: "
   const { text } = decodeText(bytes);
   const changes = text.trimStart().startsWith("{") ? fromJson(file, text, group) : fromLines(text);
   if (changes.length === 0)
-    throw new UsageError(`${file} has no offsets: give the output of an earlier "kontiki groups reset"`);
+    throw new UsageError(`${file} has no offsets: specify the output of an earlier "kontiki groups reset"`);
   if (side === "before" && changes.some((one) => one.before === undefined))
-    throw new UsageError(`${file} does not have the offsets before the reset; give it as --from-file`);
+    throw new UsageError(`${file} does not contain the offsets from before the reset; use --from-file to apply it`);
   return new Map(changes.map((one) => [partitionKey(one), one[side] ?? null]));
 }
 

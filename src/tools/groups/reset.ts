@@ -41,13 +41,14 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   refuseMembers(group, membership, options.dryRun ? "" : "; nothing was changed");
   const isNew = isAbsent(membership) && committed.size === 0;
   const isShare = isNew ? options.share === true : membership.type === "share";
-  if (options.share === true && !isShare) throw new UserError(`group ${group} is no share group; nothing was changed`);
+  if (options.share === true && !isShare)
+    throw new UserError(`group ${group} is not a share group; nothing was changed`);
   if (isNew && options.topics.length === 0 && !("wanted" in options.goal)) throw await unknownGroup(client, group);
   const measured = await planned(client, committed, options);
   const lagOf = await lagWithoutMarkers(client, measured);
   const changes = measured.map((one) => ({ ...one, lag: lagOf(one) }));
   if (changes.length === 0)
-    throw new UserError(`group ${group} has no committed offsets; name a --topic to commit some`);
+    throw new UserError(`group ${group} has no committed offsets; specify --topic to set its initial offsets`);
   const rows = changes.map((one) => [one.topic, one.partition, one.before ?? "-", one.after ?? "-", one.lag ?? "-"]);
   const shown = table(["TOPIC", "PARTITION", "BEFORE", "AFTER", "LAG AFTER"], rows);
   const data = {
@@ -67,16 +68,19 @@ export async function resetGroup(client: KafkaClient, group: string, options: Re
   if (cut.length > 0) options.note(cutText(cut));
   if (options.dryRun) return { text: `${shown}\n${many} of ${group} would change; nothing was changed`, data };
   if (moved.length === 0) {
-    const text = `${shown}\ngroup ${group} has these offsets already; nothing was changed`;
+    const text = `${shown}\ngroup ${group} already has these offsets; nothing was changed`;
     return { text, data: { ...data, changed: false } };
   }
-  const creates = isNew ? `There is no group ${group}: this creates it${isShare ? " as a share group" : ""}.\n` : "";
-  const again = isShare && !isNew ? " Every record from there on is delivered again, also if it was done." : "";
+  const creates = isNew ? `Group ${group} does not exist: this creates it${isShare ? " as a share group" : ""}.\n` : "";
+  const again =
+    isShare && !isNew
+      ? " Every record from the new offsets onward is delivered again, even if it was acknowledged."
+      : "";
   if (!(await options.ask(`${shown}\n\n${creates}${effectText(group, moved)}${again}`)))
     throw new UserError("nothing was changed");
   await checkUnchanged(client, group, changes);
   await (isShare ? restart(client, group, changes, forgotten) : commit(client, group, changes));
-  const undo = `"${commandOn("groups reset", group, "--undo FILE")}", with the table above or the output of --json in FILE, ${isShare ? "brings the start offsets back" : "undoes it"}`;
+  const undo = `to ${isShare ? "restore the start offsets" : "undo the reset"}, save the table above or the output of --json as FILE and run "${commandOn("groups reset", group, "--undo FILE")}"`;
   return { text: `reset ${many} of ${group}; ${undo}`, data };
 }
 
@@ -106,7 +110,7 @@ export function refuseMembers(group: string, { members }: GroupDescription, afte
   if (members.length === 0) return;
   const named = [...new Set(members.map(({ name }) => name))].slice(0, 5).join(", ");
   throw new UserError(
-    `group ${group} has ${counted(members.length, "member")} (${named}): stop its consumers first, and wait until their session has ended if they were killed${after}`,
+    `group ${group} has ${counted(members.length, "member")} (${named}): stop its consumers first; if they were killed, wait for their sessions to expire${after}`,
   );
 }
 
@@ -122,9 +126,9 @@ const NAMED = 3;
 function cutText(cut: readonly PlannedChange[]): string {
   const named = cut
     .slice(0, NAMED)
-    .map((one) => `${partitionKey(one)} has no offset ${one.cutFrom}, and gets ${one.after}`);
+    .map((one) => `${partitionKey(one)} has no offset ${one.cutFrom}, and is reset to ${one.after}`);
   const more = cut.length > NAMED ? `; ${counted(cut.length - NAMED, "other partition")} likewise` : "";
-  return `${named.join("; ")}${more}: the nearest that exists`;
+  return `${named.join("; ")}${more} (the nearest valid offset)`;
 }
 
 async function planned(
@@ -145,7 +149,7 @@ async function planned(
         found.set(choice, await boundsOf(client, choice.topic, choice.partitions, sinceMs));
       } catch (error) {
         if (!(error instanceof UnknownTopic) || topics.length > 0) throw error;
-        note(`topic ${choice.topic} no longer exists: its offsets stay as they are`);
+        note(`topic ${choice.topic} no longer exists: its offsets are unchanged`);
       }
     }
   };
@@ -200,7 +204,7 @@ function forgottenTopics(changes: readonly Change[], committed: ReadonlyMap<stri
   const other = [...committed.keys()].find((key) => topics.has(partitionOf(key).topic) && !named.has(key));
   if (other === undefined) return [...topics];
   throw new UserError(
-    `a share group can only lose the offsets of a whole topic, and the file leaves out ${other}: use --to; nothing was changed`,
+    `a share group's offsets can only be deleted for a whole topic, and the file omits ${other}: use --to; nothing was changed`,
   );
 }
 

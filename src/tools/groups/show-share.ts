@@ -69,16 +69,14 @@ export async function describeShareGroup(
     ...givenUpNotes(group, sumGivenUp(stored)),
     ...(unloaded.length === 0
       ? []
-      : [`what has failed in ${someNames(unloaded)} is unknown until a member fetches there`]),
+      : [`failed deliveries in ${someNames(unloaded)} are unknown until a member fetches from the partition`]),
     ...[...new Set(partitions.flatMap((one) => one.deadLetterObstacle ?? []))].map(
       (why) => `dead letters are not written: ${why}`,
     ),
     ...(inFlight.unknown === null ? [] : [inFlight.unknown]),
     ...(unread === 0
       ? []
-      : [
-          `no start offset is stored for ${counted(unread, "partition")}: the group's share.auto.offset.reset decides it`,
-        ]),
+      : [`no start offset is stored for ${counted(unread, "partition")}: the group's share.auto.offset.reset applies`]),
   ];
   const text = [
     `${group}  ${state ?? "members unknown"}  share group, ${counted(members.length, "member")}`,
@@ -102,8 +100,8 @@ function givenUpNotes(group: string, open: OpenGivenUp): readonly string[] {
   const advice =
     open.dropped === 0
       ? `"${commandOn("dead-letters list", group)}" shows them`
-      : `"${commandOn("explain group", group)}" says what to do`;
-  return [`the group has given up on ${givenUpText(open)}; ${advice}`];
+      : `"${commandOn("explain group", group)}" shows what to do`;
+  return [`the group has discarded ${givenUpText(open)}; ${advice}`];
 }
 
 interface PartitionRanges {
@@ -129,7 +127,7 @@ function rangesText(partitions: readonly PartitionRanges[]): readonly string[] {
     ]);
   const head = ["TOPIC", "PARTITION", "OFFSETS", "STATE", "FAILED", "HELD FOR", "LOCK LEFT", "MEMBER"];
   const more = all.length - rows.length;
-  return ["", table(head, rows), ...(more > 0 ? [`and ${more} more; --json has all`] : [])];
+  return ["", table(head, rows), ...(more > 0 ? [`and ${more} more; --json lists all of them`] : [])];
 }
 
 /** `unknown`: why a partition that is left out may hold something all the same. */
@@ -143,9 +141,9 @@ function heldAtLeaders(client: KafkaClient, group: string) {
       return held ?? [];
     });
     const unknown = !isKontiki
-      ? "only Kontiki's brokers tell what is held"
+      ? "only Kontiki brokers report in-flight records"
       : silent.size > 0
-        ? `what is held at ${named("broker", [...silent])} is unknown: "kontiki status" shows the state of each`
+        ? `the in-flight records on ${named("broker", [...silent])} are unknown: "kontiki status" shows the state of each broker`
         : null;
     return { partitions: new Map(found.map((one) => [partitionKey(one), one])), unknown };
   });

@@ -60,7 +60,7 @@ export async function similarGroup(client: KafkaClient, group: string): Promise<
 export async function unknownGroup(client: KafkaClient, group: string): Promise<UserError> {
   if ((await settingsOf(client, group)).size > 0)
     return new UserError(
-      `group ${group} does not exist apart from its settings: it has no members or offsets; "${commandOn("groups describe", group)}" shows the settings`,
+      `group ${group} has only settings, and no members or offsets; "${commandOn("groups describe", group)}" shows the settings`,
     );
   const near = await similarGroup(client, group);
   return new UserError(
@@ -165,13 +165,15 @@ function outOfRangeNotes(group: string, partitions: readonly (TopicPartition & P
   if (lost.length === 0) return [];
   const named = lost
     .slice(0, NAMED)
-    .map((one) => `${partitionKey(one)} no longer has offset ${one.committed}, but ${one.start} to ${one.end}`);
+    .map(
+      (one) => `${partitionKey(one)} no longer has offset ${one.committed} (its range is ${one.start} to ${one.end})`,
+    );
   const more = lost.length > NAMED ? `, and ${counted(lost.length - NAMED, "other partition")} likewise` : "";
   return [
     "",
-    `note: ${named.join(", ")}${more}. The group's consumers go on where their auto.offset.reset says:`,
-    "earliest at the first record that is left, latest at the end without reading those, none with an error.",
-    `"${commandOn("groups reset", group, "--to earliest")}" decides it for them while they are stopped.`,
+    `note: ${named.join(", ")}${more}. The group's consumers resume according to their auto.offset.reset:`,
+    '"earliest" reads the remaining records, "latest" skips them, and "none" raises an error.',
+    `To set the offsets explicitly, stop the consumers and run "${commandOn("groups reset", group, "--to earliest")}".`,
   ];
 }
 

@@ -35,7 +35,7 @@ const PARTITION_COST_MS = 0.05;
 type GroupOffsets = Omit<GroupSummary, "progress" | "progressSinceMs">;
 
 export async function groupLags(visit: Visit): Promise<readonly GroupLag[]> {
-  return visit.cached(visit.memory.lags, "the lags are", await visit.key(), () => load(visit));
+  return visit.cached(visit.memory.lags, "consumer lag is", await visit.key(), () => load(visit));
 }
 
 /** Records that the group has not done: those that wait, and those that it has given up on. */
@@ -114,7 +114,7 @@ function lagsOf({ name, partitions, offsets }: GroupOffsets["topics"][number], l
 async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<readonly GroupOffsets[]> {
   const groups = await listGroups(coordinator, "groups");
   if (groups.length > ASKED_GROUPS_MAX)
-    visit.note(`members and lag are known only for ${ASKED_GROUPS_MAX} groups of each broker that is not Kontiki`);
+    visit.note(`members and lag are shown for at most ${ASKED_GROUPS_MAX} groups per non-Kontiki broker`);
   return Promise.all(
     groups.map(async ({ group: name, state, type }, i) => {
       const details = i < ASKED_GROUPS_MAX ? await answered(detailsOf(coordinator, name, type)) : null;
@@ -145,7 +145,7 @@ export async function withReasons(
     if (row.givenUp === undefined) return { ...row, reason: found?.brief ?? (row.members === 0 ? "no members" : null) };
     const other =
       found === undefined || ["healthy", "records-given-up"].includes(found.cause) ? "" : `; ${found.brief}`;
-    return { ...row, reason: `${counted(row.givenUp, "record")} given up${other}` };
+    return { ...row, reason: `${counted(row.givenUp, "record")} discarded${other}` };
   });
 }
 

@@ -81,7 +81,7 @@ export async function groupView(
     const at = (await visit.connections).clients.get(coordinator);
     const found = at === undefined ? null : await visit.at(coordinator, readGroup(visit, at, name));
     if (found === null)
-      throw new Retriable(`broker ${coordinator}, the coordinator of group ${name}, does not answer or is loading`);
+      throw new Retriable(`broker ${coordinator}, the coordinator of group ${name}, does not respond or is loading`);
     const { membership, committed, share } = found;
     const owners = ownersOf(membership);
     const places = [...new Set([...committed.keys(), ...owners.keys()])].map(partitionOf).sort(byPartition);
@@ -147,7 +147,7 @@ async function visibleMembers(visit: Visit, coordinator: KafkaClient, group: str
       if (!isRefusedWith(error, "TOPIC_AUTHORIZATION_FAILED")) throw error;
       memory.hidden = { group, untilMs: clock.nowMs() + HIDDEN_MS };
     }
-  visit.note("the members are not shown: the group reads topics that this user may not describe");
+  visit.note("the members are not shown: the group reads topics that this user is not authorized to describe");
   const [sent] = [...(await visit.ask({ wantsGroups: true, group })).answers.values()].flatMap(({ groups }) =>
     groups.filter(({ type }) => type !== null),
   );
@@ -214,7 +214,7 @@ async function shareState(visit: Visit, coordinator: KafkaClient, group: string)
   const stored = await describeShareGroupOffsets(coordinator, group);
   const { clients } = await visit.connections;
   const own = [...clients].filter(([, { broker }]) => broker.greeting.state !== null);
-  if (own.length === 0) visit.note("only Kontiki's brokers tell what is held");
+  if (own.length === 0) visit.note("only Kontiki brokers report in-flight records");
   const held = await gather(own, async ([id, leader]) => (await visit.at(id, describeHeld(leader, group))) ?? []);
   const starts = new Map(stored.map((one) => [partitionKey(one), one.offset ?? -1]));
   const lags = new Map(stored.map((one) => [partitionKey(one), one.lag]));
@@ -225,7 +225,7 @@ async function shareState(visit: Visit, coordinator: KafkaClient, group: string)
   }
   const loaded = new Set(held.map(partitionKey));
   if (own.length > 0 && stored.some((one) => (one.lag ?? 0) > 0 && !loaded.has(partitionKey(one))))
-    visit.note("what has failed in a partition is unknown until a member fetches there");
+    visit.note("failed deliveries in a partition are unknown until a member fetches from the partition");
   return { starts, lags, givenUp: sumGivenUp(stored).count, deliveries: own.length === 0 ? null : deliveriesOf(held) };
 }
 

@@ -94,7 +94,7 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
   return {
     atMs: client.reach.clock.wallMs(),
     nextMs: OUTSIDE_POLL_MS,
-    gaps: ["this broker knows nothing of its cluster yet"],
+    gaps: ["this broker has not received the cluster metadata yet"],
     clusterId: "",
     verdict: { healthy: false, sentence, notes: [] },
     nodes: [],

@@ -14,8 +14,8 @@ const BROKER_MS = 700;
 /** As many as the pictures show. */
 const BROKERS_MAX = 9;
 
-const NOT_ALLOWED = "The quorum is shown only to users who may DESCRIBE the cluster.";
-const OLDER_BUILD = "The broker that was asked runs a build that does not report terms and votes.";
+const NOT_ALLOWED = "The quorum is shown only to users with the DESCRIBE permission on the cluster.";
+const OLDER_BUILD = "The queried broker runs a build that does not report terms and votes.";
 
 export async function quorumView(client: KafkaClient): Promise<QuorumView> {
   const { clock } = client.reach;
@@ -38,11 +38,13 @@ export async function quorumView(client: KafkaClient): Promise<QuorumView> {
   const notes = [
     ...(parts.some(({ absence }) => absence === "silent")
       ? [
-          `“No answer”: broker ${first.id} or the console got none in time. The node may be frozen, cut off, or run an older build.`,
+          `“No response”: a request from broker ${first.id} or the console timed out. The node may be frozen, unreachable, or running an older build.`,
         ]
       : []),
     ...(moment.kind === "zookeeper"
-      ? ["ZooKeeper is shown as far as the brokers’ connections show it: they do not say which server leads."]
+      ? [
+          "The state of ZooKeeper is inferred from the brokers’ connections, which do not show which server is the leader.",
+        ]
       : []),
   ];
   return { atMs: clock.wallMs(), moment, lanes, notes };

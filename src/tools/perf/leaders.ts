@@ -92,7 +92,7 @@ export class Leaders {
     const address = this.addressOf(broker);
     if (address === undefined)
       throw new Retriable(
-        `partition ${led[0]} of ${this.topic} has no leader: "kontiki explain partition ${this.topic} ${led[0]}" says why`,
+        `partition ${led[0]} of ${this.topic} has no leader: "kontiki explain partition ${this.topic} ${led[0]}" shows why`,
       );
     return this.cluster.atAddress(address, async (client) => {
       const starts = await listTopicOffsets(client, this.topic, led, "earliest");

@@ -58,7 +58,8 @@ export function rate(text: string): Rate {
   if (/^(max|-1)$/i.test(bare)) return { records: Infinity };
   if (/^[\d.]+\s*([kmgt]i?b|[kmgt]i|b)$/i.test(bare)) return { bytes: byteCount(bare) };
   const records = amount(bare);
-  if (!(records > 0)) throw new UsageError("must be records a second, such as 5000 or 20k, or bytes, such as 50MiB");
+  if (!(records > 0))
+    throw new UsageError("must be records per second, such as 5000 or 20k, or bytes per second, such as 50MiB");
   return { records };
 }
 
@@ -83,7 +84,8 @@ export const acks: Reader<Acks> = Object.assign(readAcks, { words: ["all", "1", 
 function readTest(text: string): TestName | "all" {
   const word = text.toLowerCase().replace(/^(e2e|latency)$/, "end-to-end");
   const found = [...TESTS, "all" as const].find((one) => one === word);
-  if (found === undefined) throw new UsageError("must be produce, consume or end-to-end; --topic names a topic");
+  if (found === undefined)
+    throw new UsageError("must be produce, consume or end-to-end; use --topic to specify a topic");
   return found;
 }
 export const testName: Reader<TestName | "all"> = Object.assign(readTest, { words: TESTS });

@@ -79,8 +79,8 @@ export function planOf(options: PerfOptions, freeBytes: number | null, produces:
   const allowing = enough + (writing.length > 1 ? Math.min(enough, pacedMostBytes + 1) : 0);
   const remedy =
     allowing > (freeBytes ?? Infinity)
-      ? "ask for less, because that would fill the disk"
-      : `--max-bytes ${Math.ceil(allowing / 2 ** 20)}MiB allows it`;
+      ? "use fewer or smaller records, because this test would fill the disk"
+      : `raise the limit with --max-bytes ${Math.ceil(allowing / 2 ** 20)}MiB`;
   throw new UsageError(
     `${thousands(needs(short))} × ${sizeText(size)} and the warm-up do not fit into ${sizeText(limitBytes)} (${whyLimited(options, freeBytes)}): nothing was written; ${remedy}`,
   );
@@ -115,6 +115,6 @@ function limitOf({ maxBytes, rate, duration, records }: PerfOptions, freeBytes: 
 function whyLimited({ maxBytes }: PerfOptions, freeBytes: number | null): string {
   if (maxBytes !== undefined) return "--max-bytes";
   return freeBytes === null
-    ? "the limit where brokers do not show their free space"
-    : `a tenth of the ${sizeText(freeBytes)} that the fullest disk can spare`;
+    ? "the default limit if brokers do not report their free disk space"
+    : `a tenth of the ${sizeText(freeBytes)} available on the fullest disk`;
 }

@@ -74,7 +74,7 @@ class Producer {
     if (isIdle) this.#progressMs = nowMs;
     if (links.hasTimedOut(oldest?.slice.partition ?? -1, oldest?.slice.takenMs ?? this.#progressMs, nowMs))
       throw new UserError(
-        `not acknowledged within ${GIVE_UP_MS / 1_000} s: ${tally.trouble ?? 'a leader does not answer: see "kontiki status"'}`,
+        `not acknowledged within ${GIVE_UP_MS / 1_000} s: ${tally.trouble ?? 'a leader does not respond: see "kontiki status"'}`,
       );
     return schedule.nextMs(nowMs);
   }
@@ -134,8 +134,8 @@ class Producer {
     // Without a response, the speed of this machine's socket buffers would be measured. A broker answers in order, and hangs up after an error.
     const { connection, versions } = client.broker;
     const version = versions.newest(ProduceRequest);
-    if (version === null) throw new UserError("the broker knows no version of Produce that this command knows");
-    if (!connection.sendOneWay(ProduceRequest, version, request)) throw new Retriable("the connection has ended");
+    if (version === null) throw new UserError("the broker and this command have no Produce API version in common");
+    if (!connection.sendOneWay(ProduceRequest, version, request)) throw new Retriable("the connection was closed");
     return { throttleTimeMs: (await client.metadata([])).throttleTimeMs, responses: null };
   }
 

@@ -89,7 +89,9 @@ function legend(results: readonly TestResult[], { acks, compression }: PerfOptio
   });
   const [first] = results.filter((one) => compression !== "none" && one.bytes !== one.wireBytes);
   if (first !== undefined)
-    lines.push(`MIB/S is before compression; ${Math.round((100 * first.wireBytes) / first.bytes)} % of it travelled`);
+    lines.push(
+      `MIB/S is before compression; the compressed size was ${Math.round((100 * first.wireBytes) / first.bytes)} % of the original`,
+    );
   return isClean ? [...lines, "no errors, retries or throttling"] : lines;
 }
 
@@ -103,20 +105,21 @@ export function notesOn(result: TestResult, { roundTripMs, limitBytes }: Pick<Fi
   const isCut = endedBy === "bytes";
   return [
     errors.length > 0 && `errors: ${errors.join(", ")}; ${thousands(retries)} ${retries === 1 ? "retry" : "retries"}`,
-    leaderChanges > 0 && `${counted(leaderChanges, "partition")} got another leader meanwhile`,
+    leaderChanges > 0 && `${counted(leaderChanges, "partition")} changed leader during the test`,
     throttled > 0 &&
-      `a quota throttled ${counted(throttled, "request")}, by ${(result.throttledMs / 1_000).toFixed(1)} s in all`,
-    isBehind && `${rateText(askedRate)} were not reached: latency includes the wait of records that were due`,
-    unsent > 0 && `${thousands(unsent)} due records were never sent, and are in no percentile`,
+      `a quota throttled ${counted(throttled, "request")}, for ${(result.throttledMs / 1_000).toFixed(1)} s in total`,
+    isBehind &&
+      `the target of ${rateText(askedRate)} was not reached: latency includes the time that records waited to be sent`,
+    unsent > 0 && `${thousands(unsent)} scheduled records were never sent, and are excluded from the percentiles`,
     missing > 0 && `${thousands(missing)} records were sent and never arrived`,
     result.limitedByClient &&
-      `this client was the limit, busy ${Math.round(100 * result.clientBusy)} % of the time; run several at once`,
+      `this client was the bottleneck, busy ${Math.round(100 * result.clientBusy)} % of the time; run several clients concurrently`,
     askedRate === null &&
       isDistant &&
       !result.limitedByClient &&
-      "the round trip was the limit, not the cluster; raise --connections",
+      "the network round trip was the bottleneck, not the cluster; raise --connections",
     isCut &&
-      `ended at the limit of ${sizeText(limitBytes)} for all tests${result.seconds < SHORT_SECONDS ? ", too soon for steady figures" : ""}; --max-bytes raises it`,
+      `ended at the limit of ${sizeText(limitBytes)} for all tests${result.seconds < SHORT_SECONDS ? ", too soon for stable results" : ""}; --max-bytes raises the limit`,
   ].filter((note) => note !== false);
 }
 

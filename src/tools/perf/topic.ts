@@ -42,13 +42,13 @@ export async function chooseTopic(client: KafkaClient, options: PerfOptions): Pr
       partitions: options.partitions ?? Math.min(PARTITIONS.most, PARTITIONS.perBroker * brokers.length),
       replicas: options.replicas ?? Math.min(REPLICAS, brokers.length),
     };
-  const { partitions } = await accepted(client, named, `cannot measure on topic ${named}`, topics[0], "Metadata");
+  const { partitions } = await accepted(client, named, `cannot run the test on topic ${named}`, topics[0], "Metadata");
   if (writes && options.writeToExisting !== true)
     throw new UsageError(
-      `topic ${named} exists, its consumers would get the test's records, and these may push out its own: nothing was written\n  leave out --topic for a temporary topic, run "kontiki perf consume --topic ${named}" to only read, or add --write-to-existing`,
+      `topic ${named} exists: its consumers would receive the test records, and retention could delete its existing records sooner; nothing was written\n  omit --topic to use a temporary topic, run "kontiki perf consume --topic ${named}" to only read, or add --write-to-existing`,
     );
   const unused = (["partitions", "replicas", "config"] as const).find((one) => options[one] !== undefined);
-  if (unused !== undefined) throw new UsageError(`--${unused} is for a new topic, and ${named} exists`);
+  if (unused !== undefined) throw new UsageError(`--${unused} applies only to a new topic, and ${named} exists`);
   return {
     name: named,
     isOwn: false,
@@ -67,7 +67,7 @@ export async function create(client: KafkaClient, topic: Topic, options: PerfOpt
     return (data as { readonly id: Uuid }).id; // createTopic reports it
   } catch (error) {
     if (!(error instanceof UserError) || !isDenied(error) || options.topic !== undefined) throw error;
-    throw error.append("\n  --topic gives the temporary topic a name that this user may create");
+    throw error.append("\n  use --topic to choose a topic name that this user is authorized to create");
   }
 }
 

@@ -38,12 +38,15 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
     const out = seen.brokers.filter(({ isCordoned }) => isCordoned).map(({ id }) => id);
     const state = `${named("broker", out)} ${out.length === 1 ? "is cordoned and gets" : "are cordoned and get"} no replicas`;
     const cordoned =
-      out.length === 0 ? "" : `\nnote: ${state}: "kontiki brokers drain ${out.join(",")} --cancel" ends that`;
+      out.length === 0
+        ? ""
+        : `\nnote: ${state}: to uncordon, run "${cluster.aim(`kontiki brokers drain ${out.join(",")} --cancel`)}"`;
     const kept = `${unrepairedNote(unrepaired)}${cordoned}`;
     const what = `${counted(replicas, "replica")} (${sizeText(bytes)})`;
     if (moves.length === 0) {
       if (!options.dryRun) await clearThrottles(cluster);
-      const outcome = unrepaired.length === 0 ? "nothing to move: the replicas are balanced" : "nothing can move";
+      const outcome =
+        unrepaired.length === 0 ? "nothing to move: the replicas are balanced" : "no replica can be moved";
       return { text: `${outcome}${kept}${await skewNote(cluster)}`, data };
     }
     if (options.dryRun) {
@@ -61,7 +64,7 @@ export async function balanceBrokers(client: KafkaClient, options: BalanceOption
     const ids = candidates.map(({ id }) => id).join(", ");
     const limit = rackCount(seen.brokers) > 1 ? ", as far as their racks allow" : "";
     return {
-      text: `${what} moved: brokers ${ids} hold about as much each${limit}${kept}${await skewNote(cluster)}`,
+      text: `${what} moved: brokers ${ids} are balanced${limit}${kept}${await skewNote(cluster)}`,
       data,
     };
   });
@@ -81,7 +84,7 @@ function unrepairedNote(partitions: readonly TopicPartition[]): string {
   if (partitions.length === 0) return "";
   const which = `${sharedRacksText(partitions.length)} and cannot move now: ${someNames(partitions.map(partitionKey), 3)}`;
   const target = `a broker in another rack that is not cordoned and whose disk stays within ${MAX_DISK_USAGE * 100} %`;
-  return `\nnote: ${which}. A partition needs a leader, no reassignment in progress, and ${target}`;
+  return `\nnote: ${which}. Moving a partition requires a leader, no reassignment in progress, and ${target}`;
 }
 
 /** Balanced replicas do not imply balanced leadership. */

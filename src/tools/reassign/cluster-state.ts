@@ -50,7 +50,7 @@ export function untilDecided<T>(
     const response = await request(client);
     // The errors of a partition are final here.
     const passing = resultsOf(response).find(({ error }) => isRetriable(error) && remedyFor(error) !== "find-leader");
-    if (passing !== undefined) throw errorOf("the controller does not answer", { error: passing.error });
+    if (passing !== undefined) throw errorOf("the controller does not respond", { error: passing.error });
     return response;
   });
 }

@@ -68,7 +68,7 @@ export async function drainBrokers(
       await reassign(cluster, moves, options);
       if (!wait)
         return {
-          text: `${counted(moves.length, "partition")} ${moves.length === 1 ? "is" : "are"} moving off ${named("broker", ids)}: run the command without --no-wait to wait for ${moves.length === 1 ? "it" : "them"}${throttle === null ? "" : " and end the throttle"}, or with --cancel to cancel the rest`,
+          text: `${counted(moves.length, "partition")} ${moves.length === 1 ? "is" : "are"} moving off ${named("broker", ids)}: run the command without --no-wait to wait for ${moves.length === 1 ? "it" : "them"}${throttle === null ? "" : " and remove the throttle"}, or with --cancel to cancel the remaining moves`,
           data: { brokers: ids, moved: 0, left: moves.length },
         };
       moved += moves.length;
@@ -117,7 +117,7 @@ async function cancelDrain(cluster: ClusterClient, leaving: ReadonlySet<number>)
       ? "nothing was moving off"
       : `${counted(back.length, "partition")} ${back.length === 1 ? "stays" : "stay"} on`;
   return {
-    text: `${what} ${named("broker", ids)}, which ${ids.length === 1 ? "gets" : "get"} new replicas again; partitions that have moved already stay where they are`,
+    text: `${what} ${named("broker", ids)}, which ${ids.length === 1 ? "gets" : "get"} new replicas again; completed moves are not reverted`,
     data: { brokers: ids, cancelled: back.length },
   };
 }

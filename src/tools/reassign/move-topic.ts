@@ -46,7 +46,7 @@ async function cancelMove(cluster: ClusterClient, name: string): Promise<Command
     count === 0 ? [] : `${counted(count, noun)} of ${name} ${count === 1 ? "is" : "are"} back on the former ${where}`;
   const cancelled = [back(moving.length, "partition", "brokers"), back(replicas.length, "replica", "disks")].flat();
   return {
-    text: `${cancelled.join(", ")}; partitions that have moved already stay where they are`,
+    text: `${cancelled.join(", ")}; completed moves are not reverted`,
     data: { name, done: true, partitions: moving.map(({ partition }) => ({ partition, replicas: null })), replicas },
   };
 }
@@ -60,7 +60,7 @@ async function move(
   const moves = await plannedMoves(cluster, name, options);
   if (throttle === null && (await isThrottledByRule(cluster, name)))
     (options.warn ?? options.note)?.(
-      `the settings of ${name} throttle each move of it: "kontiki topics alter ${name} --remove-config leader.replication.throttled.replicas --remove-config follower.replication.throttled.replicas" ends that`,
+      `the settings of ${name} throttle every reassignment of the topic: "kontiki topics alter ${name} --remove-config leader.replication.throttled.replicas --remove-config follower.replication.throttled.replicas" removes the throttle`,
     );
   await reassign(cluster, moves, options);
   const left = wait ? await notMoved(cluster, moves) : 0;
@@ -73,7 +73,7 @@ async function move(
   const warning = await minIsrWarning(cluster, name, count);
   const text = wait
     ? `${name} has ${counted(count, "replica")} of ${which}, on brokers ${[...new Set(to)].sort((a, b) => a - b).join(", ")}`
-    : `${name} is moving: "kontiki topics describe ${name}" shows its replicas, "kontiki topics move ${name} --cancel" cancels the rest`;
+    : `${name} is moving: "kontiki topics describe ${name}" shows its replicas, "kontiki topics move ${name} --cancel" cancels the remaining moves`;
   return {
     text: warning === null ? text : `${text}\nnote: ${warning}`,
     data: { name, done: wait, partitions: moves.map(({ partition, replicas }) => ({ partition, replicas })) },
@@ -127,10 +127,10 @@ export function targetsOf(
   const count = (counts: Map<number, number>, id: number) => counts.set(id, (counts.get(id) ?? 0) + 1);
   return now.map((before) => {
     const wanted = replicas ?? before.length;
-    if (wanted < 1) throw new UserError("a partition needs at least 1 replica");
+    if (wanted < 1) throw new UserError("a partition requires at least 1 replica");
     if (wanted > brokers.length)
       throw new UserError(
-        `${counted(wanted, "replica")} need as many brokers, and --to names only ${brokers.length}: name more, or use --replicas ${brokers.length}`,
+        `${counted(wanted, "replica")} require ${wanted} brokers, but --to lists only ${brokers.length}: list more brokers, or use --replicas ${brokers.length}`,
       );
     const present = before.filter((id) => brokers.includes(id));
     const chosen = present.length <= wanted ? present : [];

@@ -193,8 +193,8 @@ function refuseFactors(
   const ids = first === undefined ? [] : able(first).sort((a, b) => a - b);
   const left =
     ids.length === 0
-      ? "no broker would be left for them"
-      : `${counted(ids.length, "broker")} would be left for them (${ids.join(", ")})`;
+      ? "no broker would remain"
+      : `only ${counted(ids.length, "broker")} would remain (${ids.join(", ")})`;
   throw new UserError(
     `${someNames(topics)} ${topics.length === 1 ? "has" : "have"} ${counted(first?.replicas.length ?? 0, "replica")} of each partition, and ${left}: keep more brokers${ids.length === 0 ? "" : `, or reduce the replicas first ("kontiki topics move ${topics[0] ?? ""} --to ${ids.join(",")} --replicas ${ids.length}")`}`,
   );
@@ -218,9 +218,11 @@ function tooFull(
         ],
   );
   const where =
-    stuck === null ? "" : `; no broker has room for ${stuck.topic}-${stuck.partition} (${sizeText(stuck.bytes)})`;
+    stuck === null
+      ? ""
+      : `; no broker has enough disk space for ${stuck.topic}-${stuck.partition} (${sizeText(stuck.bytes)})`;
   return new UserError(
-    `${sizeText(coming)} would have to move, and a disk would be more than ${MAX_DISK_USAGE * 100} % full${where}:\n${disks.join("\n")}\n  larger disks, more brokers or a shorter retention help`,
+    `${sizeText(coming)} would have to move, and a disk would be more than ${MAX_DISK_USAGE * 100} % full${where}:\n${disks.join("\n")}\n  enlarge the disks, add brokers, or reduce retention`,
   );
 }
 

@@ -189,7 +189,7 @@ export function blockedText(
     );
   if (down.length > 0)
     return waits(down, `is down: start it again, or cancel the move with "kontiki topics move ${topic} --cancel"`);
-  return silent.length === 0 ? "" : waits(silent, `does not answer (${SEE_CHECK})`);
+  return silent.length === 0 ? "" : waits(silent, `does not respond (${SEE_CHECK})`);
 }
 
 /** Bytes that a move copies. */

@@ -40,8 +40,8 @@ export async function checkDroppedFolders(cluster: ClusterClient, wanted: Wanted
   );
   throw new UserError(
     [
-      `this change takes ${folders} out of log.dirs, and ${counted(count, "partition")} would begin empty, with no replica elsewhere`,
-      "no node was restarted; move them, and make the change again:",
+      `this change removes ${folders} from log.dirs, and ${counted(count, "partition")} with no other replica would lose all records`,
+      "no node was restarted; move these partitions, then apply the change again:",
       ...commands.slice(0, COMMANDS_SHOWN),
       ...(commands.length > COMMANDS_SHOWN ? [`and ${commands.length - COMMANDS_SHOWN} more`] : []),
     ].join("\n  "),

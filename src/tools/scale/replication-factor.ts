@@ -42,7 +42,7 @@ export async function raiseInternalFactors(
   const [first] = thin;
   if (first === undefined) return { widened, thin, notes: [] };
   const command = `"kontiki topics move ${first} --to ${ids.join(",")} --replicas ${factor}"`;
-  const note = `${someNames(thin)} ${thin.length === 1 ? "has" : "have"} fewer replicas than the ${factor} of a new topic: ${command} adds them${thin.length === 1 ? "" : " to the first"}`;
+  const note = `${someNames(thin)} ${thin.length === 1 ? "has" : "have"} fewer replicas than the default of ${factor} for new topics: ${command} adds replicas${thin.length === 1 ? "" : " to the first topic"}`;
   return { widened, thin, notes: [note] };
 }
 

@@ -39,7 +39,7 @@ export interface ScaleOptions extends TargetNodes {
 const LOOK_MS = 1_000;
 /** In these releases a StatefulSet does not replace a broken pod, unless it is the last one that is still old. */
 const STUCK_POD =
-  "If Kubernetes leaves broken pods as they are, as releases 1.35.0 to 1.35.3 do, delete them one by one, the last of the set first: kubectl delete pod NAME";
+  "If Kubernetes does not replace failing pods, as in releases 1.35.0 to 1.35.3, delete them one at a time, highest ordinal first: kubectl delete pod NAME";
 /** A node that lost its disk reports this too, until it reaches the others. */
 const UNFOUNDED_MS = 10_000;
 /** How long to wait for a cluster that the change does not touch. */
@@ -60,13 +60,13 @@ export async function scale(
   if (presence === "absent") return { text: `${where} does not exist yet: nothing to do`, data: { presence } };
   if (presence === "down") {
     options.note(STUCK_POD);
-    const text = `nothing listens at ${where}: the cluster is down, and this change may bring it back`;
+    const text = `nothing is listening at ${where}: the cluster is down; continuing, because this change may repair it`;
     return { text, data: { presence } };
   }
   const run = async <T>(deadline: Deadline, work: (cluster: ClusterClient) => Promise<T>): Promise<T> => {
     const client = await deadline.until(async () => {
       const found = await answered(connect(), Retriable);
-      return found === null ? { waits: `no broker answers at ${where}` } : { done: found };
+      return found === null ? { waits: `no broker responds at ${where}` } : { done: found };
     });
     return withClusterClient(client, work, { known: at }).finally(() => client.close());
   };
@@ -77,7 +77,7 @@ export async function scale(
       ...(await cluster.anyBroker(votersNow)).filter((id) => !options.voters.includes(id)),
     ]);
     const leaving = (await answered(found)) ?? []; // if the cluster does not answer, nothing is known to leave
-    if (leaving.length === 0) return { text: "this change touches no node: nothing to do", data: { unchanged: true } };
+    if (leaving.length === 0) return { text: "this change affects no node: nothing to do", data: { unchanged: true } };
   }
   const deadline = new Deadline(reach, options);
   return run(deadline, (cluster) => (when === "before" ? before : after)(cluster, options, deadline));
@@ -91,7 +91,8 @@ function leavingBrokers(known: readonly ListedBroker[], { brokers }: TargetNodes
 async function before(cluster: ClusterClient, options: ScaleOptions, deadline: Deadline): Promise<CommandResult> {
   const { note, throttle } = options;
   if (!options.force && (await awaitHealth(cluster, options, deadline)) === "down") {
-    const text = "there is no cluster yet, or too few of its voters run for a quorum: this change may bring it up";
+    const text =
+      "the cluster is not bootstrapped yet, or too few voters are running for a quorum; continuing, because this change may repair it";
     return { text, data: { presence: "down" } };
   }
   const brokers = await cluster.anyBroker(brokersNow);
@@ -174,7 +175,7 @@ async function unregister(cluster: ClusterClient, id: number, deadline: Deadline
     (await now())?.state === "down" ? { done: true } : { waits: `waiting for broker ${id} to stop` },
   );
   if ((await answered(stopped, DeadlineExceeded)) === null) {
-    note(`broker ${id} is not listed and has no replicas, but still runs`);
+    note(`broker ${id} is not listed and has no replicas, but is still running`);
     return false;
   }
   await cluster.anyBroker((client) => unregisterBroker(client, id));
@@ -202,7 +203,7 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
     if (allowsRollingRestart(health, options)) {
       if (problems.length > 0)
         options.note(
-          `${problems.join("; ")}: this change may repair it, because no other node is replaced before that one is ready\n${STUCK_POD}`,
+          `${problems.join("; ")}: this change may repair it, and no other node is restarted until the unhealthy node is ready\n${STUCK_POD}`,
         );
       return { done: "up" };
     }

@@ -15,7 +15,7 @@ const CLIENT_COLUMNS = 24;
 
 /** In the order in which a request meets them. */
 const STAGES: readonly (readonly [stage: keyof Stages, title: string, inWords: string])[] = [
-  ["queueMs", "QUEUE", "queue of the connection"],
+  ["queueMs", "QUEUE", "request queue"],
   ["logMs", "LOG", "log"],
   ["syncMs", "FSYNC", "fsync"],
   ["followersMs", "FOLLOWER", "followers"],
@@ -38,7 +38,7 @@ export function traceReport(
     "",
     summary(nodes),
     ...["produce", "fetch"].flatMap((api) => timeByStage(nodes, api)),
-    ...without.map(({ node, reason }) => `node ${node} is missing here: it ${reason}`),
+    ...without.map(({ node, reason }) => `node ${node} is not included: it ${reason}`),
   ];
   const data = {
     overMs,
@@ -99,7 +99,7 @@ function summary(nodes: readonly NodeTrace[]): string {
         { figure: thousands(kind.slow) },
       ]),
   );
-  if (rows.length === 0) return "no client produced or consumed meanwhile";
+  if (rows.length === 0) return "no client produced or consumed during the trace";
   return table(["NODE", "REQUEST", "COUNT", "P50", "P99", "MAX", "SLOW"], rows);
 }
 
@@ -115,5 +115,5 @@ function timeByStage(nodes: readonly NodeTrace[], api: string): readonly string[
   const total = each.reduce((sum, { ms }) => sum + ms, 0);
   const shares = each.map(({ inWords, ms }) => [inWords, Math.round((100 * ms) / total)] as const);
   const said = shares.flatMap(([inWords, percent]) => (percent > 0 ? [`${inWords} ${percent} %`] : []));
-  return [`where the time of ${counted(slow, `slow ${api} request`)} went: ${said.join(", ")}`];
+  return [`time breakdown of ${counted(slow, `slow ${api} request`)}: ${said.join(", ")}`];
 }

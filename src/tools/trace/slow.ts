@@ -26,9 +26,9 @@ export async function traceSlow(
     const without: { readonly node: number; readonly reason: string }[] = [];
     for (const node of ids) {
       const client = clients.get(node);
-      if (client === undefined) without.push({ node, reason: `does not answer (${SEE_CHECK})` });
+      if (client === undefined) without.push({ node, reason: `does not respond (${SEE_CHECK})` });
       else if ((await ask(node, client, { ...options, forMs: 0 })) !== null) able.set(node, client);
-      else without.push({ node, reason: "runs an older build or Apache Kafka, and neither can trace" });
+      else without.push({ node, reason: "runs an older build or Apache Kafka, and does not support tracing" });
     }
     if (able.size === 0)
       throw new UserError(
@@ -41,7 +41,7 @@ export async function traceSlow(
       noteDuring(traceAll(able, options), clock, line, () => `tracing ${counted(able.size, "broker")}, ${left()} left`),
     );
     for (const node of able.keys())
-      if (!nodes.some((one) => one.node === node)) without.push({ node, reason: "has stopped since" });
+      if (!nodes.some((one) => one.node === node)) without.push({ node, reason: "stopped during the trace" });
     return traceReport(nodes, without, options);
   });
 }
@@ -60,7 +60,7 @@ async function ask(node: number, client: KafkaClient, options: TraceOptions): Pr
   const right = rightOn(client, "cluster", "alter");
   const advice = trace.error === "CLUSTER_AUTHORIZATION_FAILED" ? grantAdvice(right) : "";
   throw new UserError(
-    `node ${node} does not trace: ${trace.message ?? trace.error}${advice}`,
+    `cannot trace node ${node}: ${trace.message ?? trace.error}${advice}`,
     refusalOf("", trace, right).fault,
   );
 }

@@ -55,7 +55,7 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
   const attempt = async ({ clients }: ClusterConnections) => {
     const broker = clients.get(coordinator);
     if (broker === undefined)
-      throw new Retriable(`broker ${coordinator}, its coordinator, does not answer; ${CHECK_ADVICE}`);
+      throw new Retriable(`broker ${coordinator}, the transaction coordinator, does not respond; ${CHECK_ADVICE}`);
     try {
       await initProducerId(broker, `cannot abort ${transactionalId}`, { transactionalId, timeoutMs });
       return null;
@@ -85,19 +85,19 @@ export async function abortHanging(
   const find = async (connections: ClusterConnections) => {
     const partitions = (await partitionsOf(client, place.topic)).filter((one) => one.partition === place.partition);
     if (partitions.length === 0)
-      throw new UserError(`there is no partition ${partitionKey(place)}, or it has no leader; see "kontiki status"`);
+      throw new UserError(`partition ${partitionKey(place)} does not exist or has no leader; see "kontiki status"`);
     const open = await openTransactions(connections.clients, partitions);
     const one = open.find((other) => other.startOffset === startOffset);
     if (one === undefined) {
       const starts = open.map((other) => other.startOffset).join(", ");
       throw new UserError(
-        `no transaction is open in ${where}; ${starts === "" ? "none is open in that partition" : `those that are begin at ${starts}`}`,
+        `no transaction is open in ${where}; ${starts === "" ? "the partition has no open transactions" : `the open transactions start at ${starts}`}`,
       );
     }
     const hanging = await hangingTransactions(client, connections, partitions);
     if (!hanging.some((other) => other.startOffset === startOffset))
       throw new UserError(
-        `the transaction in ${where} does not hang: its coordinator will end it. "kontiki transactions list --producer-id ${one.producerId}" shows its transactional id, by which it can be aborted`,
+        `the transaction in ${where} is not hanging: its coordinator will end it. To abort it now, use its transactional id, which "kontiki transactions list --producer-id ${one.producerId}" shows`,
       );
     return one;
   };
@@ -112,7 +112,7 @@ export async function abortHanging(
     const leader = clients.get(found.leader);
     if (leader === undefined)
       throw new Retriable(
-        `broker ${found.leader}, which leads ${partitionKey(place)}, does not answer; ${CHECK_ADVICE}`,
+        `broker ${found.leader}, which leads ${partitionKey(place)}, does not respond; ${CHECK_ADVICE}`,
       );
     await writeAbortMarker(leader, found, `cannot abort the transaction in ${where}`);
   });

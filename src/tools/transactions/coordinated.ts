@@ -31,7 +31,7 @@ export async function listTransactions(
       throw new UsageError(`--pattern: ${filters.pattern} is not a regular expression`, error.fault);
     });
     if (unknownStates.length === 0) return transactions;
-    throw new UsageError(`--state: there is no state ${unknownStates.join(", ")}; the states are ${STATES}`);
+    throw new UsageError(`--state: unknown state ${unknownStates.join(", ")}; the states are ${STATES}`);
   });
   return found.toSorted(byId);
 }
@@ -66,10 +66,12 @@ export async function findTransaction(connections: ClusterConnections, id: strin
   const found = answers.find(({ error }) => error !== "NOT_COORDINATOR");
   if (found === undefined)
     throw new Retriable(
-      `no broker coordinates ${id}: ${silenceText(connections, "and may coordinate it") ?? "there is no such id, or its coordinator is moving"}`,
+      `no broker coordinates ${id}: ${silenceText(connections, "and may coordinate it") ?? "the transactional id does not exist, or its coordinator is moving"}`,
     );
   if (found.error === "TRANSACTIONAL_ID_NOT_FOUND")
-    throw new UserError(`there is no transactional id ${id}; "kontiki transactions list" shows all of them`);
+    throw new UserError(
+      `transactional id ${id} does not exist; "kontiki transactions list" shows all transactional ids`,
+    );
   if (found.error !== "NONE") throw errorOf(`transactional id ${id}`, found);
   return found.transaction;
 }

@@ -60,9 +60,9 @@ function hangingText(hanging: readonly OpenTransaction[], nowMs: number): string
     return [topic, partition, startOffset, producerId, lastWrite];
   });
   return [
-    `${counted(hanging.length, "hanging transaction")}: open in a partition, and unknown to every coordinator. read_committed consumers wait there.`,
+    `${counted(hanging.length, "hanging transaction")}: open in a partition, and unknown to every coordinator. A hanging transaction blocks read_committed consumers.`,
     table(["TOPIC", "PARTITION", "START OFFSET", "PRODUCER", "LAST WRITE"], rows),
-    `To end one: kontiki transactions abort --topic ${first?.topic ?? ""} --partition ${first?.partition ?? 0} --start-offset ${first?.startOffset ?? 0}`,
+    `To abort a transaction: kontiki transactions abort --topic ${first?.topic ?? ""} --partition ${first?.partition ?? 0} --start-offset ${first?.startOffset ?? 0}`,
   ].join("\n");
 }
 

@@ -65,8 +65,7 @@ export async function hangingTransactions(
       one.partitions.map((place) => `${one.producerId} ${partitionKey(place)}`),
     ),
   );
-  if ((await coordinatorsOf(client)) !== coordinators)
-    throw new Retriable("the coordinators of transactions are moving"); // the old and the new one may both have left them out
+  if ((await coordinatorsOf(client)) !== coordinators) throw new Retriable("the transaction coordinators are moving"); // the old and the new one may both have left them out
   const suspects = new Map(
     before.filter((one) => !known.has(`${one.producerId} ${partitionKey(one)}`)).map((one) => [keyOf(one), one]),
   );

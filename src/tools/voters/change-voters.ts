@@ -24,12 +24,12 @@ export async function addVoter(
   const found = [...voters, ...observers].find((member) => member.id === id);
   if (found === undefined && known === null) {
     throw new UserError(
-      `node ${id} does not follow the quorum yet. Start it, with all nodes in its controller.quorum.voters. If the others were started without it, give --at host:port, where its controller listens, and --directory, the directory.id in its quorum/meta.properties`,
+      `node ${id} is not replicating the metadata log yet. Start it with all nodes in its controller.quorum.voters. If that setting omits it on the other nodes, specify --at host:port (its controller listener) and --directory (the directory.id in its quorum/meta.properties)`,
     );
   }
   const silentMs = found === undefined ? 0 : client.reach.clock.wallMs() - (found.lastFetchMs ?? -1);
   if (known === null && silentMs > SILENT_MS)
-    throw new UserError(`node ${id} does not answer the other nodes: start it, then try again`);
+    throw new UserError(`node ${id} does not respond to the other nodes: start it, then try again`);
   const directory = known === null ? (found?.directory ?? NO_UUID) : uuid(known.directory);
   const listeners = known === null ? (quorum.listeners.get(id) ?? []) : [{ name: "CONTROLLER", ...known.at }];
   const answer = await addRaftVoter(client, { id, directory, listeners }, CATCH_UP_MS);
@@ -46,7 +46,7 @@ export async function removeVoter(client: KafkaClient, id: number): Promise<Comm
   const answer = await removeRaftVoter(client, found);
   if (answer.error === "VOTER_NOT_FOUND")
     throw new UserError(
-      `node ${id} is not a voter but still follows the quorum: stop it, and remove it a moment later`,
+      `node ${id} is not a voter but still replicates the metadata log: stop it, wait a moment, then remove it`,
     );
   if (hasFailed(answer)) throw refused(`cannot remove voter ${id}`, answer);
   return shown(id, "is no longer a voter", voters.filter((member) => member.id !== id).length);
@@ -55,9 +55,9 @@ export async function removeVoter(client: KafkaClient, id: number): Promise<Comm
 function shown(id: number, what: string, voters: number): CommandResult {
   const even =
     voters === 2
-      ? "; if one of them fails, metadata cannot change: add another"
+      ? "; if either voter fails, metadata cannot change: add a third voter"
       : voters % 2 === 0
-        ? `; they tolerate no more failures than ${voters - 1}`
+        ? `; they tolerate no more failures than ${counted(voters - 1, "voter")}`
         : "";
   return { text: `node ${id} ${what}: ${counted(voters, "voter")}${even}`, data: { node: id, voters } };
 }
@@ -71,6 +71,6 @@ async function ledQuorum(client: KafkaClient): Promise<Quorum> {
 function refused(what: string, result: Result): UserError {
   const refusal = refusalOf(what, result);
   if (result.error !== "REQUEST_TIMED_OUT") return refusal;
-  const detail = result.message ?? "no answer in time";
-  return new UserError(`the outcome is unknown, "kontiki voters" shows it: ${detail}`, refusal.fault);
+  const detail = result.message ?? "the request timed out";
+  return new UserError(`the outcome is unknown (check with "kontiki voters"): ${detail}`, refusal.fault);
 }

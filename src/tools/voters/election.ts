@@ -1,5 +1,6 @@
 /** Whether the metadata quorum has a leader, and why not. Commands that change something wait for one first. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
+import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
 import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
 import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -18,10 +19,10 @@ const NOT_DESCRIBED: ReadonlySet<ErrorName> = new Set<ErrorName>([
   "INVALID_REQUEST",
   "UNKNOWN_TOPIC_OR_PARTITION",
 ]);
-const NONE = "this cluster has no metadata quorum, and so no voters: ZooKeeper coordinates it, or another service";
+const NONE = "this cluster has no metadata quorum, and so no voters: it is coordinated by ZooKeeper or another service";
 const HIDDEN = "this cluster does not describe its voters";
 const NO_LEADER = "the metadata quorum has no leader";
-const MAJORITY = "more than half of its voters must run and reach each other";
+const MAJORITY = "a majority of its voters must be running and able to reach each other";
 
 /** @throws Retriable when the broker does not answer */
 export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
@@ -36,10 +37,10 @@ export async function askQuorum(client: KafkaClient): Promise<QuorumAnswer> {
     why:
       message === ""
         ? `${NO_LEADER}: ${MAJORITY}`
-        : /^the metadata quorum |^there is no cluster /.test(message)
+        : message.startsWith(QUORUM_PREFIX) || message.startsWith(NO_CLUSTER_PREFIX)
           ? message
           : `${NO_LEADER}: ${message}`,
-    lasts: /\bwaiting for\b/.test(message),
+    lasts: message.includes(WAITING_FOR),
   };
 }
 
@@ -49,9 +50,9 @@ const ELECTION_MS = 1_200;
 const SLOW_ELECTION_MS = 10_000;
 const RETRY_MS = 100;
 const SILENT_MS = 2_000;
-const WAITS = "this command waits for it";
+const WAITS = "this command waits for a leader";
 /** Nodes of older builds do not answer for ten seconds. */
-const SILENCE = `the metadata quorum does not answer: ${MAJORITY}`;
+const SILENCE = `the metadata quorum does not respond: ${MAJORITY}`;
 
 /** How long to wait for a leader: `lastingMs` where missing voters are named, `passingMs` during an election. */
 interface ElectionWait {

@@ -11,7 +11,8 @@ export async function listVoters(client: KafkaClient, note: (text: string) => vo
   const answer = await waitForElection(client, note);
   if (answer.kind === "undescribed") throw new UserError(answer.why);
   if (answer.kind === "leaderless") {
-    const last = 'if a majority of the voters is lost for good, "kontiki quorum recover --help" is the last resort';
+    const last =
+      'if a majority of the voters is permanently lost, see "kontiki quorum recover --help" as a last resort';
     const data = { leader: null, members: [], goingOn: [answer.why] };
     return { text: `${answer.why}\n${last}`, data, exitCode: UNHEALTHY };
   }

@@ -85,8 +85,8 @@ export function laggingVoters({ members }: Pick<QuorumInfo, "members">): readonl
     if (member.role !== "voter" || !isBehind(member)) return [];
     return [
       member.caughtUpMsAgo === null
-        ? `voter ${member.id} does not follow the quorum`
-        : `voter ${member.id} has not followed the quorum for ${counted(Math.round(member.caughtUpMsAgo / 1000), "second")}`,
+        ? `voter ${member.id} is not replicating the metadata log`
+        : `voter ${member.id} has not caught up with the quorum leader for ${counted(Math.round(member.caughtUpMsAgo / 1000), "second")}`,
     ];
   });
 }
@@ -99,10 +99,10 @@ export function activityText(
     case "gone":
       return silentMs === null ? "gone" : `gone for ${counted(Math.round(silentMs / 1_000), "second")}`;
     case "returns":
-      return `came back on another disk, votes again in ${returnSeconds(id, members)}`;
+      return `rejoined with a different disk, becomes a voter again in ${returnSeconds(id, members)}`;
     case "catches-up":
       return silentMs !== null && silentMs > QUIET_MS
-        ? `silent for ${counted(Math.round(silentMs / 1_000), "second")}`
+        ? `no contact for ${counted(Math.round(silentMs / 1_000), "second")}`
         : `catching up: ${entries(lag)} behind`;
     case "in-step":
       return role === "leader" ? "leads" : role === "voter" ? "votes" : "follows as a learner";
@@ -129,8 +129,8 @@ export function summarize(members: readonly QuorumMember[]): readonly string[] {
   const may = spare > 0 ? `${spare} more may fail` : "if one more fails, metadata cannot change";
   return [
     away.length === 0
-      ? `${counted(voters.length, "voter")} in step: ${spare > 0 ? `${spare} may fail` : "none may fail"}`
-      : `${voters.length - away.length} of ${counted(voters.length, "voter")} in step: ${may}`,
+      ? `${counted(voters.length, "voter")} in sync: ${spare > 0 ? `${spare} may fail` : "none may fail"}`
+      : `${voters.length - away.length} of ${counted(voters.length, "voter")} in sync: ${may}`,
     ...voters
       .filter(
         ({ id, state }) =>
@@ -138,7 +138,7 @@ export function summarize(members: readonly QuorumMember[]): readonly string[] {
       )
       .map(
         ({ id }) =>
-          `voter ${id} is gone: start it again, with an empty disk if its own is lost, or remove it with "kontiki voters remove ${id}"`,
+          `voter ${id} is unreachable: start it again (with an empty disk if its disk is lost), or remove it with "kontiki voters remove ${id}"`,
       ),
     ...learnerNotes(members),
   ];
@@ -153,14 +153,14 @@ export function learnerNotes(members: readonly QuorumMember[], { offer } = advis
       switch (state) {
         case "returns": {
           const before = members.find((member) => member.id === id && member.role !== "learner")?.directory;
-          return `node ${id} came back on another disk (${directory}, before ${before}): it is a learner and does not vote${behind}; it votes again by itself, in ${returnSeconds(id, members)}. If the old disk still exists, start the node with that one`;
+          return `node ${id} rejoined with a different disk (${directory}, previously ${before}): it is a learner and does not vote${behind}; it becomes a voter again automatically, in ${returnSeconds(id, members)}. If the old disk still exists, start the node with the old disk`;
         }
         case "catches-up":
           return `node ${id} is joining: it is ${entries(lag)} behind`;
         case "gone":
-          return `node ${id} has no vote and does not follow the quorum: start it, or remove it with ${offer(`kontiki voters remove ${id}`)} if it is gone for good`;
+          return `node ${id} is not a voter and is not replicating the metadata log: start it, or remove it with ${offer(`kontiki voters remove ${id}`)} if it is permanently lost`;
         case "in-step":
-          return `node ${id} follows the quorum as a learner: ${offer(`kontiki voters add ${id}`)} makes it a voter`;
+          return `node ${id} replicates the metadata log as a learner: ${offer(`kontiki voters add ${id}`)} makes it a voter`;
       }
     });
 }

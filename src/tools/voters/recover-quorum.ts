@@ -32,7 +32,7 @@ export async function recover(world: World, options: RecoverOptions, ask: Ask): 
   const copy = await goOnAlone();
   const next = [
     `node ${nodeId} is now the only voter. A copy of its former log is in ${copy}`,
-    'start it, then the others, each with an empty disk or one that you have compared: they follow it as learners, and "kontiki voters set 0-2", with their ids, makes them voters',
+    'start this node, then the other controllers, each with an empty disk or a disk that you compared with --dry-run. They join as learners; "kontiki voters set 0-2", with their ids, makes them voters',
   ];
   return { text: next.join("\n"), data: { ...data, changed: true, copy } };
 }
@@ -43,7 +43,7 @@ function diskText({ directory, identity, last, committed, members, damage }: Quo
     `  voters      ${members.voters.map((one) => one.id).join(", ") || "unknown"}`,
     `  last entry  term ${last.term}, entry ${thousands(last.index)}`,
     `  committed   at least ${thousands(committed)}`,
-    ...(damage === null ? [] : [`  damaged     ${damage}`]),
+    ...(damage === null ? [] : [`  corrupt     ${damage}`]),
     "",
     "Compare the last entry of every remaining disk with --dry-run: the newest has the highest term, and among equal terms the highest entry. Recover from that disk only.",
   ].join("\n");
@@ -51,9 +51,9 @@ function diskText({ directory, identity, last, committed, members, damage }: Quo
 
 function warning({ identity: { nodeId } }: QuorumRecovery["survivor"]): string {
   return [
-    `Node ${nodeId} continues alone with the metadata on this disk. What only the lost voters had is lost for good: the latest topics created, settings changed, replicas moved`,
-    "and leaders elected. Records of topics are not touched, but a partition whose leader changed last may lose records that were acknowledged since.",
-    "Do this only if a majority of the voters will never come back: if one more of them can be started again with its disk, nothing is lost.",
-    "Never start the lost voters with their old disks afterwards: they could continue as a second cluster.",
+    `Node ${nodeId} becomes the only voter, with the metadata on this disk. Changes stored only on the lost voters are permanently lost: the latest topic creations, configuration changes, reassignments`,
+    "and leader elections. Topic data is not modified, but a partition whose leader changed recently may lose records that were acknowledged after that change.",
+    "Do this only if a majority of the voters is permanently lost: if enough voters for a majority can be restarted with their disks, nothing is lost.",
+    "Never start the lost voters with their old disks afterwards: they could form a second cluster (split brain).",
   ].join("\n");
 }

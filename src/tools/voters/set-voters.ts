@@ -2,6 +2,7 @@
  * `kontiki voters set`: makes exactly these nodes the voters, one change at a time, so that the quorum is healthy after each. First it adds the missing ones, as they
  * start and catch up; then it removes the others, the leader last, after it has handed over. Each run starts from the state of the quorum, so it can be repeated at any point.
  */
+import { counted } from "../../platform/base/counted.js";
 import { uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { addRaftVoter, removeRaftVoter } from "../../client/admin/quorum.js";
@@ -49,7 +50,7 @@ export function nextVoterStep(
     const whys = missing.map((id) => {
       const learner = learners.find((one) => one.id === id && one.state !== "gone");
       return learner === undefined
-        ? `node ${id}, which does not follow the quorum yet`
+        ? `node ${id}, which is not replicating the metadata log yet`
         : `node ${id}, which is ${entries(learner.lag)} behind`;
     });
     return { do: "wait", why: whys.join(", and ") };
@@ -58,7 +59,7 @@ export function nextVoterStep(
   const late = voters.filter((one) => wanted.includes(one.id) && one.state !== "in-step");
   if (others.length > 0 && late.length > 0) {
     const whys = late.map(({ id, state }) => {
-      return `voter ${id}, which is ${state === "gone" ? "gone" : "behind"}: no voter is removed before it has caught up`;
+      return `voter ${id}, which is ${state === "gone" ? "unreachable" : "behind"}: no voter is removed until this voter has caught up`;
     });
     return { do: "wait", why: whys.join(", and ") };
   }
@@ -69,7 +70,9 @@ export function nextVoterStep(
   );
   const gone = leaving.find((one) => (one.silentMs ?? Infinity) > GONE_MS + LOOK_MS);
   if (gone !== undefined) return { do: "forget", member: gone };
-  return leaving.length > 0 ? { do: "wait", why: "nodes that have just stopped, to remove them" } : { do: "done" };
+  return leaving.length > 0
+    ? { do: "wait", why: "recently stopped nodes to time out, so that they can be removed" }
+    : { do: "done" };
 }
 
 /** What an administrator can do about nodes that are missing. */
@@ -77,10 +80,10 @@ export function adviceFor(members: readonly QuorumMember[], wanted: readonly num
   const gone = wanted.filter((id) => members.some((one) => one.id === id && one.state === "gone"));
   const unknown = wanted.filter((id) => !members.some((one) => one.id === id));
   return [
-    gone.length === 0 ? "" : `. Start node ${gone.join(" and ")} again, or leave it out`,
+    gone.length === 0 ? "" : `. Start node ${gone.join(" and ")} again, or omit it from the list`,
     unknown.length === 0
       ? ""
-      : `. Start node ${unknown.join(" and ")} with all nodes in controller.quorum.voters; where the others were started without it, "kontiki voters add ${unknown[0]} --at host:port --directory ID" names where its controller listens, and the directory.id in its quorum/meta.properties`,
+      : `. Start node ${unknown.join(" and ")} with all nodes in controller.quorum.voters. If that setting omits it on the other nodes, run "kontiki voters add ${unknown[0]} --at host:port --directory ID" with its controller listener and the directory.id in its quorum/meta.properties`,
   ].join("");
 }
 
@@ -112,7 +115,7 @@ async function changeVoters(
   const begunMs = clock.nowMs();
   const untilMs = begunMs + waitMs;
   const wanted = [...new Set(ids)].sort((a, b) => a - b);
-  if (wanted.length === 0) throw new UserError("a quorum needs at least one voter");
+  if (wanted.length === 0) throw new UserError("a quorum requires at least one voter");
   const forgotten = new Set<string>();
   let shownStep = "";
   const show = (text: string) => {
@@ -136,7 +139,7 @@ async function changeVoters(
     if (clock.nowMs() >= untilMs) {
       const votes = members.filter((one) => one.role !== "learner").map((one) => one.id);
       throw new UserError(
-        `${step.do === "wait" ? `still waiting for ${step.why}${adviceFor(members, wanted)}` : "there was not enough time"}. ${votes.length > 0 ? `The voters are now ${votes.join(", ")}. ` : ""}Run the same command again to continue`,
+        `${step.do === "wait" ? `still waiting for ${step.why}${adviceFor(members, wanted)}` : "the command timed out"}. ${votes.length > 0 ? `The voters are now ${votes.join(", ")}. ` : ""}Run the same command again to continue`,
       );
     }
     if (step.do === "wait") {
@@ -176,7 +179,7 @@ function change(
 function resultOf(members: readonly QuorumMember[], wanted: readonly number[]): CommandResult {
   const even =
     wanted.length % 2 === 0
-      ? `; they tolerate no more failures than ${wanted.length - 1}: an odd number is better`
+      ? `; they tolerate no more failures than ${counted(wanted.length - 1, "voter")}: an odd number is better`
       : "";
   const away = summarize(members).slice(1);
   return {

@@ -13,9 +13,9 @@ const TABS = [
 
 const LEADS = {
   users:
-    "Users whose passwords the cluster stores. Logins of a node's files or of an identity provider are not listed.",
-  acls: "Who may do what. A rule that denies overrides those that allow; super users need none.",
-  quotas: "How much a user, a client id or an address may use of each broker.",
+    "Users whose SCRAM credentials the cluster stores. Users defined in a node's files or by an identity provider are not listed.",
+  acls: "Permissions of each user. A deny rule overrides allow rules; super users bypass all ACLs.",
+  quotas: "Per-broker resource limits for a user, a client id or an IP address.",
 };
 
 export function AccessPage({ tab }: { tab: string | undefined }) {

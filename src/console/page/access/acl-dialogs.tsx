@@ -64,7 +64,7 @@ export function AddAclsDialog({ user, operations, onClose }: AddProps) {
           </>
         )}
         {role === "consumer" && (
-          <Field label="Group" hint="It is matched like the topic">
+          <Field label="Group" hint="Uses the same pattern type as the topic">
             <input required {...control("group")} />
           </Field>
         )}

@@ -40,7 +40,7 @@ export function Acls() {
     return (
       <div class="card">
         <Empty title="This cluster has no ACLs: every client may do everything">
-          To have them, set <code>authorizer.class.name</code> on its nodes.
+          To enable ACLs, set <code>authorizer.class.name</code> on its nodes.
         </Empty>
       </div>
     );

@@ -63,7 +63,7 @@ export function BrokerPage({ id = "" }: { id: string | undefined }) {
         <div class="row-actions">
           {broker !== null && <Action label="Reset" of={row.name} onClick={() => reset(row, broker)} />}
           {row.needsRestart ? (
-            <span class="below">needs a restart</span>
+            <span class="below">requires a restart</span>
           ) : (
             !row.isSecret && <Action label="Change" of={row.name} onClick={() => change(row)} />
           )}
@@ -74,14 +74,14 @@ export function BrokerPage({ id = "" }: { id: string | undefined }) {
   const tools = (
     <>
       <Filter label="Find a setting" />
-      <Toggle param="all">Also defaults</Toggle>
+      <Toggle param="all">Include defaults</Toggle>
     </>
   );
   return (
     <Page
       title={id === "" ? "Settings of all brokers" : `Settings of broker ${id}`}
       crumbs={[["Cluster", href([])], ...(id === "" ? [] : [["All brokers", href(["brokers"])] as const])]}
-      lead="A broker's own value overrides the cluster-wide one, and that overrides the node's file."
+      lead="A per-broker value overrides the cluster-wide value, which overrides the node's configuration file."
     >
       <Gaps of={view.data?.gaps ?? []} />
       <RestrictedList subject="brokers' settings" view={view} tools={tools}>

@@ -12,7 +12,7 @@ const FIELDS = [
   { field: "fetch", label: "Fetch", hint: "Bytes per second, such as 50MB" },
   { field: "requestTime", label: "Request time", hint: "Percent of a broker's time" },
   { field: "changes", label: "Changes", hint: "Partitions created or deleted per second" },
-  { field: "connections", label: "Connections", hint: "New ones per second" },
+  { field: "connections", label: "Connections", hint: "New connections per second" },
 ] as const;
 
 /** A name is typed for each type that has a text here. */

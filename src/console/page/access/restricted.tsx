@@ -53,23 +53,23 @@ interface ListProps<Row> {
 
 export function RestrictedList<Row>({ subject, view, tools, children }: ListProps<Row>) {
   const { user, allowsChanges, allowsAdministration } = useSession();
-  const who = user ?? "A user without a login";
+  const who = user ?? "An anonymous user";
   return (
     <div class="card">
       {view.data?.list !== null && <div class="row list-tools">{tools}</div>}
       <Loaded view={view}>
         {({ list, lacks }) => {
-          const needs = `That needs the permission ${lacks?.operation.toUpperCase().replace("-", "_")} on the cluster.`;
+          const needs = `This requires the permission ${lacks?.operation.toUpperCase().replace("-", "_")} on the cluster.`;
           if (list === null)
             return (
-              <Empty title={`${who} may not see ${subject}`}>
+              <Empty title={`${who} is not authorized to view ${subject}`}>
                 {needs} An administrator can allow it:
                 <Command text={lacks?.command ?? ""} />
               </Empty>
             );
           const why = !allowsAdministration
-            ? `This console has no logins, so it changes ${subject} only for a browser on its own machine.`
-            : lacks !== null && `${who} may not change ${subject}. ${needs}`;
+            ? `This console has no authentication, so ${subject} can be changed only from a browser on the console's machine.`
+            : lacks !== null && `${who} is not authorized to change ${subject}. ${needs}`;
           return (
             <>
               {allowsChanges && why !== false && <p class="muted">{why}</p>}

@@ -93,7 +93,7 @@ function PasswordDialog({ name, onClose }: { name: string | null; onClose: () =>
         </Field>
       )}
       <div class="change-pair">
-        <Field label="Password" hint="Brokers store only its salted hash">
+        <Field label="Password" hint="Brokers store only a salted hash">
           <input required type="password" {...control("password")} autocomplete="new-password" />
         </Field>
         <Field label="Repeat it">

@@ -161,12 +161,12 @@ function Plan({ preview, back, onBack }: { preview: Preview; back: string; onBac
         </div>
       )}
       {notes.length > 0 && <Notice tone="warn">{notes.join("\n")}</Notice>}
-      <small class="muted">The same as a command:</small>
+      <small class="muted">Equivalent command:</small>
       {command.length <= COMMAND_MAX ? (
         <Command text={command} />
       ) : (
         <p>
-          It is too long to show.{" "}
+          The command is too long to show.{" "}
           <button type="button" onClick={() => save("command.sh", [`${command}\n`])}>
             Save command.sh
           </button>

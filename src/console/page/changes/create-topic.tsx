@@ -22,7 +22,7 @@ function Dialog({ onClose }: { onClose: () => void }) {
           <input inputMode="numeric" placeholder="the cluster's default" {...control("replicas")} />
         </Field>
       </div>
-      <Field label="Settings" hint="One on each line, such as cleanup.policy=compact">
+      <Field label="Settings" hint="One per line, such as cleanup.policy=compact">
         <textarea class="mono" rows={3} {...control("settings")} />
       </Field>
     </Change>

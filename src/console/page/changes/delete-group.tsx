@@ -40,7 +40,10 @@ function OffsetsDialog({ group, topics, onClose }: OffsetsProps & { onClose: () 
       danger
       onClose={onClose}
     >
-      <Field label="Topic" hint="One that no member is subscribed to, or some of its partitions, as orders:0,2-5">
+      <Field
+        label="Topic"
+        hint="A topic that no member is subscribed to, or some of its partitions, such as orders:0,2-5"
+      >
         <input required list="offset-topics" {...control("topic")} />
       </Field>
       <datalist id="offset-topics">

@@ -38,7 +38,7 @@ function Dialog(props: { topic: string; partition: number | null; now: readonly 
   return (
     <Change name="move-replicas" form={form} title={title} action="Move" onClose={onClose}>
       <fieldset class="change-brokers row">
-        <legend>Brokers that will hold it</legend>
+        <legend>Target brokers</legend>
         <Loaded view={targets}>
           {(brokers) =>
             brokers.map(({ id, rack }) => (
@@ -53,10 +53,10 @@ function Dialog(props: { topic: string; partition: number | null; now: readonly 
       <div class="change-pair">
         {partition === null && (
           <Field label="Replicas">
-            <input inputMode="numeric" placeholder="as many as now" {...control("replicas")} />
+            <input inputMode="numeric" placeholder="unchanged" {...control("replicas")} />
           </Field>
         )}
-        <Field label="Throttle" hint="For each broker and second, such as 50MiB">
+        <Field label="Throttle" hint="Bytes per second per broker, such as 50MiB">
           <input placeholder="none" {...control("throttle")} />
         </Field>
       </div>

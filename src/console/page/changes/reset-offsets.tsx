@@ -17,7 +17,7 @@ const GOALS = [
     name: "shift",
     label: "Back or ahead by a count",
     field: "Records",
-    hint: "100 skips so many, -100 reads them again",
+    hint: "100 skips 100 records, -100 rewinds by 100",
   },
 ] as const;
 
@@ -54,7 +54,7 @@ function Dialog({ group, topics = [], onClose }: Group & { onClose: () => void }
           </Field>
         )}
       </div>
-      <Field label="Topic" hint="Or some of its partitions, as orders:0,2-5">
+      <Field label="Topic" hint="A topic or some of its partitions, such as orders:0,2-5">
         <input placeholder="all topics of the group" list="reset-topics" {...control("topic")} />
       </Field>
       <datalist id="reset-topics">

@@ -27,8 +27,7 @@ export function SettingDialog({ topic, setting, onClose }: DialogProps & { setti
       </Field>
       {source === "topic" && (
         <label>
-          <input type="checkbox" checked={isReset} onChange={() => setReset(!isReset)} /> Follow the cluster's default
-          again
+          <input type="checkbox" checked={isReset} onChange={() => setReset(!isReset)} /> Reset to the cluster's default
         </label>
       )}
     </Change>
@@ -47,7 +46,7 @@ function PartitionsDialog({ topic, partitions, onClose }: DialogProps & { partit
   const [form, control] = useForm({ topic, partitions: "" });
   return (
     <Change name="add-partitions" form={form} title={`Add partitions to ${topic}`} action="Add" onClose={onClose}>
-      <Field label="Partitions in all" hint={`It has ${count(partitions)} now`}>
+      <Field label="Total partitions" hint={`Currently ${count(partitions)}`}>
         <input required inputMode="numeric" {...control("partitions")} />
       </Field>
     </Change>

@@ -23,7 +23,7 @@ export function FindPage() {
   return (
     <Page
       title={search === "" ? "Find" : `Find “${search}”`}
-      lead={isNoName && "No topic or group has that in its name."}
+      lead={isNoName && "No topic or group name contains this text."}
     >
       {topics.data?.topics.total !== 0 && (
         <Card title="Topics" actions={all("topics", topics.data?.topics)}>

@@ -54,7 +54,7 @@ function FindingBox(finding: Finding) {
 
 function Timeline({ entries, nowMs }: { entries: readonly TimelineEntry[]; nowMs: number }) {
   if (entries.length === 0)
-    return <Empty title="Nothing that the nodes remember">They keep events only in memory, from their start on.</Empty>;
+    return <Empty title="No recorded events">Nodes keep events only in memory, so a restart clears them.</Empty>;
   const seen = new Map<string, number>();
   const keyOf = ({ atMs, event }: TimelineEntry) => {
     const name = `${atMs} ${event}`;

@@ -14,7 +14,7 @@ export function PartitionPage({ topic, partition }: { topic: string; partition: 
         ["Topics", href(["topics"])],
         [topic, topicHref(topic)],
       ]}
-      actions={<a href={topicHref(topic, "records", { partition })}>Its records</a>}
+      actions={<a href={topicHref(topic, "records", { partition })}>View records</a>}
     >
       <Loaded view={view}>{(explanation) => <Explained {...explanation} />}</Loaded>
     </Page>

@@ -31,7 +31,7 @@ export function DeadLetters({ group }: { group: string }) {
   const note = topic !== null && (
     <>
       {count(total)} waiting in <TopicLink name={topic} />
-      {total > letters.length && `, of which these are the oldest ${letters.length}`}
+      {total > letters.length && `; the oldest ${letters.length} are shown`}
     </>
   );
   const actions = (
@@ -42,7 +42,7 @@ export function DeadLetters({ group }: { group: string }) {
       {topic !== null && <RedriveLetters group={group} />}
     </>
   );
-  const empty = topic === null ? <NoTopic group={group} /> : <Empty title="No dead letters wait" />;
+  const empty = topic === null ? <NoTopic group={group} /> : <Empty title="No pending dead letters" />;
   return (
     <Card title="Dead letters" note={note} actions={actions}>
       <Loaded view={view}>
@@ -65,7 +65,7 @@ function NoTopic({ group }: { group: string }) {
   return (
     <Empty title="This group keeps no dead letters">
       <div class="stack">
-        <p>It keeps them once it has a topic for them:</p>
+        <p>To keep dead letters, configure a dead-letter topic:</p>
         <Command text={`kontiki topics create ${topic} --config errors.deadletterqueue.group.enable=true`} />
         <Command
           text={`kontiki groups alter --config errors.deadletterqueue.topic.name=${topic} -- ${quoted(group)}`}

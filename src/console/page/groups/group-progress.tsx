@@ -74,7 +74,7 @@ export function Deliveries({ held, failed, ranges }: ShareDeliveries) {
         rows={ranges}
         rowKey={({ topic, partition, first }) => `${partition} ${first} ${topic}`}
         columns={COLUMNS}
-        empty={<p class="muted">No member holds a record, and none waits for another delivery.</p>}
+        empty={<p class="muted">No records are acquired by a member or waiting for redelivery.</p>}
       />
     </Card>
   );

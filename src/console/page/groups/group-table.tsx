@@ -64,7 +64,7 @@ export function Why({ name, reason }: Pick<LaggingGroup, "name" | "reason">) {
 }
 
 export function GivenUp({ givenUp }: { givenUp: number | undefined }) {
-  return givenUp === undefined ? null : <Badge tone="warn">{`${count(givenUp)} given up`}</Badge>;
+  return givenUp === undefined ? null : <Badge tone="warn">{`${count(givenUp)} discarded`}</Badge>;
 }
 
 /** `PreparingRebalance` as `preparing rebalance`. A stable group may still lag, so that state is not green. */

@@ -10,9 +10,9 @@ import { Amount, None, ranges, TopicLink } from "../kit/words.js";
 const AWAITED: { readonly [what in Awaited]: string } = {
   join: "to rejoin",
   assign: "to send the assignment",
-  revoke: "to give up partitions",
+  revoke: "to revoke partitions",
   heartbeat: "to fetch its new partitions",
-  return: "to come back",
+  return: "to reconnect",
 };
 const MOST_AWAITED = 10;
 
@@ -56,7 +56,7 @@ export function Members({ group, members, rebalances }: GroupView & { rebalances
         rows={members}
         rowKey={({ id }) => id}
         columns={columns}
-        empty={<Empty title="No members">Start a consumer with this group id: it goes on at the offsets below.</Empty>}
+        empty={<Empty title="No members">Start a consumer with this group id: it resumes at the offsets below.</Empty>}
       />
     </Card>
   );
@@ -65,11 +65,12 @@ export function Members({ group, members, rebalances }: GroupView & { rebalances
 export function AwaitedMembers({ of }: { of: readonly MemberActivity[] }) {
   const lines = of.flatMap(({ member, awaited, removedInMs }) => {
     if (awaited === null) return [];
-    const removal = removedInMs === null ? "" : `; it is removed in ${duration(removedInMs)}`;
+    const removal = removedInMs === null ? "" : `; the member will be removed in ${duration(removedInMs)}`;
     return `The rebalance waits for ${member} ${AWAITED[awaited]}${removal}.`;
   });
   if (lines.length === 0) return null;
-  const more = lines.length > MOST_AWAITED ? [`And for ${count(lines.length - MOST_AWAITED)} more.`] : [];
+  const more =
+    lines.length > MOST_AWAITED ? [`The rebalance also waits for ${count(lines.length - MOST_AWAITED)} more.`] : [];
   return <Notice tone="warn">{[...lines.slice(0, MOST_AWAITED), ...more].join("\n")}</Notice>;
 }
 

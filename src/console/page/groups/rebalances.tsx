@@ -11,7 +11,7 @@ const COLUMNS: readonly Column<Rebalance>[] = [
   {
     title: "Took",
     number: true,
-    cell: ({ tookMs }) => (tookMs === null ? <Badge tone="warn">goes on</Badge> : duration(tookMs)),
+    cell: ({ tookMs }) => (tookMs === null ? <Badge tone="warn">in progress</Badge> : duration(tookMs)),
   },
   { title: "Members", number: true, wide: true, cell: ({ members }) => count(members) },
   { title: "Generation", number: true, wide: true, cell: ({ generation }) => count(generation) },
@@ -21,7 +21,7 @@ export function RebalanceList({ of }: { of: Rebalances | null }) {
   if (of === null)
     return (
       <Card title="Rebalances">
-        <Empty title="The coordinator does not tell">It runs an older build, or has not answered.</Empty>
+        <Empty title="Rebalance history is unavailable">The coordinator runs an older build, or did not respond.</Empty>
       </Card>
     );
   const note = (

@@ -56,7 +56,7 @@ export function read<T>(route: string, body: unknown, signal?: AbortSignal): Pro
 export async function post<T = unknown>(route: string, body: unknown = {}, signal?: AbortSignal): Promise<T> {
   const answer = await read<T>(route, body, signal).catch((error: unknown) => {
     if (!(error instanceof ApiError) || error.status !== 0) throw error;
-    throw new ApiError(0, `${error.message} It may have done this nonetheless: look before you try again.`);
+    throw new ApiError(0, `${error.message} The change may still have been applied: check before you try again.`);
   });
   announce("changed");
   return answer;
@@ -96,7 +96,7 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
   } catch (error) {
     if (signal?.aborted === true) throw error;
     announce("away");
-    throw new ApiError(0, "The console's node does not answer.");
+    throw new ApiError(0, "The console's node does not respond.");
   } finally {
     clearTimeout(timer);
     abort();

@@ -225,7 +225,7 @@ export function Loaded<T>({ view, children }: { view: View<T>; children: (data: 
       {error !== null && !isAnnounced && (
         <Notice tone={data === undefined ? "bad" : "warn"}>
           {error}
-          {data !== undefined && <span class="muted"> What follows is the last answer.</span>}
+          {data !== undefined && <span class="muted"> The data below is from the last successful request.</span>}
         </Notice>
       )}
       {data === undefined && error === null && <p class="loading">Loading…</p>}

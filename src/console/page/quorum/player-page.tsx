@@ -124,7 +124,7 @@ function Player({ recording, first }: { recording: Recording; first: Frame }) {
           isAnnounced={!player.isPlaying || speed === "guided"}
         />
         <div class="row in-force">
-          {inForce.length === 0 && <span class="muted">No fault is in force.</span>}
+          {inForce.length === 0 && <span class="muted">No fault is active.</span>}
           {inForce.map(({ label }) => (
             <Badge tone="bad">{label}</Badge>
           ))}
@@ -143,7 +143,7 @@ function Player({ recording, first }: { recording: Recording; first: Frame }) {
       </div>
       <p class="muted">
         Keys: <kbd>Space</kbd> plays and pauses, <kbd>←</kbd> <kbd>→</kbd> go by steps, <kbd>[</kbd> <kbd>]</kbd> by
-        elections. The same run again:
+        elections. To repeat this run:
       </p>
       <Command text={recording.command} />
     </div>

@@ -26,8 +26,8 @@ export function QuorumPage() {
       title={isZooKeeper ? "ZooKeeper" : "Quorum"}
       lead={
         isZooKeeper
-          ? "One broker is the controller, for as long as its session with ZooKeeper lives."
-          : "The controllers elect a leader, which writes every change of metadata to a log. A majority has to agree to both."
+          ? "One broker is the controller until its ZooKeeper session ends."
+          : "The controllers elect a leader, which writes every metadata change to a log. Elections and commits both require a majority."
       }
     >
       <Loaded view={view}>

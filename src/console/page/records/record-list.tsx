@@ -120,7 +120,7 @@ function Details({ topic, listed }: { topic: string; listed: ShownRecord }) {
           <button type="button" onClick={() => withWhole(setRecord)}>
             Show more
           </button>
-          <span class="muted">This record is large. Save and Download give the whole.</span>
+          <span class="muted">This record is too large to show in full. Use Save or Download to get all of it.</span>
         </div>
       )}
     </div>

@@ -91,7 +91,7 @@ export function RecordsTab({ topic, partitions }: { topic: string; partitions: n
       <div class="row record-bar">
         <span class="muted" role="status">
           {follows
-            ? `Following: the newest ${LIVE_ROWS_MAX} records stay`
+            ? `Following: showing the newest ${LIVE_ROWS_MAX} records`
             : scan.isRunning
               ? isSearch && "Searching…"
               : page !== null &&
@@ -204,7 +204,7 @@ function LastOfKey({
         <Text text={search.key} />
       </code>
       {search.text !== "" && " and this text"}
-      {isPartial && ", apart from what is left out,"} is in{" "}
+      {isPartial && ", excluding omitted records,"} is in{" "}
       <strong>
         partition {last.partition} at offset {last.offset}
       </strong>
@@ -218,7 +218,8 @@ function NoRecords(props: { topic: string; page: RecordsStep; isSearch: boolean;
   const { topic, page, isSearch, follows, isAtTop } = props;
   if (follows) return <Empty title="Waiting for records" />;
   if (!isAtTop) return <Empty title={`No ${page.direction} records${isSearch ? " match" : ""}`} />;
-  if (isSearch) return <Empty title="No record matches">A key must match as a whole; Text finds a part of one.</Empty>;
+  if (isSearch)
+    return <Empty title="No record matches">Key requires an exact match; use Text to search for part of a key.</Empty>;
   if (page.notes.length > 0) return <Empty title="No records to show" />;
   return (
     <Empty title="No records">

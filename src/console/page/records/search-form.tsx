@@ -57,13 +57,13 @@ export function SearchForm(props: { search: Search; partitions: number; onSearch
             Clear
           </button>
         )}
-        <label class="row" title="Also records of open and aborted transactions">
+        <label class="row" title="Include records of open and aborted transactions">
           <input
             type="checkbox"
             checked={draft.uncommitted}
             onChange={(event) => onSearch({ ...draft, uncommitted: event.currentTarget.checked })}
           />
-          Uncommitted too
+          Include uncommitted
         </label>
       </div>
     </form>

@@ -18,10 +18,10 @@ export function Listing({ label, lines }: { label: string; lines: readonly (Line
   const isPart = drawn.length < lines.length || drawn.some((line) => lengthOf(line) > DRAWN.lineLetters);
   return (
     <>
-      {isPart && <Notice>This is too long to show whole. Save gives all of a version.</Notice>}
+      {isPart && <Notice>The schema is too long to show in full. Save the version to get all of it.</Notice>}
       <ol class="listing mono" aria-label={label}>
         {drawn.map((line) =>
-          typeof line === "number" ? <li class="skipped">{plural(line, "equal line")}</li> : <Row {...line} />,
+          typeof line === "number" ? <li class="skipped">{plural(line, "unchanged line")}</li> : <Row {...line} />,
         )}
       </ol>
     </>

@@ -134,7 +134,11 @@ function Changes({ before, after }: { before: SubjectVersion; after: SubjectVers
         <p role="status">
           {plural(added, "line")} added (+), {count(removed)} removed (−)
         </p>
-        {isRough && <Notice>Too much differs: all between the first change and the last is shown as replaced.</Notice>}
+        {isRough && (
+          <Notice>
+            The versions differ too much: all lines between the first and last change are shown as replaced.
+          </Notice>
+        )}
         <Listing label="Difference" lines={aroundChanges(lines)} />
       </>
     );

@@ -42,8 +42,8 @@ export function App() {
         <div class="away-note" role="alert">
           {isAway && (
             <Notice tone="warn">
-              <strong>The console's node does not answer.</strong> What you see is from <Time atMs={awayMs} />. The page
-              goes on when the node is back; the console of any other node shows the same cluster.
+              <strong>The console's node does not respond.</strong> What you see is from <Time atMs={awayMs} />. The
+              page resumes when the node is back; the console of any other node shows the same cluster.
             </Notice>
           )}
         </div>

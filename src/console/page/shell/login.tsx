@@ -8,7 +8,7 @@ export function Login() {
   const { loginRefusal } = useSession();
   return (
     <div class="login card">
-      <Page title="Log in" lead="As a user of this cluster. You will see what its rules allow you to see.">
+      <Page title="Log in" lead="Log in as a user of this cluster. Your ACLs determine what you can see.">
         {loginRefusal === null ? <LoginForm /> : <Notice tone="warn">{loginRefusal}</Notice>}
       </Page>
     </div>

@@ -50,7 +50,7 @@ export function Settings({ topic, settings }: { topic: string; settings: readonl
   if (settings === null)
     return (
       <Card title="Settings">
-        <Empty title="The settings cannot be read">That needs the permission DESCRIBE_CONFIGS on this topic.</Empty>
+        <Empty title="The settings cannot be read">This requires the permission DESCRIBE_CONFIGS on this topic.</Empty>
       </Card>
     );
   return (

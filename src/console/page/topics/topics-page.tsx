@@ -24,7 +24,7 @@ export function TopicsPage() {
         <div class="row">
           <Filter label="Filter by name" />
           <Toggle param="unhealthy">Only unhealthy</Toggle>
-          <Toggle param="internal">Also internal</Toggle>
+          <Toggle param="internal">Include internal</Toggle>
           <span class="muted total" role="status">
             {view.data && plural(view.data.topics.total, "topic")}
           </span>

@@ -37,7 +37,7 @@ export const CLUSTER_ROUTES: Routes = {
   "explain-partition": {
     get: ({ client, query }) => {
       const [topic, partition] = [query.required("topic"), query.integer("partition")];
-      if (partition === null) throw new UsageError("partition is missing: add partition=... to the address");
+      if (partition === null) throw new UsageError("partition is missing: add partition=... to the URL");
       return advised(client, { kind: "partition", topic, partition });
     },
   },

@@ -31,7 +31,8 @@ export const RECORD_ROUTES: Routes = {
   record: {
     get: ({ client, query, kept }) => {
       const [partition, offset] = [query.integer("partition"), query.integer("offset")];
-      if (partition === null || offset === null) throw new UsageError("a record needs a partition and an offset");
+      if (partition === null || offset === null)
+        throw new UsageError("a partition and an offset are required to identify a record");
       return wholeRecord(client, query.required("topic"), partition, offset, kept(StepTurns), kept(CodecCache));
     },
   },

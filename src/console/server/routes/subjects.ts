@@ -27,7 +27,7 @@ export const SUBJECT_ROUTES: Routes = {
   "schema-id": {
     get: ({ client, query }) => {
       const id = query.integer("id", 0, INT32_MOST);
-      if (id === null) throw new UsageError("id is missing: add id=... to the address");
+      if (id === null) throw new UsageError("id is missing: add id=... to the URL");
       return versionOfId(client, id, query.text("subject") ?? "").catch(refused);
     },
   },

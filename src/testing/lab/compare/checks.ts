@@ -27,7 +27,7 @@ export const signedAmount: Check<number> = (value, path) =>
   typeof value === "number" ? amount(Math.abs(value), path) : `${path} is not a number`;
 
 export const text: Check<string> = (value, path) => {
-  if (typeof value !== "string") return `${path} is not a text`;
+  if (typeof value !== "string") return `${path} is not a string`;
   return value.length <= MAX_CHARACTERS ? null : `${path} has more than ${MAX_CHARACTERS} characters`;
 };
 

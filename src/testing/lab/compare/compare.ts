@@ -111,7 +111,7 @@ export class Comparison {
     }
     const arms = this.options.arms.filter((arm) => !missing.has(arm));
     if (arms.length < 2) throw new Error([...missing.values()].join("; "));
-    for (const [arm, why] of missing) this.#note(`${arm} is left out: ${why}`);
+    for (const [arm, why] of missing) this.#note(`${arm} is skipped: ${why}`);
     return arms;
   }
 

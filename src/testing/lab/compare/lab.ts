@@ -106,7 +106,7 @@ export async function until<T>(
   for (;;) {
     const answer = await ask();
     if (answer !== null && answer !== undefined && answer !== false) return answer;
-    if (clock.nowMs() > endMs) throw new Error(`not within ${withinMs / 1000} s: ${what}`);
+    if (clock.nowMs() > endMs) throw new Error(`timed out after ${withinMs / 1000} s, waiting until ${what}`);
     await clock.sleep(lookMs);
   }
 }

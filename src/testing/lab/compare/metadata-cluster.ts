@@ -61,7 +61,7 @@ export class MetadataCluster extends LabCluster {
 
   /** The node of the active controller, once all running nodes agree on it. */
   controller(): Promise<number> {
-    return until(this.trial.lab.world, READY, "all agree on one controller", async () => {
+    return until(this.trial.lab.world, READY, "all nodes agree on one controller", async () => {
       const { running } = this;
       const seen = await Promise.all(running.map(async (id) => (await this.node(id)("standing")).controller));
       return running.find((id) => seen.every((one) => one === id));

@@ -72,7 +72,7 @@ function metricsTable(summary: Summary): string {
   return [table(head, lines), ...wrapped(LEGEND, WIDTH)].join("\n");
 }
 
-const LEGEND = `Medians, and below them the least and the most of all rounds. Ranges that overlap can be a tie; those that do not decide from ${DECIDING_ROUNDS} rounds on.`;
+const LEGEND = `Medians, with the minimum and maximum of all rounds below. Overlapping ranges can be a tie; ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds.`;
 
 /** No line where every arm gave the same in all rounds. */
 function rangeCells({ figures, metric }: Row, { arms }: Summary): readonly (readonly Cell[])[] {
@@ -149,7 +149,7 @@ const WIDE = { labelWidth: LABEL_WIDTH, noteWidth: 26 };
 const NARROW = { labelWidth: 26, noteWidth: 21 };
 
 const BELIEVERS_NOTE =
-  "A replaced controller counts as active until it learns of its successor. It can decide nothing.";
+  "A replaced controller counts as active until it detects its successor. It cannot commit any change.";
 
 /** Only the gap if nothing else went wrong; a dash if the arm has not met the fault. */
 export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm: FaultArm): readonly string[] {
@@ -160,7 +160,7 @@ export function outcomeNotes(faults: readonly FaultOutcome[], fault: string, arm
     ...(one.produce === "stops" ? ["ends with the fault"] : []),
     ...(one.administration === "stops" ? ["administration stops"] : []),
     ...(one.believers > 1 ? [`${one.believers} active controllers`] : []),
-    ...(one.healsByItself ? [] : ["does not recover by itself"]),
+    ...(one.healsByItself ? [] : ["does not recover automatically"]),
     ...(one.lostAcknowledged > 0 ? [`LOST ${one.lostAcknowledged} ACKNOWLEDGED`] : []),
     ...(one.lostAcknowledgedByLeader > 0 ? [`lost ${one.lostAcknowledgedByLeader} with acks=1`] : []),
   ];

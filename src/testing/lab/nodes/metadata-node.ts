@@ -96,7 +96,7 @@ export class MetadataNode {
           newTopic(`${prefix}${String(first + i).padStart(6, "0")}`, partitions, replicas),
         );
         const done = await this.#untilDone({ kind: "create-topics", topics, validateOnly: false }, GIVE_UP_MS);
-        if (!done) throw new Error(`topics were not created: ${this.parts.coordination.awaits ?? "no answer"}`);
+        if (!done) throw new Error(`topics were not created: ${this.parts.coordination.awaits ?? "no response"}`);
       }
     };
     await Promise.all(Array.from({ length: inFlight }, lane));
@@ -151,7 +151,8 @@ export class MetadataNode {
     const { image } = coordination;
     const wanted = together * inFlight;
     const led = ledBy(image, nodeId, (one) => one.isr.length > 1 && one.isr.length === one.replicas.length, wanted);
-    if (led.length < wanted) throw new Error(`this node leads ${led.length} whole partitions, ${wanted} are wanted`);
+    if (led.length < wanted)
+      throw new Error(`this node leads ${led.length} fully replicated partitions, but ${wanted} are required`);
     const beganMs = machineMs();
     const goesOn = () => machineMs() - beganMs < forMs;
     const lanes = await Promise.all(

@@ -119,7 +119,7 @@ async function createChroot(
   const created = await session.create(name, new Uint8Array(0));
   if (!created.ok)
     return created.error === "no-node"
-      ? { wrong: `there is no ${config.chroot} in it: create that, or leave the path out` }
+      ? { wrong: `the chroot path ${config.chroot} does not exist: create it, or omit the path` }
       : { wrong: `${config.chroot}${name} cannot be created: ${created.error}` };
   cleanups.push(() => removeTree(session, name));
   return { config: { ...config, chroot: `${config.chroot}${name}` }, sessionMs: session.negotiatedMs };

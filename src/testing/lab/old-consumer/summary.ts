@@ -11,7 +11,7 @@ const WIDTH = 100;
 const EVENT_TEXT = { start: "start", join: "joins", leave: "leaves", crash: "is killed", commit: "commit" };
 const COLUMNS: readonly string[] = ["BEGUN", "FAILED", "REQUESTS", "WRITES", "WHOLE"];
 const LEGEND =
-  "BEGUN: rebalances, one for each member that takes part. FAILED: attempts that a member had to repeat. REQUESTS: of members, heartbeats included. WRITES: to the quorum, of ZooKeeper or of the controllers. WHOLE: time until each partition had exactly one reader again.";
+  "BEGUN: rebalances, counted once per participating member. FAILED: attempts that a member had to repeat. REQUESTS: requests from members, including heartbeats. WRITES: writes to the ZooKeeper or controller quorum. WHOLE: time until each partition had exactly one consumer again.";
 
 export function summaryText({ oldConsumer, groupCoordinator }: Costs): string {
   const rows = oldConsumer.map((old, i) => {
@@ -26,11 +26,11 @@ export function summaryText({ oldConsumer, groupCoordinator }: Costs): string {
   const [commit, coordinatedCommit] = [costOf(oldConsumer, "commit"), costOf(groupCoordinator, "commit")];
   const total = (name: "outdatedLists" | "failed" | "gaveUp"): number =>
     oldConsumer.reduce((sum, cost) => sum + cost[name], 0);
-  const gaveUp = total("gaveUp") === 0 ? "" : `, until ${counted(total("gaveUp"), "member")} gave up`;
+  const gaveUp = total("gaveUp") === 0 ? "" : `, until ${counted(total("gaveUp"), "member")} ran out of retries`;
   const paragraphs = [
     LEGEND,
-    `When one member joined, the old consumers sent ${counted(join.requests, "request")}, because each rebalances by itself, and those with a coordinator ${thousands(coordinatedJoin.requests)}. Over all events, the old consumers computed ${counted(total("outdatedLists"), "assignment")} from an outdated list of members, and failed to rebalance ${counted(total("failed"), "time")}${gaveUp}.`,
-    `When each member committed once, the old consumers made ${counted(commit.writes, "write")} to ZooKeeper's quorum, and the others ${thousands(coordinatedCommit.writes)} to that of the controllers: a coordinator keeps offsets in a partition.`,
+    `When one member joined, the old consumers sent ${counted(join.requests, "request")}, because each rebalances independently; consumers with a coordinator sent ${thousands(coordinatedJoin.requests)}. Over all events, the old consumers computed ${counted(total("outdatedLists"), "assignment")} from an outdated list of members, and failed to rebalance ${counted(total("failed"), "time")}${gaveUp}.`,
+    `When each member committed once, the old consumers made ${counted(commit.writes, "write")} to ZooKeeper's quorum, and consumers with a coordinator made ${thousands(coordinatedCommit.writes)} to the controller quorum: a coordinator keeps offsets in a partition.`,
   ];
   return [`${above}GROUP COORDINATOR\n${shown}`, ...paragraphs.map((one) => wrapped(one, WIDTH).join("\n"))].join(
     "\n\n",

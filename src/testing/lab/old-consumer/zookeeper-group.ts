@@ -215,7 +215,7 @@ export class ZooKeeperMember implements Member {
       if (answer.ok) return answer.value;
       if (answer.error === "no-node" || answer.error === "node-exists") return null;
       if (answer.error === "session-expired") throw new SessionExpired();
-      if (answer.error !== "connection-loss") throw new Error(`ZooKeeper refused a request: ${answer.error}`);
+      if (answer.error !== "connection-loss") throw new Error(`ZooKeeper rejected a request: ${answer.error}`);
       await this.world.clock.sleep(RETRY_MS);
     }
   }

@@ -56,12 +56,14 @@ export function aclWarnings({ user, before, added, removed, settings }: AclChang
   };
   const notes = [
     ...(locksOut ? [`This locks you out${unless}: only another administrator can undo it.`] : []),
-    ...(lost.length === 0 ? [] : [`You lose the right to ${lost.map(([, what]) => what).join(", and to ")}.`]),
+    ...(lost.length === 0 ? [] : [`You lose the permission to ${lost.map(([, what]) => what).join(", and to ")}.`]),
     ...refused.map(
       (one) =>
-        `${one === ANY_USER ? "All but super users" : one} can then no longer use the console: brokers see the address of its node, not the browser's.`,
+        `${one === ANY_USER ? "All but super users" : one} can then no longer use the console: brokers see the address of the console's node, not the browser's.`,
     ),
-    ...unruled(was, added).map((what) => `The first ACL for ${what} ends the access that all users have now.`),
+    ...unruled(was, added).map(
+      (what) => `Adding the first ACL for ${what} revokes the default access that all users have now.`,
+    ),
     ...unruled(is, removed).map((what) => `Without an ACL for ${what}, all users have access.`),
   ];
   return { notes, locksOut };

@@ -46,7 +46,7 @@ function rowOf({ rule, operations }: ReturnType<typeof byLine>[number]): AclRow 
 
 export async function previewAddAcls(client: KafkaClient, form: AddAcls): Promise<Preview> {
   const { words, before, added } = await addPlan(client, form);
-  const summary = added.length === 0 ? "These ACLs exist already." : `${goingTo(added)} be added.`;
+  const summary = added.length === 0 ? "These ACLs already exist." : `${goingTo(added)} be added.`;
   return previewOf(client, summary, commandOf("add", words), { before, added, removed: [] });
 }
 
@@ -62,9 +62,9 @@ async function addPlan(client: KafkaClient, form: AddAcls) {
   const [principal, name, group] = [form.principal.trim(), form.name.trim(), form.group.trim()];
   const role = typed("role", form.role, oneOf("producer", "consumer"));
   const host = typed("host", form.host, hostOf) ?? "";
-  if (role === "consumer" && group === "") throw new UsageError("group: a consumer needs one, or * for all groups");
+  if (role === "consumer" && group === "") throw new UsageError("group: required for a consumer; use * for all groups");
   if (form.type !== "cluster" && name.includes(ANY) && (name !== ANY || form.pattern === "prefixed"))
-    throw new UsageError('name: * stands alone, as a whole name; for a prefix, leave it out and choose "Begins with"');
+    throw new UsageError('name: * is only valid as the whole name; for a prefix, omit * and choose "Begins with"');
   const words: RuleWords = {
     ...wordsOf({ ...form, principal, name, host }),
     ...(role === null ? { operation: operationsOf(form) } : { [role]: true }),
@@ -95,7 +95,7 @@ async function removePlan(client: KafkaClient, form: RemoveAcls) {
   const filters = filtersOf(words, "literal");
   const before = await rulesThatMatch(client, [{}]);
   const removed = before.filter((rule) => filters.some((filter) => matches(filter, rule)));
-  if (removed.length === 0) throw new UserError("these ACLs do not exist, or no longer");
+  if (removed.length === 0) throw new UserError("these ACLs do not exist");
   return { words, before, removed };
 }
 
@@ -103,7 +103,7 @@ async function removePlan(client: KafkaClient, form: RemoveAcls) {
 function wordsOf({ principal, name, host, ...form }: RemoveAcls): RuleWords {
   const type = typed("type", form.type, oneOf("topic", "group", "transactional-id", "cluster")) ?? "topic";
   if (principal === "") throw new UsageError("user: must be a name, or * for all users");
-  if (name === "" && type !== "cluster") throw new UsageError(`name: must be that of a ${type}, or * for all`);
+  if (name === "" && type !== "cluster") throw new UsageError(`name: must be a ${type} name, or * for all`);
   const isPrefixed = typed("pattern", form.pattern, oneOf("literal", "prefixed")) === "prefixed";
   return {
     [typed("permission", form.permission, oneOf("allow", "deny")) ?? "allow"]: [principal],
@@ -144,8 +144,7 @@ function commandOf(verb: "add" | "delete", words: RuleWords): string {
   ]);
 }
 
-const goingTo = (rules: readonly Acl[]) =>
-  `${counted(rules.length, "ACL")} ${rules.length === 1 ? "is" : "are"} going to`;
+const goingTo = (rules: readonly Acl[]) => `${counted(rules.length, "ACL")} will`;
 
 async function previewOf(
   client: KafkaClient,

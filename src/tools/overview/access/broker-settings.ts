@@ -29,7 +29,7 @@ export async function brokerSettingsView(client: KafkaClient, query: BrokerSetti
   const read = async (): Promise<readonly BrokerSettingRow[]> => {
     const choice = { broker: query.broker, all: query.all, name: query.search?.trim() || null };
     const { brokers, silent, settings } = await readBrokerSettings(client, choice);
-    if (silent.length > 0) gaps.push(`without ${named("broker", silent)}: no answer`);
+    if (silent.length > 0) gaps.push(`${named("broker", silent)} omitted: no response`);
     const liveFirst = settings.toSorted((a, b) => Number(a.needsRestart) - Number(b.needsRestart));
     return liveFirst.map(({ source, value, ...setting }) => ({
       ...setting,
@@ -46,9 +46,10 @@ export async function brokerSettingsView(client: KafkaClient, query: BrokerSetti
 export async function previewConfigureBrokers(client: KafkaClient, form: ConfigureBrokers): Promise<Preview> {
   const { name, value, plan } = await planOf(client, form);
   const { broker, changes, losses, notes } = plan;
-  const lockOut = "This decides who can connect: a wrong value can lock out clients, other brokers and this console.";
+  const lockOut =
+    "This setting controls who can connect: a wrong value can lock out clients, other brokers and this console.";
   return {
-    summary: `${name} is going to be ${value === null ? "reset" : "changed"} for ${whom(broker)}.`,
+    summary: `${name} will be ${value === null ? "reset" : "changed"} for ${whom(broker)}.`,
     columns: ["Now", "New"],
     ...firstRows(
       changes.map(({ from, to }) => [from ?? "unknown", to === null ? "not set here" : valueWithAmount(name, to)]),
@@ -69,7 +70,7 @@ export async function applyConfigureBrokers(
   previewed: string,
 ): Promise<Applied> {
   const { name, value, change, plan } = await planOf(client, form);
-  checkPreviewed(comparable(plan), previewed, "the setting or what it deletes has");
+  checkPreviewed(comparable(plan), previewed, "the setting or the records that it would delete have");
   await alterBrokers(client, change);
   return { summary: `${name} was ${value === null ? "reset" : "changed"} for ${whom(plan.broker)}.` };
 }
@@ -78,9 +79,9 @@ async function planOf(client: KafkaClient, form: ConfigureBrokers) {
   await checkMayChange(client, CONFIG_RIGHTS, "brokers' settings");
   const broker = typed("broker", form.broker, (text) => wholeNumber(text, [0, INT32_MOST]));
   const [name, value] = [form.name, form.value?.trim() ?? null];
-  if (!/^[\w.-]+$/.test(name)) throw new UsageError("name: must be that of a setting, such as log.retention.ms");
+  if (!/^[\w.-]+$/.test(name)) throw new UsageError("name: must be a setting name, such as log.retention.ms");
   if (value !== null && (await isSecret(client, name, value)))
-    throw new UsageError(`the console takes no secret: set ${name} with "kontiki brokers alter"`);
+    throw new UsageError(`secrets cannot be set in the console: set ${name} with "kontiki brokers alter"`);
   const change: BrokerChange = value === null ? { broker, removeConfig: [name] } : { broker, config: [[name, value]] };
   return { name, value, change, plan: await planBrokerChange(client, change) };
 }

@@ -45,10 +45,13 @@ export async function previewSetQuotas(client: KafkaClient, form: SetQuotas): Pr
   const isOwn = entity.user === null || entity.user === client.user || entity.ip !== undefined;
   const slowsAll = changes.some(({ name, to }) => to !== null && name !== "producer_byte_rate");
   return {
-    summary: `The quotas of ${entityText(entity)} ${changes.length === 0 ? "are like this already" : "are going to be changed"}.`,
+    summary: `The quotas of ${entityText(entity)} ${changes.length === 0 ? "already have these values" : "will be changed"}.`,
     columns: COLUMNS,
     ...firstRows(changes.map(cellsOf)),
-    notes: isOwn && slowsAll ? ["This may hold for your own console too: a low quota makes it too slow to use."] : [],
+    notes:
+      isOwn && slowsAll
+        ? ["This quota may also apply to your console session: a low quota makes the console too slow to use."]
+        : [],
     command: commandText("quotas", "set", [...entityOptions(entity), ...options]),
     plan: changes.length === 0 ? null : digestOf([entity, changes]),
   };
@@ -67,7 +70,7 @@ async function setPlan(client: KafkaClient, form: SetQuotas) {
     const amount = typed(title, form[field], read);
     return amount === null ? [] : [[field, amount] as const];
   });
-  if (amounts.length === 0) throw new UsageError("give at least one quota");
+  if (amounts.length === 0) throw new UsageError("specify at least one quota");
   const wanted = quotaValues(Object.fromEntries(amounts));
   const now = (await quotaOf(client, form.entity))?.values ?? {};
   const given = QUOTA_NAMES.flatMap((name): readonly QuotaChange[] => {
@@ -84,7 +87,7 @@ type Owned = Pick<SetQuotas, "entity">;
 export async function previewRemoveQuotas(client: KafkaClient, { entity }: Owned): Promise<Preview> {
   const changes = await removePlan(client, entity);
   return {
-    summary: `The quotas of ${entityText(entity)} are going to be removed.`,
+    summary: `The quotas of ${entityText(entity)} will be removed.`,
     columns: COLUMNS,
     ...firstRows(changes.map(cellsOf)),
     notes: [],

@@ -47,5 +47,6 @@ export async function restricted<Row>(
 
 /** @param subject such as `users`. @throws UserError */
 export async function checkMayChange(client: KafkaClient, { change }: Rights, subject: string): Promise<void> {
-  if (!(await client.may(change))) throw denial(`you may not change ${subject}`, rightOn(client, "cluster", change));
+  if (!(await client.may(change)))
+    throw denial(`you are not authorized to change ${subject}`, rightOn(client, "cluster", change));
 }

@@ -31,13 +31,15 @@ export async function previewPassword(client: KafkaClient, form: SetPassword): P
   const { name, user, mechanisms } = plan;
   const isOwn = name === client.user;
   return {
-    summary: user === "new" ? `User ${name} is going to be added.` : `The password of ${name} is going to be changed.`,
+    summary: user === "new" ? `User ${name} will be added.` : `The password of ${name} will be changed.`,
     columns: COLUMNS,
     ...firstRows([[name, mechanisms.join(", ")]]),
     notes: [
-      ...(isOwn ? ["This is your own login: your session may end, and you then log in with the new password."] : []),
-      ...(user === "known" ? ["Clients that have the old password can no longer log in."] : []),
-      ...(client.user === null ? ["This cluster can be used without a login. A user does not change that."] : []),
+      ...(isOwn ? ["This is your own user: if your session ends, log in with the new password."] : []),
+      ...(user === "known" ? ["Clients that use the old password can no longer authenticate."] : []),
+      ...(client.user === null
+        ? ["This cluster accepts unauthenticated clients. Adding a user does not enable authentication."]
+        : []),
     ],
     command: commandText(user === "new" ? "users add" : "users password", name, []),
     plan: digestOf(plan),
@@ -71,14 +73,14 @@ export async function previewDeleteUser(client: KafkaClient, { name }: Named): P
   const plan = await deletePlan(client, name);
   const isOwn = name === client.user;
   return {
-    summary: `User ${name} is going to be deleted.`,
+    summary: `User ${name} will be deleted.`,
     columns: COLUMNS,
     ...firstRows([[name, plan.mechanisms.join(", ")]]),
     notes: [
       isOwn
-        ? "This locks you out: it is your own login. Only another administrator can add it again."
-        : "Its clients can no longer log in.",
-      "Its ACLs and quotas stay, and hold for a new user of this name.",
+        ? "This locks you out: you are logged in as this user. Only another administrator can add the user again."
+        : "Clients can no longer authenticate as this user.",
+      "The user's ACLs and quotas are kept, and apply to any new user with the same name.",
     ],
     command: commandText("users delete", name, []),
     plan: digestOf(plan),

@@ -40,8 +40,8 @@ export async function survey(visit: Visit, topic: string | null, also: ActivityQ
     visit.ask({ ...also, wantsDisks: true, topics: topic === null ? null : [topic] }),
   ]);
   visit.spend(answers.costMs);
-  if (told === null) visit.note("the metadata quorum does not answer");
-  const quorum = told ?? { kind: "undescribed", why: "it does not answer" };
+  if (told === null) visit.note("the metadata quorum does not respond");
+  const quorum = told ?? { kind: "undescribed", why: "it does not respond" };
   const layout = await layoutOf(visit, topic);
   const disks = await disksOfCluster(visit, answers);
   const connections = await visit.connections;
@@ -90,7 +90,7 @@ async function loadLayout(
   const own = visit.client.broker.greeting.state?.nodeId ?? -1;
   const to = clients.has(own) ? [own] : [...clients.keys()].slice(0, 1);
   const asked = await visit.ask({ wantsLayout: true, topics, knownPosition: before?.position ?? -1n }, to);
-  if (asked.isPartial) throw new Retriable(`broker ${to.join()} does not answer`);
+  if (asked.isPartial) throw new Retriable(`broker ${to.join()} does not respond`);
   const [answer] = asked.answers.values();
   const sent = answer?.layout ?? null;
   if (answer !== undefined && sent === null && before !== null) return { value: before, costMs: 0 };

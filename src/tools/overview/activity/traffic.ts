@@ -38,7 +38,7 @@ export function trafficOf(visit: Visit, asked: BrokerActivities, span: Span): Tr
   const sent = answers.flatMap(({ traffic }) => traffic ?? []);
   if (sent.length === 0) return null;
   if (asked.others.size > 0)
-    visit.note(`traffic and sizes at ${named("broker", [...asked.others.keys()])} are missing until an upgrade`);
+    visit.note(`traffic and sizes on ${named("broker", [...asked.others.keys()])} are unavailable until an upgrade`);
   const nowMs = Math.max(...answers.map((one) => one.nowMs));
   const sinceMs = Math.min(...sent.map((one) => one.sinceMs));
   const [startMs, { stepMs }] = [spanStartMs(span, nowMs), span];

@@ -125,7 +125,7 @@ export class Visit {
   ) {
     const { value, ageMs } = await cache.get(this.clock.nowMs(), key, load);
     if (subject !== null && ageMs > STALE_MS)
-      this.note(`${subject} ${durationText(ageMs)} old: a cluster of this size is asked less often`);
+      this.note(`${subject} ${durationText(ageMs)} old: large clusters are polled less often`);
     return value;
   }
 
@@ -142,7 +142,7 @@ export class Visit {
   live(): Live {
     const silent = [...this.#silent].sort((a, b) => a - b);
     const isLarge = (this.memory.census?.value.assessment.partitions ?? 0) >= LARGE_PARTITIONS;
-    const silence = `no answer from ${named("broker", silent)}: the offsets, traffic and groups there are missing`;
+    const silence = `no response from ${named("broker", silent)}: some offsets, traffic and groups are missing`;
     return {
       atMs: this.clock.wallMs(),
       nextMs: Math.max(POLL_MIN_MS[isLarge ? "large" : "small"], Math.round(this.#costMs / POLL_SHARE / 100) * 100),

@@ -29,7 +29,10 @@ export function previewAddSchema(client: KafkaClient, form: AddSchema): Promise<
     const notes = [
       similar !== "" && `Subject ${subject} does not exist yet${similar}`,
       hasTopic && topic === subject && `Serializers look for the schema of topic ${topic} under ${topic}-value.`,
-      added !== null && latest !== null && level === "NONE" && "It was not compared with earlier versions.",
+      added !== null &&
+        latest !== null &&
+        level === "NONE" &&
+        "The schema was not checked for compatibility with earlier versions.",
     ];
     const references = (added ?? schema).references.map(
       (one) => `${one.name}=${one.subject}:${one.version ?? "latest"}`,
@@ -41,8 +44,8 @@ export function previewAddSchema(client: KafkaClient, form: AddSchema): Promise<
     return {
       summary:
         found !== null
-          ? `Subject ${subject} has this schema already, as version ${found.version}.`
-          : `The schema is going to be added as ${latest === null ? "the first" : "a new"} version of ${subject}.`,
+          ? `Subject ${subject} already has this schema, as version ${found.version}.`
+          : `The schema will be added as ${latest === null ? "the first" : "a new"} version of ${subject}.`,
       columns: ["Type", "Latest version", "Compatibility"],
       ...firstRows(found === null ? [[TYPE_NAMES[schema.type], latest ?? "none", level]] : []),
       notes: notes.filter((note) => note !== false),

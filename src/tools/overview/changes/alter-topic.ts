@@ -17,9 +17,11 @@ export async function previewConfigure(client: KafkaClient, form: ConfigureTopic
   const { now, value, losses, schemaLoss, plan } = await settingPlan(client, form);
   const isSame = now.source === "topic" ? now.value === value : value === null;
   const shown = (text: string | null) => (text ? valueWithAmount(name, text) : "empty");
-  const becomes = value === null ? "follow the cluster's default again" : `be ${shown(value)}`;
+  const becomes = value === null ? "be reset to the cluster's default" : `be ${shown(value)}`;
   return {
-    summary: isSame ? `Topic ${topic} has this ${name} already.` : `In topic ${topic}, ${name} is going to ${becomes}.`,
+    summary: isSame
+      ? `Topic ${topic} already has this value of ${name}.`
+      : `In topic ${topic}, ${name} will ${becomes}.`,
     columns: ["Now", "Afterwards"],
     ...firstRows(isSame ? [] : [[shown(now.value), value === null ? "the default" : shown(value)]]),
     notes: losses.map(sentence),
@@ -37,7 +39,7 @@ export async function applyConfigure(client: KafkaClient, form: ConfigureTopic, 
   const { value, options, plan } = await settingPlan(client, form);
   checkPreviewed(plan, previewed, `topic ${topic} has`);
   await alterTopic(client, topic, options);
-  const state = value === null ? "follows the cluster's default" : `is ${valueWithAmount(name, value) || "empty"}`;
+  const state = value === null ? "uses the cluster's default" : `is ${valueWithAmount(name, value) || "empty"}`;
   return { summary: `In topic ${topic}, ${name} ${state} now.` };
 }
 
@@ -57,12 +59,12 @@ export async function previewAddPartitions(client: KafkaClient, form: AddPartiti
   const plan = await partitionsPlan(client, form);
   const { from, to } = plan;
   return {
-    summary: `Topic ${form.topic} is going to get ${counted(to - from, "new partition")}, and then has ${to}.`,
+    summary: `Topic ${form.topic} will get ${counted(to - from, "new partition")}, for a total of ${to}.`,
     columns: [],
     ...firstRows([]),
     notes: [
-      "Partitions cannot be removed again.",
-      "Records stay where they are, but new ones of the same key may go to another partition, and be read before older ones.",
+      "Partitions cannot be removed later.",
+      "Existing records are not moved. New records with the same key may be written to another partition, and be read before older records.",
     ],
     command: commandText("topics alter", form.topic, [["--partitions", to]]),
     plan: digestOf(plan),
@@ -82,9 +84,9 @@ export async function applyAddPartitions(
 
 async function partitionsPlan(client: KafkaClient, { topic, partitions: given }: AddPartitions) {
   const { id, partitions, isInternal } = await permittedTopic(client, topic, "alter", "add partitions to");
-  if (isInternal) throw new UserError(`cannot add partitions to topic ${topic}: the cluster keeps its own state there`);
+  if (isInternal) throw new UserError(`cannot add partitions to topic ${topic}: it is an internal topic`);
   const [from, to] = [partitions.length, typed("partitions", given, (text) => wholeNumber(text, [1, INT32_MOST]))];
-  if (to === null || to <= from) throw new UsageError(`partitions: must be more than the ${from} that it has`);
+  if (to === null || to <= from) throw new UsageError(`partitions: must be more than the current ${from}`);
   await dryRun(client, topic, { partitions: to });
   return { id, from, to };
 }

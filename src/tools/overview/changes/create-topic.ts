@@ -20,10 +20,10 @@ export async function previewCreate(client: KafkaClient, form: CreateTopic): Pro
   const some = (count: number, noun: string) =>
     count === DEFAULT ? `the default number of ${noun}s` : counted(count, noun);
   return {
-    summary: `Topic ${name} is going to be created with ${some(partitions, "partition")}, ${some(replicas, "replica")} each.`,
+    summary: `Topic ${name} will be created with ${some(partitions, "partition")}, ${some(replicas, "replica")} each.`,
     columns: ["Setting", "Value"],
     ...firstRows(configs),
-    notes: replicas === 1 ? ["With one replica, its records are lost with one disk."] : [],
+    notes: replicas === 1 ? ["With one replica, a single disk failure loses records."] : [],
     command: commandText("topics create", name, [
       ["--partitions", partitions === DEFAULT ? null : partitions],
       ["--replicas", replicas === DEFAULT ? null : replicas],
@@ -50,7 +50,7 @@ async function planOf(client: KafkaClient, form: CreateTopic) {
     .flatMap((line) => typed("settings", line, (text) => [settingOf(text)]) ?? []);
   const topic = { name, partitions, replicas, configs };
   const [checked] = await createTopics(client, [topic], { validateOnly: true, timeoutMs: client.timeoutMs });
-  if (checked.error === "TOPIC_ALREADY_EXISTS") throw new UserError(`topic ${name} exists already`);
+  if (checked.error === "TOPIC_ALREADY_EXISTS") throw new UserError(`topic ${name} already exists`);
   if (checked.error.startsWith("INVALID_") && checked.message)
     throw new UserError(`cannot create topic ${name}: ${checked.message}`);
   if (hasFailed(checked))

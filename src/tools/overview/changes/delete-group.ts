@@ -20,13 +20,13 @@ const COLUMNS: readonly string[] = ["Topic", "Partition", "Offset"];
 const UNDO_FILE = "offsets.json";
 
 const restartNote = (isShare: boolean): string =>
-  `Consumers that return start where ${isShare ? "the group's share." : "their "}auto.offset.reset says: they may skip records, or read them again.`;
+  `Consumers that rejoin start according to ${isShare ? "the group's share." : "their "}auto.offset.reset: they may skip records, or read them again.`;
 
 export async function previewDeleteGroup(client: KafkaClient, { group }: DeleteGroup): Promise<Preview> {
   const plan = await groupPlan(client, group);
   const { offsets, isShare } = plan;
   return {
-    summary: `Group ${group} is going to be deleted, with its offsets in ${counted(offsets.length, "partition")}.`,
+    summary: `Group ${group} will be deleted, with its offsets in ${counted(offsets.length, "partition")}.`,
     columns: COLUMNS,
     ...firstRows(offsets.map(({ topic, partition, offset }) => [topic, partition, offset])),
     notes: offsets.length === 0 ? [] : [restartNote(isShare)],
@@ -58,7 +58,7 @@ export async function previewDeleteOffsets(client: KafkaClient, form: DeleteOffs
   const plan = await offsetsPlan(client, form);
   const { group, partitions, isShare } = plan;
   return {
-    summary: `The offsets of group ${group} are going to be deleted in ${counted(partitions.length, "partition")}.`,
+    summary: `The offsets of group ${group} will be deleted in ${counted(partitions.length, "partition")}.`,
     columns: COLUMNS,
     ...firstRows(partitions.map(({ topic, partition, before }) => [topic, partition, before ?? "none"])),
     notes: [restartNote(isShare)],
@@ -97,5 +97,6 @@ async function offsetsPlan(client: KafkaClient, { group, topic }: DeleteOffsets)
 
 async function requireDeletePermission(client: KafkaClient, group: string, action: string): Promise<void> {
   const rights = await withCoordinator(client, group, (coordinator) => describeGroupRights(coordinator, group));
-  if (!isAuthorized(rights, "delete")) throw denial(`you may not ${action}`, rightOn(client, { group }, "delete"));
+  if (!isAuthorized(rights, "delete"))
+    throw denial(`you are not authorized to ${action}`, rightOn(client, { group }, "delete"));
 }

@@ -19,13 +19,15 @@ export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic)
   const { schemaLoss, ...loss } = data as TopicLoss & { readonly schemaLoss?: string }; // the released form of --json
   const groups = [...(await offsetsInTopic(client, topic)).offsets].map(([group]) => group);
   return {
-    summary: `Topic ${topic} is going to be deleted, with ${lossText([loss])}. It has ${counted(loss.partitions, "partition")}.`,
+    summary: `Topic ${topic} will be deleted, with ${lossText([loss])}. It has ${counted(loss.partitions, "partition")}.`,
     columns: [],
     ...firstRows([]),
     notes: [
       ...(schemaLoss === undefined ? [] : [sentence(schemaLoss)]),
-      ...(groups.length === 0 ? [] : [`These groups read it, and lose their offsets in it: ${someNames(groups)}.`]),
-      "Records that arrive until you confirm are deleted too.",
+      ...(groups.length === 0
+        ? []
+        : [`These groups will lose their committed offsets for the topic: ${someNames(groups)}.`]),
+      "Records that arrive before you confirm are also deleted.",
     ],
     command: commandText("topics delete", topic, schemaLoss === undefined ? [] : [["--delete-schemas", true]]),
     plan: planOf(id, schemaLoss !== undefined),
@@ -43,9 +45,7 @@ export async function applyDelete(client: KafkaClient, { topic }: DeleteTopic, p
   // By its id, because this broker may not have heard yet that the name is another topic's.
   const [result] = planOf(id, hasSchemas) === previewed ? await deleteTopics(client, [{ id }]) : [null];
   if (result === null || result.error === "UNKNOWN_TOPIC_ID")
-    throw new UserError(
-      `nothing was deleted, because topic ${topic} is no longer the one of the preview: that one was deleted meanwhile`,
-    );
+    throw new UserError(`nothing was deleted, because topic ${topic} was deleted or recreated after the preview`);
   await accepted(client, topic, `cannot delete topic ${topic}`, result, "DeleteTopics");
   return { summary: `Topic ${topic} was deleted.` };
 }
@@ -54,6 +54,6 @@ const planOf = (id: string, hasSchemas: boolean): string => digestOf(hasSchemas 
 
 async function idOf(client: KafkaClient, topic: string) {
   const { id, isInternal } = await permittedTopic(client, topic, "delete", "delete");
-  if (isInternal) throw new UserError(`cannot delete topic ${topic}: the cluster keeps its own state there`);
+  if (isInternal) throw new UserError(`cannot delete topic ${topic}: it is an internal topic`);
   return id;
 }

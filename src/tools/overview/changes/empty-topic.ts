@@ -35,7 +35,7 @@ export async function previewEmpty(client: KafkaClient, form: EmptyTopic): Promi
     summary:
       records === 0
         ? `Topic ${topic} has no ${partitions === null && before === null ? "" : "such "}records to delete.`
-        : `${counted(records, "record")} of ${topic} ${records === 1 ? "is" : "are"} going to be deleted. The topic stays, and so do records that arrive from now on.`,
+        : `${counted(records, "record")} of ${topic} will be deleted. The topic and any records that arrive from now on are kept.`,
     columns: ["Partition", "New start", "Deleted", "Kept"],
     ...firstRows(cuts.map((one) => [one.partition, ...[one.before, one.records, one.end - one.before].map(thousands)])),
     notes: [...(schemaLoss === null ? [] : [schemaLoss]), ...notes].map(sentence),
@@ -64,6 +64,6 @@ export async function applyEmpty(client: KafkaClient, { topic }: EmptyTopic, pre
 
 function numbersOf(text: string): readonly number[] {
   const numbers = numberRanges(text);
-  if (numbers === null) throw new UsageError("must be numbers of partitions, such as 0 or 0,3-5");
+  if (numbers === null) throw new UsageError("must be partition numbers, such as 0 or 0,3-5");
   return numbers;
 }

@@ -27,19 +27,19 @@ export function previewMove(client: KafkaClient, form: MoveReplicas): Promise<Pr
     const count = moves[0]?.replicas.length ?? 0;
     const notes = [
       changed.some((one) => one.replicas.length < one.before.length) &&
-        `Fewer copies are kept: ${counted(count, "replica")} of each.`,
+        `This lowers the replication factor to ${counted(count, "replica")} per partition.`,
       moves.some((one) => one.adding.length + one.removing.length > 0) && "This replaces a move that is in progress.",
-      changed.some((one) => one.leader < 0) && "A partition without a leader moves only once it has one.",
+      changed.some((one) => one.leader < 0) && "A partition without a leader moves only after a leader is elected.",
       throttle !== null && "The throttle stays set on the brokers until the next move.",
       await minIsrWarning(cluster, topic, count),
     ];
-    const pace = throttle === null ? "as fast as the brokers can" : `at ${sizeText(throttle)}/s for each broker`;
+    const pace = throttle === null ? "without a throttle" : `at ${sizeText(throttle)}/s per broker`;
     const copies = bytes === 0 ? "" : ` ${sizeText(bytes)} will be copied, ${pace}.`;
     return {
       summary:
         changed.length === 0
-          ? "The replicas are there already."
-          : `${counted(changed.length, "partition")} of ${topic} ${changed.length === 1 ? "is" : "are"} going to move.${copies} A replica is removed only once the new ones are in sync.`,
+          ? "The replicas are already on these brokers."
+          : `${counted(changed.length, "partition")} of ${topic} will move.${copies} A replica is removed only after the new replicas are in sync.`,
       columns: ["Partition", "Replicas now", "Afterwards", "To copy"],
       ...firstRows(
         changed.map((one) => [one.partition, one.before.join(", "), one.replicas.join(", "), sizeText(toMove(one))]),
@@ -63,7 +63,9 @@ export function applyMove(client: KafkaClient, form: MoveReplicas, previewed: st
     checkPreviewed(plan, previewed, `the replicas of ${form.topic} have`);
     await reassign(cluster, changed, { throttle: given.throttle, wait: false });
     const cancel = commandText("topics move", form.topic, [["--cancel", true]]);
-    return { summary: `The move of ${counted(changed.length, "partition")} has begun. "${cancel}" cancels the rest.` };
+    return {
+      summary: `The move of ${counted(changed.length, "partition")} has begun. "${cancel}" cancels the remaining moves.`,
+    };
   });
 }
 
@@ -75,7 +77,8 @@ async function planOf(cluster: ClusterClient, form: MoveReplicas) {
   const replicas = typed("replicas", form.replicas, (text) => wholeNumber(text, [1, INT16_MOST]));
   const throttle = typed("throttle", form.throttle, byteCount);
   await accepted(client, topic, `cannot move topic ${topic}`, (await client.metadata([topic])).topics[0], "Metadata");
-  if (!(await client.may("alter"))) throw denial("you may not move replicas", rightOn(client, "cluster", "alter"));
+  if (!(await client.may("alter")))
+    throw denial("you are not authorized to move replicas", rightOn(client, "cluster", "alter"));
   const moves = await plannedMoves(cluster, topic, {
     to,
     replicas,

@@ -48,7 +48,7 @@ export function offsetsIn(plan: string): { readonly digest: string; readonly off
   const [digest = "", ...rest] = plan.split(" ");
   const entries = rest.map((one): [number, number] => {
     const [, partition, offset] = /^(\d{1,9})=(\d{1,16})$/.exec(one) ?? [];
-    if (partition === undefined) throw new UsageError("plan: must be the one that the preview has given");
+    if (partition === undefined) throw new UsageError("plan: must be the value returned by the preview");
     return [Number(partition), Number(offset)];
   });
   return { digest, offsets: new Map(entries) };

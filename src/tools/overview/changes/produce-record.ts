@@ -49,7 +49,7 @@ export async function previewProduce(client: KafkaClient, form: ProduceRecord): 
     ["--delete-schemas", schemaLoss === null ? null : true],
   ]);
   return {
-    summary: `One record is going to be written to ${partition === null ? "a partition" : `partition ${partition}`} of ${topic}. Its timestamp will be the current time.`,
+    summary: `One record will be written to ${partition === null ? "a partition" : `partition ${partition}`} of ${topic}. Its timestamp will be the current time.`,
     columns: ["Key", "Value", "Headers"],
     ...firstRows([[size("key"), size("value"), headers.length === 0 ? "none" : counted(headers.length, "header")]]),
     notes: notes.filter((one) => one !== false),
@@ -72,13 +72,13 @@ export async function applyProduce(client: KafkaClient, form: ProduceRecord, pre
 async function planOf(client: KafkaClient, form: ProduceRecord) {
   const topic = form.topic.trim();
   const { id, partitions, isInternal } = await permittedTopic(client, topic, "write", "write to");
-  if (isInternal) throw new UserError(`cannot write to topic ${topic}: the cluster keeps its own state there`);
+  if (isInternal) throw new UserError(`cannot write to topic ${topic}: it is an internal topic`);
   const chosen = typed("partition", form.partition, (text) => wholeNumber(text, [0, partitions.length - 1]));
   const encoded = await encodedRecord(client, topic, form);
   const { record } = encoded;
   const limits = await limitsOf(client, topic);
   if (limits.needsKeys && record.key === null)
-    throw new UsageError(`key: must be given, because topic ${topic} is compacted`);
+    throw new UsageError(`key: required, because topic ${topic} is compacted`);
   const violation = violationOf({ ...record, timestamp: 0 }, limits);
   if (violation !== null) throw new UserError(`the record ${violation}`);
   const ofKey = record.key === null ? null : partitionOfKey(record.key, partitions.length);

@@ -56,7 +56,7 @@ export async function encodedRecord(client: KafkaClient, topic: string, form: Pr
       }
       if (original?.incomplete !== undefined) {
         dropsData = true;
-        warn(`the new ${part} lacks data of the original: ${original.incomplete}`);
+        warn(`the new ${part} omits data from the original record: ${original.incomplete}`);
       }
       const { subject, version } =
         named ??
@@ -88,7 +88,7 @@ function isUnedited({ text, message = "" }: TypedBytes, original: Extract<Decode
 async function versionWithId(registry: RegistryClient, id: SchemaId, preferred: string) {
   const all = await versionsWithId(registry, id, preferred);
   const found = all.find(({ subject }) => subject === preferred) ?? all[0];
-  if (found === undefined) throw new UserError(`no subject was found for the record's schema ${id}: name a subject`);
+  if (found === undefined) throw new UserError(`no subject was found for the record's schema ${id}: specify a subject`);
   return found;
 }
 
@@ -124,7 +124,7 @@ export async function subjectWarnings(
       const read = await new RecordDecoder(registry, clock).decode(part, bytes, record.headers, { topic });
       if (read.kind === "unread") warnings.push(`${about} cannot be decoded: ${read.reason}.`);
       else if (!(await versionsWithId(registry, id, subject)).some((version) => version.subject === subject))
-        warnings.push(`${about} uses schema ${id}, which is not one of its versions.`);
+        warnings.push(`${about} uses schema ${id}, which is not a version of that subject.`);
     }
     return warnings;
   };
@@ -132,6 +132,6 @@ export async function subjectWarnings(
     within(clock, SCHEMA_TIMES.registryMs, answered(check(registry)), null),
   );
   return (
-    warnings ?? ["The schema registry did not answer, so the record was not checked against the topic's subjects."]
+    warnings ?? ["The schema registry did not respond, so the record was not checked against the topic's subjects."]
   );
 }

@@ -39,11 +39,11 @@ export async function previewRedrive(client: KafkaClient, form: RedriveLetters):
   const { tried, plan, to, max } = await planOf(client, form, ends);
   const { putBack, targets, left, warnings } = tried;
   const isNothing = putBack + tried.repeated + tried.gone === 0;
-  const rest = left === 0 ? "" : ` ${counted(left, "letter")} will be left.`;
+  const rest = left === 0 ? "" : ` ${counted(left, "dead letter")} will remain.`;
   return {
     summary: isNothing
-      ? `No dead letters of group ${group} wait.`
-      : `${counted(putBack, "record")} ${putBack === 1 ? "is" : "are"} going to be put back${into(targets)}, for group ${group} to work on again.${rest}`,
+      ? `Group ${group} has no pending dead letters.`
+      : `${counted(putBack, "record")} will be redriven${into(targets)}, for group ${group} to process again.${rest}`,
     columns: [],
     ...firstRows([]),
     notes: [...warnings, ...exceptionsOf(tried)].map(sentence),
@@ -58,14 +58,14 @@ export async function previewRedrive(client: KafkaClient, form: RedriveLetters):
 export async function applyRedrive(client: KafkaClient, form: RedriveLetters, previewed: string): Promise<Applied> {
   const { digest, offsets: ends } = offsetsIn(previewed);
   const { options, plan } = await planOf(client, form, ends);
-  checkPreviewed(plan, digest, `the dead letters of ${form.group}, or who reads their topics, have`);
+  checkPreviewed(plan, digest, `the dead letters of ${form.group}, or the groups that read their topics, have`);
   const warnings: string[] = [];
   const line = { ...QUIET, warn: (text: string) => void warnings.push(text) };
   const { data: done } = await redrive(client, form.group, { ...options, dryRun: false }, line);
   const notes = [...exceptionsOf(done), ...warnings.filter((one) => !done.warnings.includes(one))];
   const count = `${counted(done.putBack, "record")} ${done.putBack === 1 ? "was" : "were"}`;
-  const rest = done.left === 0 ? [] : [`Letters that still wait: ${thousands(done.left)}.`];
-  return { summary: [`${count} put back${into(done.targets)}.`, ...notes.map(sentence), ...rest].join("\n") };
+  const rest = done.left === 0 ? [] : [`Dead letters still pending: ${thousands(done.left)}.`];
+  return { summary: [`${count} redriven${into(done.targets)}.`, ...notes.map(sentence), ...rest].join("\n") };
 }
 
 async function planOf(client: KafkaClient, form: RedriveLetters, ends: ReadonlyMap<number, number>) {

@@ -19,7 +19,7 @@ export async function previewReset(client: KafkaClient, form: ResetOffsets): Pro
   const topic = typed("topic", form.topic, topicChoice);
   const goal = to !== null && shift === null ? { to } : shift !== null && to === null ? { shift } : null;
   if (goal === null)
-    throw new UsageError("say where the group goes on: at an offset or a time, or so many records away");
+    throw new UsageError("specify where the group resumes: an offset, a time, or a number of records to shift by");
   const notes: string[] = [];
   const { partitions } = await reset(
     client,
@@ -28,19 +28,19 @@ export async function previewReset(client: KafkaClient, form: ResetOffsets): Pro
     notes,
   );
   const isShare = (await lookUpGroup(client, group)).membership.type === "share";
-  if (isShare) notes.push("every record from there on is delivered again, also if it was done");
+  if (isShare) notes.push("every record from the new offsets onward is delivered again, even if it was acknowledged");
   const moved = partitions.filter((one) => isShare || one.before !== one.after);
   const sum = (sign: 1 | -1) => moved.reduce((all, one) => all + Math.max(0, sign * distanceOf(one)), 0);
   const effects = [
-    sum(-1) > 0 ? ` It goes back ${counted(sum(-1), "offset")}, whose records it reads again.` : "",
-    sum(1) > 0 ? ` It skips ${counted(sum(1), "offset")}, whose records it never reads.` : "",
+    sum(-1) > 0 ? ` The group rewinds by ${counted(sum(-1), "offset")} and reads those records again.` : "",
+    sum(1) > 0 ? ` The group skips ${counted(sum(1), "offset")} and never reads those records.` : "",
   ];
   const offsets = partitions.map((one) => `${partitionKey(one)}=${one.after ?? 0}`);
   return {
     summary:
       moved.length === 0
-        ? `Group ${group} has these offsets already.`
-        : `The offsets of group ${group} are going to change in ${counted(moved.length, "partition")}.${effects.join("")}`,
+        ? `Group ${group} already has these offsets.`
+        : `The offsets of group ${group} will change in ${counted(moved.length, "partition")}.${effects.join("")}`,
     columns: ["Topic", "Partition", "Before", "After", "Effect"],
     ...firstRows(
       moved.map((one) => [
@@ -92,7 +92,7 @@ function planOf(group: string, changes: readonly Change[]): unknown {
 function wantedOf(offsets: readonly string[]): Wanted {
   const entries = offsets.map((one): [string, number] => {
     const [, key, offset] = /^([\w.-]+-\d{1,9})=(\d{1,16})$/.exec(one) ?? [];
-    if (key === undefined) throw new UsageError("plan: must be the one that the preview has given");
+    if (key === undefined) throw new UsageError("plan: must be the value returned by the preview");
     return [key, Number(offset)];
   });
   return new Map(entries);

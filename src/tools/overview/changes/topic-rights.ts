@@ -16,5 +16,5 @@ export async function permittedTopic(
 ): Promise<TopicDescription> {
   const topic = await existingTopic(client, name, `cannot ${verb} topic ${name}`, "with-rights");
   if (isAuthorized(topic.rights, operation)) return topic;
-  throw denial(`you may not ${verb} topic ${name}`, rightOn(client, { topic: name }, operation));
+  throw denial(`you are not authorized to ${verb} topic ${name}`, rightOn(client, { topic: name }, operation));
 }

@@ -28,7 +28,7 @@ export function cursorText({ direction, topicId, places }: Cursor): string {
 
 /** @throws UsageError; UserError for a cursor of an earlier topic with this name */
 export function readCursor(text: string, topicId: string): Cursor {
-  const wrong = () => new UsageError("cursor: must be one that an earlier answer has given");
+  const wrong = () => new UsageError("cursor: must be a value returned by an earlier response");
   const [direction, id, list] = text.split(".", 3);
   if ((direction !== "older" && direction !== "newer") || list === undefined) throw wrong();
   if (id !== topicId) throw new UserError("the topic was deleted and created again: start from its newest records");

@@ -44,7 +44,7 @@ export async function heldNotes(reader: TopicReader, extents: Extents): Promise<
   const count = held.reduce((sum, [, one]) => sum + one.held, 0);
   const names = someNames(held.map(([partition]) => String(partition)));
   const where = `partition${held.length === 1 ? "" : "s"} ${names}`;
-  return [`An open transaction holds back ${counted(count, "offset")} of ${where}: "Uncommitted too" shows them.`];
+  return [`An open transaction hides ${counted(count, "offset")} of ${where}: "Include uncommitted" shows them.`];
 }
 
 /** Where `from` lies in each partition. A number that is no offset of any, but may be a time, is read as a time, as "kontiki consume" does. */

@@ -53,7 +53,7 @@ export class Merge implements Step {
   leaveOut(partition: number, from: number, end: number, why: string): void {
     const what = end - from === 1 ? `Offset ${from}` : `Offsets ${from} to ${end - 1} (${thousands(end - from)})`;
     if (this.notes.length < NOTES_MAX)
-      this.notes.push(`${what} of partition ${partition} ${end - from === 1 ? "is" : "are"} left out: ${why}.`);
+      this.notes.push(`${what} of partition ${partition} ${end - from === 1 ? "is" : "are"} omitted: ${why}.`);
     else this.leftBytes = 0; // the next step names the others
   }
 

@@ -127,7 +127,7 @@ export class PartitionScan {
 
   /** Goes on at `at`, past damaged offsets. */
   skipDamage(at: number): void {
-    this.#leaveOut(at, "damaged on the disk");
+    this.#leaveOut(at, "corrupt on disk");
   }
 
   #readAll(batches: readonly Batch[], end: number): void {

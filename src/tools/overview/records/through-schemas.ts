@@ -23,7 +23,7 @@ const SCHEMAS_MAX_BYTES = 32 << 20;
 const LOOKUPS_AT_ONCE = 16;
 const NOTES_MAX = 3;
 const REASON_MAX_LENGTH = 500;
-const TOO_SLOW = "reading through schemas takes too long here";
+const TOO_SLOW = "decoding with schemas takes too long";
 
 export class ThroughSchemas {
   readonly #decoder: RecordDecoder;
@@ -102,7 +102,7 @@ export class ThroughSchemas {
   }
 
   #bounded(transport: RegistryTransport): RegistryTransport {
-    const late = () => new Retriable(`${transport.name} has not answered in time`);
+    const late = () => new Retriable(`${transport.name} did not respond in time`);
     return {
       name: transport.name,
       call: async (call) => {

@@ -64,7 +64,7 @@ export class TopicReader {
         topics: [{ topic, topicId, partitions }],
       });
       if (answer.throttleTimeMs > 0 && answer.responses.length === 0)
-        throw new UserError(`your quota of fetched bytes is used up: try again in ${answer.throttleTimeMs} ms`);
+        throw new UserError(`your fetch quota is exceeded: try again in ${answer.throttleTimeMs} ms`);
       const found = new Map(answer.responses[0]?.partitions.map((one) => [one.partitionIndex, one]));
       for (const [i, { partition, end }] of ones.entries()) {
         const one = found.get(partition);
@@ -85,7 +85,7 @@ export class TopicReader {
     const failed = [...this.failed].sort(([a], [b]) => a - b);
     return [...groupBy(failed, ([, why]) => why)].map(([why, ones]) => {
       const names = someNames(ones.map(([partition]) => String(partition)));
-      return `Partition${ones.length === 1 ? ` ${names} is` : `s ${names} are`} left out: ${why}.`;
+      return `Partition${ones.length === 1 ? ` ${names} is` : `s ${names} are`} omitted: ${why}.`;
     });
   }
 
@@ -102,7 +102,7 @@ export class TopicReader {
         await ask(await this.leaders.client(leader), ones);
       } catch (error) {
         if (!(error instanceof Retriable)) throw error;
-        for (const { partition } of ones) this.failed.set(partition, `the leader, broker ${leader}, does not answer`);
+        for (const { partition } of ones) this.failed.set(partition, `the leader, broker ${leader}, does not respond`);
       }
     });
     // All of them end first, or one would open a connection that nobody closes.
@@ -113,9 +113,12 @@ export class TopicReader {
   #onError(partition: number, error: ErrorName): void {
     const { topic, first } = this.leaders;
     if (error === "TOPIC_AUTHORIZATION_FAILED")
-      throw denial(`you may see topic ${topic}, but not read its records`, rightTo(first, "Fetch", topic));
+      throw denial(
+        `you are authorized to describe topic ${topic}, but not to read its records`,
+        rightTo(first, "Fetch", topic),
+      );
     const isDeleted = error === "OFFSET_OUT_OF_RANGE";
-    this.failed.set(partition, isDeleted ? "records were deleted meanwhile" : `the leader answers ${error}`);
+    this.failed.set(partition, isDeleted ? "records were deleted during the read" : `the leader returned ${error}`);
   }
 }
 

@@ -83,7 +83,7 @@ async function runFault(trial: Trial, written: Written, fault: Fault): Promise<F
 async function recovery({ lab }: Trial, written: Written): Promise<void> {
   const endedMs = machineMs();
   await awaitInSync(written);
-  await until(lab.world, RECOVERY, "every partition takes records", () =>
+  await until(lab.world, RECOVERY, "every partition accepts writes", () =>
     written.writers.all.every(({ acknowledged }) => (acknowledged.at(-1)?.atMs ?? 0) > endedMs),
   );
 }

@@ -79,7 +79,8 @@ async function timesOf(
 ): Promise<readonly number[]> {
   const times = await Promise.all(ids.map(ask));
   return times.map((one, i) => {
-    if (one === null) throw new Error(`not within ${TIMEOUT_MS / 1000} s on node ${ids[i] ?? 0}: ${what}`);
+    if (one === null)
+      throw new Error(`timed out after ${TIMEOUT_MS / 1000} s on node ${ids[i] ?? 0}, waiting until ${what}`);
     return one;
   });
 }

@@ -24,7 +24,7 @@ function cell(one: FaultOutcome | undefined, gaps: readonly number[]): Markup {
   const lost = one.lostAcknowledged;
   return markup`<td>${mark(one.produce)} writing ${one.produce}<br>${mark(one.administration)} administration ${one.administration}<small>longest gap ${gapTexts(gaps).join(", ")}; ${
     one.believers > 1 ? `${thousands(one.believers)} active controllers at a time` : "never two controllers"
-  }; ${one.healsByItself ? "recovers by itself" : "does not recover by itself"}</small>${
+  }; ${one.healsByItself ? "recovers automatically" : "does not recover automatically"}</small>${
     lost > 0 ? markup`<span class="bad">${counted(lost, "acknowledged record")} lost</span>` : ""
   }${
     one.lostAcknowledgedByLeader > 0

@@ -17,12 +17,12 @@ export function howMeasured({ conditions }: Results): Markup {
   const facts: readonly (readonly [string, Content])[] = [
     ["Started", momentText(startedAt)],
     ["Rounds", `up to ${rounds}, with the arms in turn`],
-    ["Timeouts", profile === "equal" ? "the same lease for all arms" : "as each design ships them"],
+    ["Timeouts", profile === "equal" ? "the same lease for all arms" : "each design's defaults"],
     ["Leases", leases(conditions)],
     ["Machine", `${counted(machine.cores, "core")}, ${thousands(machine.memoryMb)} MB of memory, ${machine.system}`],
     [
       "Disk",
-      `appending 200 bytes with fdatasync takes ${measuredDurationText(disk.p50Ms)} (median), ${measuredDurationText(disk.p99Ms)} (99 of 100)`,
+      `appending 200 bytes with fdatasync takes ${measuredDurationText(disk.p50Ms)} (median), ${measuredDurationText(disk.p99Ms)} (p99)`,
     ],
     ["Other programs", `used ${digits(othersCores)} cores`],
     [
@@ -41,14 +41,14 @@ ${facts.map(
 ${careful.length === 0 ? "" : markup`<p><strong>Be careful:</strong></p><ul>${careful.map((one) => markup`<li>${one}</li>`)}</ul>`}
 ${conditions.notes.length === 0 ? "" : markup`<p>Notes of the run:</p><ul>${conditions.notes.map((note) => markup`<li>${note}</li>`)}</ul>`}
 <h3>How arms are compared</h3>
-<p>Arms run in turn, so that temporary load affects all of them. Each round gives one ratio to the first arm; the table shows their geometric mean. Ranges that do not overlap decide from ${DECIDING_ROUNDS} rounds on. Where they overlap, a difference counts if it is larger than the noise: the half width of the 95 % interval around that mean (Student), with the scatter of all cases of a metric pooled, and at least the difference of an arm from itself, where that was measured, and ${percentText(LEAST_RATIO - 1)}. Otherwise it is a tie. One round is never significant, except for counts, such as processes. Of twenty comparisons between equals, one is expected to show a difference by chance.</p>`;
+<p>An arm is one of the compared configurations. Arms run in turn, so that temporary load affects all of them. Each round gives one ratio to the first arm; the table shows their geometric mean. Ranges that do not overlap are significant with ${DECIDING_ROUNDS} or more rounds. If they overlap, a difference counts if it is larger than the noise: the half width of the 95 % interval around that mean (Student), with the scatter of all cases of a metric pooled, and at least the difference of an arm from itself, where that was measured, and ${percentText(LEAST_RATIO - 1)}. Otherwise it is a tie. One round is never significant, except for counts, such as processes. Of twenty comparisons between equals, one is expected to show a difference by chance.</p>`;
 }
 
 function leases({ leases: all }: Conditions): string {
   if (all.length === 0) return "not recorded";
   return all
     .map(({ arm, askedMs, negotiatedMs }) => {
-      const requested = askedMs === negotiatedMs ? "" : ` (asked for ${measuredDurationText(askedMs)})`;
+      const requested = askedMs === negotiatedMs ? "" : ` (requested: ${measuredDurationText(askedMs)})`;
       return `${ARM_NAMES[arm]} ${measuredDurationText(negotiatedMs)}${requested}`;
     })
     .join(", ");
@@ -60,7 +60,9 @@ export function cautions({ rounds, othersCores, profile, leases: all }: Conditio
     ...(rounds < FEW_ROUNDS ? [`${counted(rounds, "round")} only: small differences are not visible.`] : []),
     ...(othersCores > MUCH_LOAD ? [`Other programs used ${digits(othersCores)} cores: times are upper bounds.`] : []),
     ...(profile === "equal" && negotiated.size > 1
-      ? ["The arms have different leases: failovers, which begin with a timeout, cannot be compared."]
+      ? [
+          "The configurations have different session timeouts, so failover times that include a timeout cannot be compared.",
+        ]
       : []),
   ];
 }

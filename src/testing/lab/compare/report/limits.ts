@@ -8,7 +8,7 @@ import { type Markup, markup } from "./markup.js";
 export function limits({ measurements }: Results, { arms }: Summary): Markup {
   const most = Math.max(0, ...new Set(measurements.map(({ partitions }) => partitions ?? 0)));
   const items = [
-    "It does not measure Apache Kafka. Brokers and controller are Kontiki\u2019s in all arms: what differs is where the controller keeps its state, how it is elected, and how it updates brokers.",
+    "This comparison does not measure Apache Kafka. Every configuration uses Kontiki\u2019s brokers and controller. They differ in where the controller stores its state, how it is elected, and how it updates brokers.",
     "There is no network between machines. All processes share the cores and the disk of one machine, which is a disadvantage for a design with more processes.",
     ...(most > 0 ? [`Beyond ${thousands(most)} partitions nothing was measured.`] : []),
     ...(arms.includes("zookeeper")
@@ -18,7 +18,7 @@ export function limits({ measurements }: Results, { arms }: Summary): Markup {
       : []),
     ...(arms.includes("zookeeper") && !arms.includes("zookeeper-design")
       ? [
-          "Differences may come from the design, or from Java and Node: the arm that separates them, zookeeper-design, was not measured.",
+          "Differences may be caused by the design or by the runtime (Java or Node): zookeeper-design, the configuration that separates the two, was not measured.",
         ]
       : []),
     ...(arms.includes("zookeeper") ? [] : ["Apache ZooKeeper was not measured."]),

@@ -8,7 +8,7 @@ import { type Markup, markup } from "./markup.js";
 export function metricsTable({ arms, compared, rows }: Summary): Markup {
   const base = ARM_NAMES[arms[0] ?? "raft"];
   return markup`<div class="scroll"><table>
-<caption>Median, and below it the range from the least to the most of all rounds.</caption>
+<caption>Median, with the minimum and maximum of all rounds below.</caption>
 <thead><tr><th scope="col">Metric</th>${arms.map((arm) => markup`<th scope="col" class="number">${ARM_NAMES[arm]}</th>`)}${compared.map(
     (arm) =>
       markup`<th scope="col" class="versus">${ARM_NAMES[arm]}${arm === arms[0] ? " again" : ""}, compared with ${base}</th>`,

@@ -50,7 +50,7 @@ ${sections(results, summary)}
 `.text;
 }
 
-const DESIGN_ARM = markup`<p class="soft">\u201cZooKeeper\u2019s design\u201d is the same coordinator on our own ZooKeeper server. It has ZooKeeper\u2019s design, and Node as its runtime, as Raft has here.</p>`;
+const DESIGN_ARM = markup`<p class="soft">\u201cZooKeeper\u2019s design\u201d is the ZooKeeper-based controller running against Kontiki\u2019s own ZooKeeper server. That server follows ZooKeeper\u2019s design but runs on Node, like the Raft quorum.</p>`;
 
 function sections(results: Results, summary: Summary): readonly Markup[] {
   const { faults, timelines } = results;
@@ -88,7 +88,7 @@ function failovers(rows: readonly Row[]): readonly Content[] {
       if (sizes.length < 2) return [];
       return [
         markup`<h3>Time until a new controller is active and all brokers have applied its first change${name === "" ? "" : `: ${name}`}</h3>
-<p class="soft">Each sign is a round, lines connect the medians. Both axes are logarithmic. A level line means that the number of partitions does not matter.</p>`,
+<p class="soft">Each marker is a round, and lines connect the medians. Both axes are logarithmic. A horizontal line means that the number of partitions does not matter.</p>`,
         failoverPlot(sizes),
       ];
     }),
@@ -96,7 +96,7 @@ function failovers(rows: readonly Row[]): readonly Content[] {
       ? []
       : [
           markup`<h3>Where the time goes</h3>
-<p class="soft">Medians of the phases, scaled so that they sum up to the median of the whole.</p>`,
+<p class="soft">Medians of the phases, scaled so that they add up to the median total.</p>`,
           phasesPlot(withPhases, "Phases of a controller failover"),
         ],
   ].flat();
@@ -106,7 +106,7 @@ function distributions(rows: readonly Row[]): readonly Content[] {
   if (rows.length === 0) return [];
   const withPhases = rows.filter(({ figures }) => figures.some(hasPhases));
   return [
-    markup`<p class="soft">From the failure of a broker to the first acknowledged record in a partition that it led, as the share of rounds over time. Each sign is a round. Scales differ between the drawings.</p>`,
+    markup`<p class="soft">From the failure of a broker to the first acknowledged record in a partition that it led, as the share of rounds over time. Each marker is a round. Scales differ between the drawings.</p>`,
     ...rows.map((row) => distributionPlot(row)),
     ...(withPhases.length === 0
       ? []

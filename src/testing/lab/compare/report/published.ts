@@ -27,7 +27,7 @@ const PUBLISHED: readonly Published[] = [
     source: "linkedin/kafka pull requests 361 and 347, 2022",
   },
   {
-    what: "Records a second through brokers, ZooKeeper against KRaft",
+    what: "Broker throughput in records per second, ZooKeeper compared with KRaft",
     figure: "no difference",
     source: "Instaclustr, \u201cApache Kafka KRaft abandons the Zoo(Keeper)\u201d, part 1",
   },
@@ -53,5 +53,5 @@ ${PUBLISHED.map(
   ({ what, figure, source }) => markup`<tr><th scope="row">${what}</th><td>${figure}</td><td>${source}</td></tr>
 `,
 )}</tbody></table></div>
-<p class="soft">Figures from secondary sources or charts are left out.</p>`;
+<p class="soft">Figures from secondary sources or charts are omitted.</p>`;
 }

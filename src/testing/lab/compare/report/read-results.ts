@@ -2,7 +2,7 @@
 import { isObject } from "../checks.js";
 import { RESULTS, type Results, VERSION } from "../results.js";
 
-const NOT_OURS = "holds no results of a comparison: `kontiki compare --out FILE` writes them";
+const NOT_OURS = "does not contain comparison results: `kontiki compare --out FILE` writes them";
 
 /** @returns `wrong`: the end of a sentence that begins with the file's name */
 export function readResults(text: string): Results | { readonly wrong: string } {
@@ -12,11 +12,11 @@ export function readResults(text: string): Results | { readonly wrong: string } 
   if (!isObject(value) || typeof version !== "number" || !("measurements" in value)) return { wrong: NOT_OURS };
   if (version > VERSION) {
     return {
-      wrong: `was written by a newer kontiki (results of version ${version}, this one reads ${VERSION}): show it with that one`,
+      wrong: `was written by a newer kontiki (results format ${version}, this build reads ${VERSION}): open it with the newer build`,
     };
   }
   const wrong = RESULTS(value, "");
-  return wrong === null ? (value as unknown as Results) : { wrong: `is damaged: ${wrong}` }; // each field was looked at
+  return wrong === null ? (value as unknown as Results) : { wrong: `is corrupt: ${wrong}` }; // each field was looked at
 }
 
 function parsed(text: string): unknown {

@@ -8,11 +8,11 @@ import { type Markup, markup } from "./markup.js";
 const DIFFERENCES: readonly (readonly [string, string])[] = [
   [
     "Failure detection",
-    "Our own controller holds the brokers\u2019 sessions. When a connection breaks, it connects to the broker\u2019s port: if that refuses, the process has exited. For ZooKeeper a broken connection may be a network problem, so a killed broker stays alive until its session expires, like a frozen one.",
+    "With Raft, the controller tracks the brokers\u2019 sessions. When a connection breaks, it connects to the broker\u2019s port: a refused connection means that the process has exited. ZooKeeper treats a broken connection as a possible network problem, so a killed broker, like a frozen broker, counts as alive until its session expires.",
   ],
   [
     "State at a failover",
-    "A standby Raft controller follows the metadata log, and is active at once after an election. A new controller on ZooKeeper first reads every topic and partition, so the time grows with their number.",
+    "A standby Raft controller replicates the metadata log, and becomes active immediately after an election. A new controller on ZooKeeper first reads every topic and partition, so the time grows with their number.",
   ],
   [
     "Writes per change",
