@@ -3,6 +3,7 @@ import { UsageError } from "../../client/cluster/errors.js";
 import type { BrokerChange } from "../../tools/cluster/broker-alter.js";
 import { type Command, numberFromZero, parsed, repeatable, runOnCluster, throttleOption } from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
+import { withBootstrapAdvice } from "../../tools/common/advice.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { withProgress } from "../output/live-line.js";
 import { confirmation } from "../output/confirm.js";
@@ -82,9 +83,11 @@ export function brokersCommands(program: Command): void {
     .option("--no-wait", "Do not wait until the brokers are empty")
     .overrides("--cancel", "--throttle", "--no-wait")
     .examples("kontiki brokers drain 3-5 --throttle 50MiB")
-    .onCluster("write", async (client, ids: readonly number[], options: DrainOptions) => {
+    .onCluster("write", async (client, ids: readonly number[], options: ClusterOptions & DrainOptions) => {
       const { drainBrokers } = await import("../../tools/reassign/drain.js");
-      return withProgress((line) => drainBrokers(client, ids, { ...line, ...options }));
+      return withProgress((line) =>
+        drainBrokers(withBootstrapAdvice(client, options.bootstrap), ids, { ...line, ...options }),
+      );
     });
 
   brokers
@@ -101,7 +104,9 @@ export function brokersCommands(program: Command): void {
     .action((options: ClusterOptions & BalanceOptions) =>
       runOnCluster(options, options.dryRun ? "read" : "write", async (client) => {
         const { balanceBrokers } = await import("../../tools/reassign/balance.js");
-        return withProgress((line) => balanceBrokers(client, { ...line, ...options }));
+        return withProgress((line) =>
+          balanceBrokers(withBootstrapAdvice(client, options.bootstrap), { ...line, ...options }),
+        );
       }),
     );
 
@@ -117,7 +122,10 @@ export function brokersCommands(program: Command): void {
     .clusterOptions()
     .action((options: ClusterOptions & ElectOptions) =>
       runOnCluster(options, options.dryRun ? "read" : "write", async (client) =>
-        (await import("../../tools/reassign/elect-leaders.js")).electLeaders(client, options),
+        (await import("../../tools/reassign/elect-leaders.js")).electLeaders(
+          withBootstrapAdvice(client, options.bootstrap),
+          options,
+        ),
       ),
     );
 

@@ -6,11 +6,16 @@ import { numberRanges } from "../../platform/format/lists.js";
 import { type Moment, withDay } from "../../platform/format/times.js";
 import { wallMs } from "../../platform/host/disk/input-file.js";
 import { offsetOrTime as readOffsetOrTime } from "../../tools/cluster/empty-plan.js";
+import { withBootstrapAdvice } from "../../tools/common/advice.js";
 import { nodeIds } from "../../tools/common/input-values.js";
 import { confirmation, confirmationOnTerminal } from "../output/confirm.js";
 import { withProgress } from "../output/live-line.js";
 import { note } from "../output/note.js";
+import type { ClusterOptions } from "../run-command.js";
 import { giveUpCommand } from "./give-up.js";
+
+const DELAYED_DELETION =
+  "disk space is freed after file.delete.delay.ms (default: 60 s), or sooner if the disk is nearly full";
 
 type Setting = readonly [name: string, value: string];
 
@@ -85,7 +90,9 @@ export function topicsCommands(program: Command): void {
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
     .onCluster("write", async (client, name: string, given: CautionGiven & { readonly ifExists?: boolean }) => {
       const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/one-topic.js");
-      return (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
+      const result = await (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
+      if ((result.data as { readonly deleted: boolean }).deleted) note(DELAYED_DELETION);
+      return result;
     });
 
   topics
@@ -151,7 +158,7 @@ export function topicsCommands(program: Command): void {
       "kontiki topics move orders --partition 3 --to 1,2,4",
       "kontiki topics move orders --disk /mnt/disk-b --broker 2",
     )
-    .preparedOnCluster("write", (name: string, options: MoveGiven) => {
+    .preparedOnCluster("write", (name: string, options: ClusterOptions & MoveGiven) => {
       const { to = null, replicas = null, throttle = null, cancel = false, wait } = options;
       const { disk: folder = null, broker: brokers = null, partition: partitions = null } = options;
       if (folder === null && brokers !== null) throw new UsageError("--broker requires --disk");
@@ -171,7 +178,16 @@ export function topicsCommands(program: Command): void {
         );
       return async (client) => {
         const { moveTopic } = await import("../../tools/reassign/move-topic.js");
-        return withProgress((line) => moveTopic(client, name, { ...line, to, replicas, partitions, throttle, wait }));
+        return withProgress((line) =>
+          moveTopic(withBootstrapAdvice(client, options.bootstrap), name, {
+            ...line,
+            to,
+            replicas,
+            partitions,
+            throttle,
+            wait,
+          }),
+        );
       };
     });
 

@@ -1,5 +1,6 @@
 /** Commands that are given as advice, so that they work as they are copied. */
 import { isLoopback } from "../../node/addresses.js";
+import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { addresses } from "./input-values.js";
 import { quoted } from "../../platform/format/shell.js";
 
@@ -22,6 +23,10 @@ export function aimedAt(bootstrap: string, command: string): string {
   if (isDefault || / --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
   return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
 }
+
+/** The same connection, configured to add --bootstrap to the commands that its messages suggest. */
+export const withBootstrapAdvice = (client: KafkaClient, bootstrap: string): KafkaClient =>
+  client.aiming((command) => aimedAt(bootstrap, command));
 
 /** Words the commands in a sentence of advice, for the place where it is shown. */
 export interface Adviser {

@@ -1,15 +1,17 @@
 /** Carries out moves of replicas, some at a time, under a throttle that ends with them, and shows the progress. */
 import { counted } from "../../platform/base/counted.js";
 import { durationText } from "../../platform/format/durations.js";
+import { named } from "../../platform/format/lists.js";
 import { sizeText } from "../../platform/format/sizes.js";
 import { partitionSizes } from "../../client/admin/log-dirs.js";
 import { alterPartitionReassignments, type ReassignmentTarget } from "../../client/admin/reassignments.js";
 import { hasFailed } from "../../client/admin/results.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { SEE_CHECK } from "../../client/cluster/fault-text.js";
+import { unchangedCommand } from "../../client/cluster/fault-text.js";
 import { refusalOf } from "../../client/cluster/refusals.js";
 import { partitionKey, type TopicPartition } from "../../client/cluster/topic-partition.js";
+import { commandOn } from "../common/advice.js";
 import { logDirectories, movingPartitions, type PartitionState, untilDecided } from "./cluster-state.js";
 import type { Move } from "./placement.js";
 import { clearThrottles, type EarlierRates, endThrottle, setThrottle } from "./throttle.js";
@@ -163,11 +165,15 @@ class Progress {
     const leaderless = topics
       .flatMap(({ partitions }) => partitions)
       .filter((partition) => partition.leader < 0 && moving.has(partitionKey(partition)));
-    return blockedText(leaderless[0]?.topic ?? names[0] ?? "", {
-      sources: [...new Set(leaderless.flatMap(({ isr }) => isr))].filter(isDown),
-      down: silent.filter(isDown),
-      silent,
-    });
+    return blockedText(
+      leaderless[0]?.topic ?? names[0] ?? "",
+      {
+        sources: [...new Set(leaderless.flatMap(({ isr }) => isr))].filter(isDown),
+        down: silent.filter(isDown),
+        silent,
+      },
+      this.cluster.aim,
+    );
   }
 }
 
@@ -179,17 +185,28 @@ export function blockedText(
     readonly down: readonly number[];
     readonly silent: readonly number[];
   },
+  formatCommand = unchangedCommand,
 ): string {
-  const waits = (ids: readonly number[], why: string) => `waiting for broker ${ids.join(" and ")}, which ${why}`;
+  const waitingFor = (ids: readonly number[], singular: string, plural: string) =>
+    `waiting for ${named(
+      "broker",
+      [...ids].sort((a, b) => a - b),
+    )}, which ${ids.length === 1 ? singular : plural}`;
   const { sources, down, silent } = brokers;
-  if (sources.length > 0)
-    return waits(
+  if (sources.length > 0) {
+    const state = waitingFor(
       sources,
-      `is down and has records that no other broker has: start it again with its disk, or if the disk is lost see "kontiki topics give-up --help"`,
+      "is down and has records that no other broker has: start it again with its disk",
+      "are down and have records that no other broker has: start them again with their disks",
     );
-  if (down.length > 0)
-    return waits(down, `is down: start it again, or cancel the move with "kontiki topics move ${topic} --cancel"`);
-  return silent.length === 0 ? "" : waits(silent, `does not respond (${SEE_CHECK})`);
+    return `${state}. If the data is lost, see "kontiki topics give-up --help"`;
+  }
+  if (down.length > 0) {
+    const state = waitingFor(down, "is down: start it again", "are down: start them again");
+    return `${state}, or cancel the move with "${formatCommand(commandOn("topics move", topic, "--cancel"))}"`;
+  }
+  if (silent.length === 0) return "";
+  return `${waitingFor(silent, "does not respond", "do not respond")} (see "${formatCommand("kontiki check")}")`;
 }
 
 /** Bytes that a move copies. */

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { targetsOf } from "../../../src/tools/reassign/move-topic.js";
+import { aimedAt } from "../../../src/tools/common/advice.js";
 import { blockedText } from "../../../src/tools/reassign/reassign.js";
 
 test("brokers keep the replicas that they have, and all get and lead about as many", () => {
@@ -36,7 +37,7 @@ test("a topic that comes from other brokers is spread evenly", () => {
 test("a move that is blocked names the brokers, and what there is to do", () => {
   const brokers = { sources: [], down: [], silent: [] };
   expect(blockedText("t", brokers)).toBe("");
-  expect(blockedText("t", { ...brokers, silent: [5] })).toContain("waiting for broker 5, which does not answer");
+  expect(blockedText("t", { ...brokers, silent: [5] })).toContain("waiting for broker 5, which does not respond");
   expect(blockedText("t", { ...brokers, down: [4], silent: [4, 5] })).toBe(
     'waiting for broker 4, which is down: start it again, or cancel the move with "kontiki topics move t --cancel"',
   );
@@ -49,4 +50,13 @@ test("more replicas than brokers are refused", () => {
   expect(() => targetsOf([[1, 2, 3]], [4, 5], null)).toThrow(
     "3 replicas need as many brokers, and --to names only 2: name more, or use --replicas 2",
   );
+});
+
+test("a move that waits for several brokers lists them in order, and its advice includes the bootstrap address", () => {
+  const text = (down: number[]) =>
+    blockedText("t", { sources: [], down, silent: [4, 1] }, (command) => aimedAt("kafka:9092", command));
+  expect(text([4, 1])).toBe(
+    'waiting for brokers 1, 4, which are down: start them again, or cancel the move with "kontiki topics move t --cancel --bootstrap kafka:9092"',
+  );
+  expect(text([])).toBe('waiting for brokers 1, 4, which do not respond (see "kontiki check --bootstrap kafka:9092")');
 });
