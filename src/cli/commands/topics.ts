@@ -88,10 +88,10 @@ export function topicsCommands(program: Command): void {
     .option("--delete-schemas", "For the _schemas topic: accept the loss of the registry's schemas")
     .option("--if-exists", "Do not fail if the topic does not exist")
     .examples("kontiki topics delete orders --dry-run", "kontiki topics delete orders")
-    .onCluster("write", async (client, name: string, given: CautionGiven & { readonly ifExists?: boolean }) => {
+    .onCluster("write", async (client, name: string, given: DeleteGiven) => {
       const { deleteAfterAsking, deleteIfExists } = await import("../../tools/apply/one-topic.js");
       const result = await (given.ifExists ? deleteIfExists : deleteAfterAsking)(client, name, cautionOf(given));
-      if ((result.data as { readonly deleted: boolean }).deleted) note(DELAYED_DELETION);
+      if (!given.json && (result.data as { readonly deleted: boolean }).deleted) note(DELAYED_DELETION);
       return result;
     });
 
@@ -206,6 +206,10 @@ export const cautionOf = ({ dryRun = false, yes, deleteSchemas }: CautionGiven) 
   ask: confirmationOnTerminal(yes),
   warn: note,
 });
+
+interface DeleteGiven extends CautionGiven, ClusterOptions {
+  readonly ifExists?: boolean;
+}
 
 interface EmptyGiven extends CautionGiven {
   readonly partition?: readonly number[];

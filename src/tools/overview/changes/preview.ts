@@ -56,6 +56,6 @@ export function offsetsIn(plan: string): { readonly digest: string; readonly off
 
 /** A note of a command, as the page shows it. Only a first word that cannot be a name gets a capital. */
 export function sentence(note: string): string {
-  const isWord = /^(a|each|every|group|it|not|other|the|these|topic) /.test(note);
+  const isWord = /^(a|cannot|each|every|group|it|not|other|the|these|topic) /.test(note);
   return `${isWord ? note.charAt(0).toUpperCase() : note.charAt(0)}${note.slice(1)}.`;
 }
