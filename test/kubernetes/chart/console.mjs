@@ -23,8 +23,10 @@ export async function checkConsole({ check, chart, folder, objectsOf, rendered }
       "on loopback in each pod": consoles(open).filter((one) => one.includes(" localhost:8081 ")).length === 3,
       "Services and the policy are the same": network(open) === network(off),
       "it logs in where clients do": consoles(objectsOf(await on(...closed)))[0].endsWith(" SASL_SSL"),
-      "certificates alone are refused": /browser cannot/.test(await on(...closed, "--set", "tls.clientAuth=required")),
-      "its port is taken": /port of the console/.test(await on("--set", "listeners.internal.port=8081")),
+      "certificates alone are refused": /on behalf of a browser/.test(
+        await on(...closed, "--set", "tls.clientAuth=required"),
+      ),
+      "its port is taken": /reserved for the console/.test(await on("--set", "listeners.internal.port=8081")),
     });
   });
 

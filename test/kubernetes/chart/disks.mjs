@@ -45,7 +45,9 @@ export async function checkDisks({ check, chart, folder, objectsOf, rendered }) 
           "one more is refused":
             /delete statefulset r-kontiki-controller --cascade=orphan/.test(added) && !/move all/.test(added),
           "its pods are deleted by hand": /delete its pods one at a time/.test(added),
-          "one less is refused": /First move all partitions.*delete no pod/.test(await over(three, "template")),
+          "one less is refused": /First move all partitions.*do not delete any pods/.test(
+            await over(three, "template"),
+          ),
         });
       },
     );

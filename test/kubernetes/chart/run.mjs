@@ -434,16 +434,16 @@ await check("a Secret that is not there, or lacks a key, is named before anythin
   });
   const asked = [
     ["tls.existingSecret=a", null],
-    ["tls.existingSecret=other", /there is no Secret other in namespace shop/],
+    ["tls.existingSecret=other", /Secret other was not found in namespace shop/],
     ["tls.existingSecret=b", /Secret b has no tls\.crt/],
     ["tls.existingSecret=a,tls.caSecret=c", /tls\.caSecret: Secret c has no ca\.crt/],
-    ["auth.adminSecret=b", /auth\.adminSecret: Secret b has no password/],
-    ["users.u.passwordFrom.secret=b", /users\.u\.passwordFrom: Secret b has no password/],
+    ["auth.adminSecret=b", /auth\.adminSecret: Secret b has no key password/],
+    ["users.u.passwordFrom.secret=b", /users\.u\.passwordFrom: Secret b has no key password/],
     [
       "backup.enabled=true,backup.s3.url=s3://shop,backup.s3.endpoint=http://127.0.0.1,backup.s3.secret=b",
       /backup\.s3\.secret: Secret b has no credentials/,
     ],
-    ["secrets={a,d}", /secrets: there is no Secret d/],
+    ["secrets={a,d}", /secrets: Secret d was not found/],
   ];
   const found = await Promise.all(
     asked.map(async ([pair, why]) => {
@@ -466,7 +466,7 @@ await check("so it is in a namespace that Helm is about to create", async () => 
     );
   const found = await Promise.all([said(), said("users.u.passwordFrom.secret=b"), said("tls.existingSecret=b")]);
   api.close();
-  const wanted = [/it is taken/, /passwordFrom: there is no Secret b[^]*create namespace shop/, /tls.* no Secret b/];
+  const wanted = [/it is taken/, /passwordFrom: Secret b was not found[^]*create namespace shop/, /tls.* no Secret b/];
   return found.filter((text, i) => !wanted[i].test(text));
 });
 await check("a Secret is mounted whole, and nothing of it stands in any object", () =>

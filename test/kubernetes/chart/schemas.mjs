@@ -39,7 +39,7 @@ export async function checkSchemas({ check, chart, objectsOf, rendered }) {
       "no passwords without TLS": /only over HTTPS/.test(
         await on("--set", `${one},listeners.internal.protocol=SASL_PLAINTEXT`),
       ),
-      "its port is taken": /port of the schema registry/.test(await on("--set", "listeners.internal.port=8082")),
+      "its port is taken": /reserved for the schema registry/.test(await on("--set", "listeners.internal.port=8082")),
     });
   });
 }

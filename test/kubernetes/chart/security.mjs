@@ -31,23 +31,31 @@ const REUSED = "defaultsVersion=null,listeners.external.protocol=PLAINTEXT";
 
 /** The installed values (or "install", or "template" for no lookups), the new values, and the expected output. */
 const CHANGES = [
-  ["install", `${SASL},${EXTERNAL}`, /external\.protocol: .* port 9094 would accept anyone/],
-  ["install", `${SECRETS},${external("SASL_SSL")}`, /internal\.protocol: .* port 9092 would accept anyone/],
+  ["install", `${SASL},${EXTERNAL}`, /external\.protocol: .* port 9094 would accept unauthenticated connections/],
+  [
+    "install",
+    `${SECRETS},${external("SASL_SSL")}`,
+    /internal\.protocol: .* port 9092 would accept unauthenticated connections/,
+  ],
   [
     "install",
     `${SECRETS},listeners.internal.protocol=SSL,config.ssl\\.client\\.auth=required,${EXTERNAL}`,
     /9094 would/,
   ],
   ["install", `${SASL},tls.nodes=both,auth.acl.enabled=true`, /Install with tls\.nodes=only/],
-  ["install", NO_TLS, /9091 and 9093 would accept anyone/],
+  ["install", NO_TLS, /9091 and 9093 would accept unauthenticated connections/],
   ["install", `${NO_TLS},tls.nodes=plain`, /WARNING[^]*port 9091[^]*port 9093[^]*=SECRET\n.*=both\n.*=only/],
   ["install", `${OPEN_INSIDE},service.type=LoadBalancer`, /would also expose listeners\.internal/],
   ["install", `${SASL},image.tag=0.3.0`, /WARNING[^]*port 9091: image 0\.3\.0 accepts any certificate/],
   ["template", SASL, /cannot see whether this cluster is already running/],
-  ["template", `${ONLY},${EXTERNAL}`, /port 9094 would accept anyone/],
+  ["template", `${ONLY},${EXTERNAL}`, /port 9094 would accept unauthenticated connections/],
   [PLAIN, SASL, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],
   [PLAIN, `${PLAIN},${REUSED}`, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],
-  [PLAIN, `${PLAIN},${REUSED},${EXTERNAL}`, /9094 would accept anyone\. Use --reset-then-reuse-values/],
+  [
+    PLAIN,
+    `${PLAIN},${REUSED},${EXTERNAL}`,
+    /9094 would accept unauthenticated connections\. Use --reset-then-reuse-values/,
+  ],
   [`${SASL},tls.nodes=both`, SASL, /kontiki\.controller\.accepts=PLAINTEXT,SSL/],
   [ONLY, SASL, /^(?![^]*controller\.accepts)[^]*CONTROLLER:SSL,REPLICATION:SSL/],
   [`${ONLY},${external("PLAINTEXT")}`, `${SASL},${EXTERNAL}`, /It uses PLAINTEXT now/],

@@ -176,8 +176,8 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       [changed("=0@", "=1000@"), /has the voter 1000@.*kontiki copy/],
       [plus("zookeeper.connect=zookeeper:2181"), /uses ZooKeeper/],
       [{ settings: kafka() }, /has placeholders/],
-      [changed(`"${PASSWORDS.user1}"`, '"${env:PASSWORD}"'), /reference that the chart does not read/],
-      [changed("CLIENT:SASL_PLAINTEXT", "CLIENT:SASL_SSL"), /tls.existingSecret: name a Secret/],
+      [changed(`"${PASSWORDS.user1}"`, '"${env:PASSWORD}"'), /reference that the chart cannot resolve/],
+      [changed("CLIENT:SASL_PLAINTEXT", "CLIENT:SASL_SSL"), /tls.existingSecret: specify a Secret/],
       [changed("listeners=CLIENT", "listeners=PLAINTEXT://:9096,CLIENT"), /no place for Kafka's listener/],
       [
         { settings: ofPod().replace("listeners=", "listeners=EXTERNAL://:9095,").replace("map=", "map=EXTERNAL:SSL,") },
@@ -187,7 +187,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       [plus("authorizer.class.name=com.example.Authorizer"), /is Java code/],
       [plus("sasl.enabled.mechanisms=GSSAPI"), /GSSAPI is not supported/],
       [{ ...plus(), there: null }, /would make another each time/],
-      [{ ...plus(), there: [bitnamis] }, /is that of Bitnami's chart/],
+      [{ ...plus(), there: [bitnamis] }, /has the selector of Bitnami's chart/],
       [{ set: ["takeover.run=undo"] }, /needs takeover.settings/],
     ];
     const said = await Promise.all(cases.map(([options]) => render(options)));
@@ -217,7 +217,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       "the advised file gives the same settings":
         propertiesOf(kept) === propertiesOf(there).replace(/^kontiki\.takeover.*\n/gm, ""),
       "the Secret outlives the value": secret.metadata.annotations["helm.sh/resource-policy"] === "keep",
-      "no upgrade turns the nodes into Jobs": /a release of its own/.test(undone),
+      "no upgrade turns the nodes into Jobs": /requires a separate release/.test(undone),
     });
   });
 

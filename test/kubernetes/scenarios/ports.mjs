@@ -73,7 +73,7 @@ export const PORT_SCENARIOS = {
     async play({ cluster }) {
       const certificate = await createSecrets({ hasSubjects: false }); // as from cert-manager without commonName
       Object.assign(cluster.values, VALUES, { "schemas.enabled": true });
-      await assert.rejects(cluster.install(), /port 9094 would accept anyone/);
+      await assert.rejects(cluster.install(), /port 9094 would accept unauthenticated connections/);
       cluster.values["listeners.external.protocol"] = "SASL_SSL";
       assert.doesNotMatch(await cluster.install(), /WARNING/);
       const client = await startWriter(cluster);

@@ -43,7 +43,7 @@ async function applied(cluster, terminal) {
   const install = `${INSTALL} -f topics.yaml`;
   const elsewhere = install.replace("-n kontiki", `-n ${NAMESPACE}-new --create-namespace`);
   for (const command of [install, elsewhere])
-    says(await refusal(terminal.run(command, 60_000)), /users\.shop\.passwordFrom: there is no Secret shop-login/);
+    says(await refusal(terminal.run(command, 60_000)), /users\.shop\.passwordFrom: Secret shop-login was not found/);
   const rendered = "helm template kontiki deploy/chart -n kontiki -f values.yaml -f topics.yaml";
   await terminal.run(`${rendered} -s templates/hook-apply.yaml | kubectl -n kontiki apply -f -`);
   const verify = ["-l", "app.kubernetes.io/component=verify"];
@@ -54,14 +54,14 @@ async function applied(cluster, terminal) {
 
   await secret("shop-login", { password: "of the shop" });
   const notes = await terminal.run(install);
-  says(await terminal.run(commandsAfter(notes, "What was changed")), /create +topic orders[^]*create +user shop/);
-  for (let i = 0; i < 2; i++) says(await terminal.run(commandsAfter(notes, "first records")), /^hello$/m);
+  says(await terminal.run(commandsAfter(notes, "The changes to topics")), /create +topic orders[^]*create +user shop/);
+  for (let i = 0; i < 2; i++) says(await terminal.run(commandsAfter(notes, "a first record")), /^hello$/m);
   expect("records in orders", await cluster.kontiki(BROKER, "consume", "orders", "--no-follow"), "");
   says(await cluster.kontiki(BROKER, "quotas", "list"), /shop/);
 
   const before = await identities(cluster, "");
   const more = await terminal.run(`${UPGRADE} --set topics.orders.partitions=16`);
-  says(await terminal.run(commandsAfter(more, "What was changed")), /topic orders .*12.*16/);
+  says(await terminal.run(commandsAfter(more, "The changes to topics")), /topic orders .*12.*16/);
   says(await refusal(terminal.run(`${UPGRADE} --set topics.orders.partitions=6`)), /kontiki-verify-see-its-logs/);
   const topics = await cluster.json(BROKER, "topics", "list");
   expect("partitions of orders", topics.find(({ name }) => name === "orders").partitions, 16);
@@ -218,7 +218,7 @@ async function volumes(cluster, terminal) {
   for (const topic of [client.name, "__consumer_offsets"])
     await cluster.kontiki(BROKER, "topics", "move", topic, "--disk", "/data-b/node");
   terminal.save("disks.yaml", withVolumes());
-  says(await refusal(terminal.run(`${UPGRADE} -f disks.yaml`)), /delete no pod/);
+  says(await refusal(terminal.run(`${UPGRADE} -f disks.yaml`)), /do not delete any pods/);
   const [emptying, recreating] = splitAt(blocksOf("Remove a volume")[0], "delete statefulset");
   const left = (await terminal.run(emptying)).match(/\/data-b\/node +ok +0 /g) ?? [];
   expect("volumes that are empty", left.length, 3);

@@ -107,14 +107,14 @@ async function takeOverAndFinish(cluster, save) {
 
   cluster.more = withValue;
   const dry = await runJobs(cluster, "dry-run", 3);
-  expect("the dry run", dry.logs, /Apache Kafka 3\.9[^]*Kafka still runs: a process holds the lock/);
+  expect("the dry run", dry.logs, /Apache Kafka 3\.9[^]*Kafka is still running: a process holds the lock/);
   await client.flows();
   await uninstallKafka();
 
   cluster.more = [];
   await cluster.apply("install", {});
   await until("a node without the value refuses", 120_000, async () =>
-    /\/data\/data has the data of Apache Kafka.*takeover\.settings/.test(await k("logs", FIRST)),
+    /\/data\/data contains Apache Kafka data.*takeover\.settings/.test(await k("logs", FIRST)),
   );
   cluster.more = withValue;
   expect("an upgrade to the value", await said(cluster.apply("upgrade", {})), /Uninstall its release/);

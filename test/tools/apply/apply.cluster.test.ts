@@ -98,21 +98,21 @@ describe("with logins and ACLs", () => {
           ),
         ),
       );
-    await expect(copied(real)).rejects.toThrow(`/kafka has the metadata of cluster ${real.clusterId}, and the brokers`);
+    await expect(copied(real)).rejects.toThrow(`/kafka has the metadata of cluster ${real.clusterId}, but the brokers`);
     const stored = { ...real, clusterId: (await connected((client) => client.metadata([]))).clusterId ?? "" };
     await expect(connected((client) => exportCluster(client, note, null, stored))).rejects.toThrow(
-      "differ in user admin, guest, alice",
+      "disagree about user admin, guest, alice",
     );
 
     await apply("users: {alice: {password: newer}}");
     expect((await copied(stored, true)).text).toBe(
       "would add 1 user: bob/ops@example.com; the target has 1 user already",
     );
-    await expect(logIn("bob/ops@example.com")).rejects.toThrow("refuses user");
+    await expect(logIn("bob/ops@example.com")).rejects.toThrow("rejected the credentials");
     const result = await copied(stored);
     expect(result.data).toEqual({ users: { added: ["bob/ops@example.com"], kept: ["alice"] } });
-    expect(notes.at(-1)).toMatch(/^user alice keeps the password that it has in the target/);
-    await expect(logIn("alice")).rejects.toThrow("refuses user");
+    expect(notes.at(-1)).toMatch(/^user alice keeps its existing password in the target/);
+    await expect(logIn("alice")).rejects.toThrow("rejected the credentials");
 
     const { text } = await asSource((client) => exportCluster(client, note, null, stored));
     const report = await apply(text);
@@ -128,7 +128,7 @@ describe("with logins and ACLs", () => {
     const secret = `apiVersion: v1\nkind: Secret\nmetadata: {name: shop}\ndata: {password: ${btoa("first")}}`;
     expect(await apply(`${user}---\n${secret}`)).toMatchObject({ outcome: "applied" });
     await connected((client) => client.metadata([]), ["shop", "first"]);
-    expect(await apply(user)).toMatchObject({ outcome: "unchanged", notes: [expect.stringMatching(/stays as it is/)] });
+    expect(await apply(user)).toMatchObject({ outcome: "unchanged", notes: [expect.stringMatching(/is not changed/)] });
   });
 
   test("a user who may only create topics can apply topics, and nothing of a file with more", async () => {
@@ -167,7 +167,7 @@ describe("without logins", () => {
     expect({ ...report, problems: [...report.problems].sort((a, b) => Number(a.line) - Number(b.line)) }).toMatchObject(
       refused(
         [3, /segment\.bytes/],
-        [4, /4 replicas need as many brokers/],
+        [4, /a replication factor of 4 requires 4 brokers/],
         [5, /would lose/],
         [6, /no authorizer/],
         [7, /num\.partitions/],
@@ -204,7 +204,7 @@ describe("without logins", () => {
     });
     expect(await apply("topics: [a]", answer(false))).toMatchObject(refused([null, /not confirmed/]));
     expect(asked).toEqual([
-      "Not in cluster.yaml, and going to be deleted with all records:\nTOPIC  PARTITIONS  RECORDS\nold             2        0",
+      "These topics are not in cluster.yaml, and will be deleted with all their records:\nTOPIC  PARTITIONS  RECORDS\nold             2        0",
     ]);
     expect(await exported()).not.toContain(" a:");
     await apply("topics: [a]");
@@ -297,7 +297,7 @@ describe("without logins", () => {
     const text = "topics: {a: {replicas: 4}, old: {replicas: 4}}\nacls: [{allow: a, produce: b}]";
     expect(await apply(text, { dryRun: true, plannedBrokers: 4 })).toMatchObject({ outcome: "planned" });
     expect(await apply("topics: {a: {replicas: 3}}", { dryRun: true, plannedBrokers: 2 })).toMatchObject(
-      refused([1, /there will be 2/]),
+      refused([1, /will have only 2/]),
     );
   });
 });

@@ -42,7 +42,7 @@ test("an interrupted backup does not count, its files are not sent again, and tw
       key.startsWith("data/") && ++puts > 3 ? Promise.reject(new Error("cut")) : store.put(key, bytes),
   });
   await expect(backedUp(source, failing, { chunkBytes: 1 })).rejects.toThrow("cut");
-  expect((await listBackups(store)).text).toContain("has no backup");
+  expect((await listBackups(store)).text).toContain("contains no backup");
   const both = await Promise.all([1, 2].map(() => backedUp(source, store, { chunkBytes: 1 })));
   for (const { data } of both) {
     expect(data.sentBytes).toBeLessThanOrEqual(data.bytes / 4);
@@ -63,10 +63,10 @@ test("a topic that was made anew has nothing of its namesake, which an earlier b
   await backedUp(source, store);
   expect(await expectRestorable(source, store)).toHaveLength(2);
   const { warnings } = await restored(source, store, { topics: ["orders"], as: "copy" });
-  expect(warnings[0]).toContain(`orders; --backup ${id} has what was there`);
+  expect(warnings[0]).toContain(`orders; use --backup ${id} to restore their earlier contents`);
   await restored(source, store, { topics: ["orders"], as: "old", backup: id });
   expect(await valuesOf(source, "old")).toEqual(["old"]);
-  await expect(backedUp(await emptyCluster(), store)).rejects.toThrow("has backups of cluster");
+  await expect(backedUp(await emptyCluster(), store)).rejects.toThrow("contains backups of cluster");
 });
 
 test.each(["delete", "compact"])(

@@ -61,7 +61,7 @@ test("a backup that could not write for minutes says why", async () => {
     await expect.poll(() => puts).toBe(11);
     running.check();
   };
-  await expect(whileRunning(failing, stepped, "backup", work)).rejects.toThrow("for minutes (it is full)");
+  await expect(whileRunning(failing, stepped, "backup", work)).rejects.toThrow("for several minutes (it is full)");
 });
 
 test("a write-once bucket takes --full, but nothing else under a stored name, and a refused prune is an error", async () => {
@@ -93,7 +93,7 @@ test("archived files are named, and the next backup sends them again", async () 
   expect(await unreadableFiles(bucket.open(), logs)).toEqual([expect.stringContaining("is archived in GLACIER")]);
   expect(await typed(commandIn((await listBackups(bucket.open())).text), source, bucket.keys)).toEqual({
     code: 1,
-    said: expect.stringContaining(`is archived, and has to be retrieved first\ncannot be restored: backup ${id}`),
+    said: expect.stringContaining(`is archived, and must be retrieved first\ncannot be restored: backup ${id}`),
   });
 
   await send(["b"]);
@@ -139,7 +139,7 @@ test.each([true, false])("a prune spares what is not ours, and says whether vers
   bucket.uploads.add("postgres/base.tar").add(`data/orders/0/${"0".repeat(20)}.${"a".repeat(32)}.log`);
   bucket.objects.set("running/backup-of-postgres", { body: Buffer.of(), atMs: 0, storageClass: "", isArchived: false });
   const { text, data } = await prune(store, world, { keep: 1 });
-  expect([data.versioned, text.includes("the bucket keeps versions")]).toEqual([isVersioned, isVersioned]);
+  expect([data.versioned, text.includes("the bucket has versioning enabled")]).toEqual([isVersioned, isVersioned]);
   expect([...bucket.uploads]).toEqual(["postgres/base.tar"]);
   expect(await store.list("running/")).toMatchObject([{ key: "running/backup-of-postgres" }]);
 });

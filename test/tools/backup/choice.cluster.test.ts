@@ -77,7 +77,7 @@ test("the notes of a cluster that is passed over are kept", async () => {
   await makeAnew(next);
   await backedUp(next, store);
   expect((await chooseFrom(store, { topics: null })).notes).toContainEqual(
-    expect.stringMatching(`^in cluster ${clusterId}: deleted, or made anew.*--backup ${id}`),
+    expect.stringMatching(`^in cluster ${clusterId}: topics deleted or recreated.*--backup ${id}`),
   );
 });
 
@@ -87,9 +87,9 @@ test("--cluster chooses among clusters, and leaves the safeguards of --until on"
   const restore = `kontiki restore --from ${store.location} --replace`;
   const tooEarly = await typed(`${restore} ${offered} --until 2001-01-01T00:00Z`, next);
   expect(tooEarly).toEqual({ code: 1, said: expect.stringContaining("all records are later than --until") });
-  await expect(restored(next, store, { cluster: "other" })).rejects.toThrow(`only of ${old.clusterId}`);
+  await expect(restored(next, store, { cluster: "other" })).rejects.toThrow(`backups exist for ${old.clusterId}`);
   await expect(restored(next, store, { cluster: `${old.clusterId}`, backup: newer.id })).rejects.toThrow(
-    `is of cluster ${newer.clusterId}`,
+    `belongs to cluster ${newer.clusterId}`,
   );
   const inTheWay = await messageOf(restored(next, store, { cluster: `${old.clusterId}` }));
   expect(inTheWay).toMatch(new RegExp(`"kontiki restore [^"]*--cluster ${old.clusterId}`));

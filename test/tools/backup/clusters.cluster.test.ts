@@ -56,12 +56,14 @@ test("a backup of the new cluster from before the restore is never taken for the
   const empty = (await idsIn(store)).at(-1);
   expect(await chooseFrom(store, { topics: null })).toEqual({
     id: lost.id,
-    notes: [expect.stringContaining(`has no records; --backup ${empty}`)],
+    notes: [expect.stringContaining(`has no records; use --backup ${empty}`)],
   });
-  await expect(prune(store, world, { removeCluster: `${lost.clusterId}` })).rejects.toThrow("restore, and back up");
-  await expect(prune(store, world, { removeCluster: "other" })).rejects.toThrow(`only of ${lost.clusterId}`);
+  await expect(prune(store, world, { removeCluster: `${lost.clusterId}` })).rejects.toThrow(
+    "restore to a new cluster, and back up",
+  );
+  await expect(prune(store, world, { removeCluster: "other" })).rejects.toThrow(`backups exist for ${lost.clusterId}`);
 
-  await (await producerOf(client(next))).send(["after the loss"]);
+  await (await producerOf(client(next))).send(["after the data loss"]);
   const early = (await backedUp(next, store, NIGHTLY)).data;
   const target = await emptyCluster();
   for (const topics of [null, ["orders"]]) {
@@ -82,7 +84,7 @@ test("the empty backups of a cluster that was set up again under its id do not p
     await store.put(manifestKey(id), encodeManifest({ ...manifest, header }));
   }
   expect((await chooseFrom(store, { topics: null })).notes).toEqual([
-    expect.stringContaining(`orders; --backup ${lost.id} has what was there`),
+    expect.stringContaining(`orders; use --backup ${lost.id} to restore their earlier contents`),
   ]);
   expect((await prune(store, world, { keep: 1 })).data.backups).toEqual([first.id, ids[0]]);
 });

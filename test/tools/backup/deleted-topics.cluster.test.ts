@@ -70,12 +70,14 @@ test("a prune names the topic whose last backup it removes, and a restore the ot
   await nightly();
   const { id, clusterId } = await nightly();
   const dry = await prune(store, world, { keep: 2, spare: id, dryRun: true });
-  expect.soft(dry.text).toContain("no backup would be left of topic orders");
+  expect.soft(dry.text).toContain("no remaining backup would contain topic orders");
   const { text, data } = await prune(store, world, { keep: 2, spare: id });
-  expect.soft(text).toContain("no backup is left of topic orders (only of another topic with that name)");
+  expect.soft(text).toContain("no remaining backup contains topic orders (only a different topic with the same name)");
   expect.soft(data).toMatchObject({ lostTopics: [{ topic: "orders", clusterId }] });
-  expect((await prune(store, world, { keep: 1, spare: id })).text).not.toContain("left of topic");
+  expect((await prune(store, world, { keep: 1, spare: id })).text).not.toContain("no remaining backup");
 
   const { notes } = (await restored(await emptyCluster(), store, { topics: ["orders"] })).data;
-  expect(notes).toEqual([expect.stringMatching(`is of cluster .* the newest here is of cluster ${clusterId}`)]);
+  expect(notes).toEqual([
+    expect.stringMatching(`belongs to cluster .* the newest backup belongs to cluster ${clusterId}`),
+  ]);
 });

@@ -59,7 +59,7 @@ test("without a login the records are saved and pruned, and the last backup with
   const again = await typed(nightly, source, { KONTIKI_IF_ALLOWED: "users" });
   expect(again).toEqual({ code: 0, said: expect.stringContaining("removed 1 backup") });
   expect((await readCatalog(store)).headers).toMatchObject([{ id }, { without: ["users"] }]);
-  expect((await listBackups(store)).text).toContain("without users (refused)");
+  expect((await listBackups(store)).text).toContain("without users (access denied)");
 
   const target = await emptyCluster();
   const { said } = await typed(`kontiki restore --from ${store.location}`, target);
@@ -75,7 +75,7 @@ test("the group of another team does not end the backup of a topic, and is named
   await reserve(source, { group: ["payroll"] });
   const older = (await backedUp(source, store, { topics: ["orders"] })).data.id;
   const { text } = await backedUp(source, store, { topics: ["orders"] });
-  expect(text).toContain("but: without the groups that its user may not describe: payroll");
+  expect(text).toContain("warning: without the groups that its user may not describe: payroll");
   expect((await prune(store, clientWorld(), { keep: 1 })).data.backups).toEqual([older]);
   const target = await emptyCluster();
   expect((await restored(target, store)).warnings).toContainEqual(expect.stringContaining("describe: payroll"));

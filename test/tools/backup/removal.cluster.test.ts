@@ -56,7 +56,7 @@ describe("prune", () => {
   test("removes nothing while a corrupt manifest may need any file", async () => {
     const { store, newer, newest } = await twoBackups();
     await store.put(manifestKey(newer), Buffer.from("corrupt\n"));
-    await expectRejected(store, () => pruned(store), "the files that it needs are unknown");
+    await expectRejected(store, () => pruned(store), "the data files that it refers to are unknown");
     await store.remove(manifestKey(newer));
     await pruned(store);
     expect(await keysOf(store)).not.toContain(newest);
@@ -85,7 +85,7 @@ describe("prune", () => {
     await backedUp(next.source, store, { allowOtherClusters: true });
     const [lost = "", , current = ""] = (await readCatalog(store)).headers.map(({ clusterId }) => clusterId ?? "");
     const remove = (removeCluster = lost) => pruned(store, { removeCluster });
-    await expectRejected(store, () => remove(current), "it may be the one in use");
+    await expectRejected(store, () => remove(current), "may still be in use");
     await expectRejected(store, () => confirmRemoval(store, lost, () => Promise.resolve(false)), "nothing was removed");
     await store.put(running("backup"), Buffer.from("x"));
     await expectRejected(store, remove, "is running");
@@ -165,7 +165,7 @@ describe("restore", () => {
     const outcome = await restored(source, store, { replace: true, ask }).catch(String);
     expect((await stateOf(source)).topics.get("orders")?.config.get("retention.ms")?.value).toBe("9000000");
     expect(await valuesOf(source)).toEqual(["new"]);
-    expect(outcome).toContain("deleted and created again");
+    expect(outcome).toContain("deleted and recreated");
     await restored(source, store, { replace: true });
     expect(await valuesOf(source)).toEqual(["a", "b"]);
   });
@@ -213,7 +213,9 @@ describe("restore", () => {
     const options = { share: true, dryRun: false, ask: () => Promise.resolve(true), note: () => undefined };
     const topics = [{ topic: "orders", partitions: null }];
     await withClient(target, (admin) => resetGroup(admin, "g", { ...options, goal: { to: 0 }, topics }));
-    await expect(restored(target, store, { replace: true })).rejects.toThrow("share group in only one");
+    await expect(restored(target, store, { replace: true })).rejects.toThrow(
+      "share group in the backup or in the cluster, but not in both",
+    );
     expect(await valuesOf(target)).toEqual(["own"]);
   });
 
@@ -254,7 +256,7 @@ describe("restore", () => {
         ],
       }),
     );
-    expect((await follow({ [MS]: "3600000" })).text).toContain(`${MS}=3600000 from the backup`);
+    expect((await follow({ [MS]: "3600000" })).text).toContain(`${MS}=3600000 cluster-wide`);
     expect(await defaults()).toMatchObject({ [MS]: "3600000" });
     expect(await valuesOf(target)).toEqual(["own"]);
   });

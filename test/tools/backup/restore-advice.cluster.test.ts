@@ -145,7 +145,7 @@ test("--until names the records that one fast clock cuts off, and how to get the
   const { source, store, wanted } = await withTimes([-60, -59, 20, -57, -56, -55, -1]);
   const { data } = await restored(source, store, { ...wanted, as: "earlier" });
   expect(data.topics[0]?.partitions).toEqual([{ partition: 0, start: 0, end: 2, leftOut: 3 }]);
-  expect(data.notes).toEqual([expect.stringContaining("orders-0 ends at offset 2, without at least 3 records")]);
+  expect(data.notes).toEqual([expect.stringContaining("orders-0 ends at offset 2, omitting at least 3 records")]);
   await follow(data.notes.join(), source);
   expect(await valuesOf(source, "orders-restored")).toHaveLength(7);
 });
@@ -166,14 +166,16 @@ test("a time before all records gives empty topics once the backup is named", as
   const { source, store, wanted } = await withTimes([-1]);
   const message = await messageOf(restored(source, store, { ...wanted, as: "empty" }));
   const backup = /--backup (\S+)/.exec(message)?.[1];
-  expect((await restored(source, store, { ...wanted, as: "empty", backup })).text).toContain("no record for empty");
+  expect((await restored(source, store, { ...wanted, as: "empty", backup })).text).toContain(
+    "no records to restore for empty",
+  );
 });
 
 test("records that are seconds out of order are a note, and those in order none", async () => {
   const { source, store, wanted } = await withTimes([-60, -4.9, -5.1, -1]);
   const notesOf = async (untilMs: number) =>
     (await restored(source, store, { ...wanted, untilMs, replace: true, dryRun: true })).data.notes;
-  expect(await notesOf(wanted.untilMs)).toEqual([expect.stringContaining("without at least 1 record")]);
+  expect(await notesOf(wanted.untilMs)).toEqual([expect.stringContaining("omitting at least 1 record")]);
   expect(await notesOf(wanted.untilMs + MINUTE_MS)).toEqual([]);
 });
 
@@ -204,14 +206,18 @@ test.each([false, true])("a compacted topic is not emptied in silence; an earlie
   const message = await messageOf(restored(source, store, { untilMs, replace: true }));
   const target = await emptyCluster();
   if (earlier !== null) {
-    expect(message).toContain(`compaction has removed the records of orders\n  --backup ${earlier}`);
+    expect(message).toContain(`compaction has removed the records of orders\n  use --backup ${earlier}`);
     await restored(target, store, { untilMs, backup: earlier });
     return expect(await valuesOf(target)).toEqual(["early"]);
   }
-  expect(message).toContain("nothing was restored: no record for orders: compaction");
-  expect(await messageOf(restored(target, store, { untilMs, topics: ["orders"] }))).toContain("no record for orders");
+  expect(message).toContain("nothing was restored: no records to restore for orders: compaction");
+  expect(await messageOf(restored(target, store, { untilMs, topics: ["orders"] }))).toContain(
+    "no records to restore for orders",
+  );
   const { text } = await restored(target, store, { untilMs });
-  expect(text).toMatch(/note: no record for orders: compaction.*\nnote: no record for late: all are later/);
+  expect(text).toMatch(
+    /note: no records to restore for orders: compaction.*\nnote: no records to restore for late: all are later/,
+  );
   await follow(text, target);
   expect(await valuesOf(target, "orders-restored")).toEqual(["late"]);
 });
@@ -221,7 +227,7 @@ test("a backup of some topics, and groups without their topics, are said to be l
   await commitAt(source, "billing", 0);
   await backedUp(source, store, { topics: ["orders"] });
   const target = await emptyCluster();
-  expect((await restored(target, store, { without: ["topics"] })).text).toContain("no offsets of groups are restored");
+  expect((await restored(target, store, { without: ["topics"] })).text).toContain("no committed offsets are restored");
   expect((await restored(target, store)).text).toContain("made with --topic, and has only orders");
 });
 
@@ -234,7 +240,7 @@ test("a setting of the backup that deletes records of living topics is named by 
   await backedUp(source, store);
   const target = await emptyCluster({ topics: { living: {} } });
   expect((await restored(target, store, { with: ["settings"], dryRun: true })).text).toContain(
-    "gets log.retention.ms=7200000 from the backup, which can delete records",
+    "sets log.retention.ms=7200000 cluster-wide, which can delete records",
   );
 });
 

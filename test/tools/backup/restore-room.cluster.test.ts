@@ -48,7 +48,7 @@ test.each(BOTH)("with %s, a backup that is larger than the disk is refused, also
   const { kafka } = await smallCluster(mode);
   for (const dryRun of [true, false])
     expect(await messageOf(restored(kafka, store, { dryRun }))).toMatch(
-      /nothing was restored: not enough room for 15 MiB/,
+      /nothing was restored: not enough disk space for 15 MiB/,
     );
   expect(await kafka.topics()).toEqual([]);
 });
@@ -74,7 +74,7 @@ test.each([
 test("records that come near the reserve are not handed to retention under pressure", async () => {
   const { source, store } = await backupOf(13);
   const { kafka: target, volume } = await smallCluster("delete");
-  expect((await restored(target, store, { dryRun: true })).text).toContain("near its reserve");
+  expect((await restored(target, store, { dryRun: true })).text).toContain("close to the disk reserve");
   const { text, exitCode } = await restored(target, store);
   await target.advance("10m");
   await expectEqual({ source, target });
@@ -112,7 +112,9 @@ test.each(BOTH)("with %s, a restore says that it waits for a disk, pushes nothin
   const line = silentLine();
   const shrinking = before(store, 0, () => volume.leaveFree(5 * MIB));
   const restoring = withClient(target, (one) => restore(one, shrinking, { topics: null }, line));
-  await until(() => expect(line.warnings.join()).toMatch(/waiting for a disk: not enough room .* of broker 1/));
+  await until(() =>
+    expect(line.warnings.join()).toMatch(/waiting for disk space: not enough disk space .* of broker 1/),
+  );
   volume.leaveFree(Infinity);
   expect((await restoring).data.complete).toBe(true);
   await expectEqual({ source, target });
@@ -127,7 +129,7 @@ test("a restore that is stopped while it waits says what is left, and the rest n
   const shrinking = before(store, 0, () => volume.leaveFree(10 * MIB));
   const restoring = withClient(target, (one) => restore(one, shrinking, { topics: null, isStopped }, line));
   expect(await messageOf(restoring)).toBe("stopped by a signal");
-  expect(line.warnings.at(-1)).toContain("orders: incomplete, and without retention");
+  expect(line.warnings.at(-1)).toContain("orders: incomplete, with retention disabled");
   expect((await bounds(target))[0]?.end).toBeGreaterThan(24);
   volume.leaveFree(Infinity);
   await follow(line.warnings.at(-1) ?? "", target);
@@ -168,7 +170,10 @@ test("records that go after retention is back on make the restore fail", async (
   held.clear();
   expect(await restoring).toMatchObject({
     exitCode: 1,
-    data: { complete: false, problems: ["restored records of orders-0 (offsets 0 to 1) were deleted meanwhile"] },
+    data: {
+      complete: false,
+      problems: ["restored records of orders-0 (offsets 0 to 1) were deleted during the restore"],
+    },
   });
 });
 

@@ -80,7 +80,7 @@ test("--until cuts within a batch, and --as leaves the living topic and its grou
   await consumerOf(client(source), { groupId: "billing" });
   await until(async () => expect(await offsetsIn(source)).toEqual({ "billing orders-0": 3 }));
   await backedUp(source, store);
-  await expect(restored(source, store)).rejects.toThrow("other records or partitions in orders");
+  await expect(restored(source, store)).rejects.toThrow("conflicting records or partitions in orders");
   await expect(restored(source, store, { replace: true })).rejects.toThrow("consumers are running in billing");
   await expect(restored(source, store, { topics: ["ordres"] })).rejects.toThrow("did you mean orders?");
 
@@ -140,7 +140,7 @@ test("retention does not delete what was just restored, unless it is told to", a
     /10 d old, so its retention.ms is raised .*retention.ms=86400000/,
   );
   const same = await restored(target, store, { topics: ["orders"], as: "same", sameRetention: true });
-  expect(same.text).toContain("is going to delete some");
+  expect(same.text).toContain("will delete some");
   await target.advance("1h");
   expect([await valuesOf(target), await valuesOf(target, "same")]).toEqual([["old"], []]);
 });

@@ -77,7 +77,7 @@ test("--until names records that were deleted since, and refuses if none is left
   await cutAt(source, [1]);
   const partly = await next();
   expect((await restored(source, store, { ...wanted, dryRun: true })).data.notes).toEqual([
-    `offsets 0 to 0 of orders-0 were deleted; --backup ${id} has what was there before --until`,
+    `offsets 0 to 0 of orders-0 were deleted; use --backup ${id} to restore the last backup before --until`,
   ]);
   await partly.remove();
   await cutAt(source, [2]);
@@ -92,7 +92,7 @@ test("--until names records that were deleted since, and refuses if none is left
   await admin.createTopics({ topics: [{ topic: "orders", numPartitions: 1 }] });
   await (await producerOf(client(source))).send(["new"]);
   await next();
-  await expect(restored(source, store, wanted)).rejects.toThrow(`deleted and made again\n  --backup ${id}`);
+  await expect(restored(source, store, wanted)).rejects.toThrow(`deleted and recreated\n  use --backup ${id}`);
   await restored(source, store, { ...wanted, backup: id });
   expect(await valuesOf(source)).toEqual(["a", "b"]);
 });
@@ -108,8 +108,8 @@ test("a backup without a part displaces no complete one, and a topic that is fil
   expect((await restored(target, store, { dryRun: true, without: ["groups"] })).data.backup).toBe(id);
   expect((await restored(target, store, { dryRun: true, backup: id })).text).toContain("the backup has no groups");
   expect((await restored(target, store)).data.notes).toEqual([
-    expect.stringContaining(`is newer, but has no groups; --backup ${id}`),
-    expect.stringContaining("orders loses its own cleanup.policy"),
+    expect.stringContaining(`is newer, but has no groups; use --backup ${id}`),
+    expect.stringContaining("orders loses its override of cleanup.policy"),
   ]);
   expect(await offsetsIn(target)).toEqual({ "billing orders-0": 1 });
   expect(await target.settings("orders")).toMatchObject({ "cleanup.policy": "delete" });
@@ -158,11 +158,11 @@ test("no manifest stays that cannot be read, or whose files a prune may have tak
       };
       return backup(one, altered(store, { put }), { topics: null }, silentLine()).finally(() => wallMs.mockRestore());
     });
-    await expect(lapsed).rejects.toThrow("for minutes");
+    await expect(lapsed).rejects.toThrow("for several minutes");
     expect(await store.list("backups/")).toEqual([]);
   }
   const manifest = await readManifest(store, (await backedUp(source, store)).data.id);
-  expect(() => encodeManifest(manifest, encodeManifest(manifest).length - 1)).toThrow("--full merges");
+  expect(() => encodeManifest(manifest, encodeManifest(manifest).length - 1)).toThrow("--full to merge");
 });
 
 test("a restored tombstone outlasts the older values that come back with it", async () => {
@@ -209,7 +209,9 @@ test("an anonymous client gets no credentials, though the authorizer allows it e
   await withClient(source, (one) =>
     one.askOwn(own.ImportCredentialsRequest, own.ImportCredentialsResponse, { credentials }),
   );
-  await expect(backedUp(source, store)).rejects.toThrow(/logged in; log in with --command-config.*--without users/);
+  await expect(backedUp(source, store)).rejects.toThrow(
+    /logged in; authenticate with --command-config.*--without users/,
+  );
   expect((await backedUp(source, store, { without: ["users"] })).data.users).toBeNull();
 });
 

@@ -64,7 +64,7 @@ test("only new files are read, also when the older backup is pruned; an older ba
   await send(["f", "g"]);
   await backedUp(source, store);
   expect(await messageOf(restored(target, store, { standby: true }))).toContain(
-    "orders-0 ends with records that no restore has written",
+    "orders-0 ends with records that were not written by a restore",
   );
   expect(await valuesOf(target)).toEqual([..."abcde", "foreign"]);
 });
@@ -88,7 +88,7 @@ test("without --standby nothing is deleted; a transaction that was left out and 
   await (await connected(client(source).admin())).deleteTopics({ topics: ["orders"] });
   await source.createTopics({ orders: {} });
   await backedUp(source, store);
-  expect(await messageOf(restored(target, store, { standby: true }))).toContain("deleted and made anew");
+  expect(await messageOf(restored(target, store, { standby: true }))).toContain("deleted and recreated");
   expect(await valuesOf(target)).toEqual(["a", "b"]);
 });
 
@@ -113,7 +113,7 @@ test("retention takes neither the records that only the older backup had, nor an
   const raised = { "retention.ms": "7200000", "retention.bytes": String(2 * 2 ** 20) };
   await until(async () => expect(await target.settings("orders")).toMatchObject(raised));
   expect((await restored(standby, store, { standby: true })).text).toMatch(
-    /retention is off in orders.*"kontiki restore/,
+    /disables retention in orders.*"kontiki restore/,
   );
   await restored(standby, store);
   await until(async () => expect(await standby.settings("orders")).toMatchObject({ "retention.ms": "3600000" }));

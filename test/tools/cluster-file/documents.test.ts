@@ -42,9 +42,9 @@ test("a document said twice means the same", () =>
   expect(meaningOf(fileOf(SAMPLE + SAMPLE))).toBe(meaningOf(fileOf(SAMPLE))));
 
 test.each([
-  [A, "\n\ntopics: {a: {partitions: 4}}", "b:3: topic a: partitions is 4 here, and 3 in a:2"],
+  [A, "\n\ntopics: {a: {partitions: 4}}", "b:3: topic a: partitions is 4 here, but 3 in a:2"],
   [A, "topics: {a: {config: {retention.ms: default}}}", "b:1: topic a: retention.ms is default here, and 7d in a:2"],
-  [A, kafkaTopic("a", "{partitions: 1}"), "b:3: topic a: partitions is 1 here, and 3 in a:2"],
+  [A, kafkaTopic("a", "{partitions: 1}"), "b:3: topic a: partitions is 1 here, but 3 in a:2"],
   [
     "settings: {log.retention.hours: 1}",
     "settings: {log.retention.ms: 2h}",
@@ -53,15 +53,15 @@ test.each([
   [
     "users: {u: {password: x}}",
     "users: {u: {password: y}}",
-    "b:1: user u: the password or its source is another one in a:1",
+    "b:1: user u: the password or its source is different in a:1",
   ],
   [
     "quotas: {user: u, request_percentage: 1}",
     kafkaUser("u", "{quotas: {requestPercentage: 2}}"),
-    "b:3: quota of user u: request_percentage is 2 here, and 1 in a:1",
+    "b:3: quota of user u: request_percentage is 2 here, but 1 in a:1",
   ],
 ])("files that disagree are refused with both places: %#", (a, b, expected) =>
-  expect(said(a, b)).toBe(`${expected}: make them agree, or remove one`),
+  expect(said(a, b)).toBe(`${expected}: use the same value in both, or remove one`),
 );
 
 test("a file that is wrong anyway has all its doubtful settings named, however many other errors come first", () => {
@@ -86,9 +86,12 @@ test("a folder gives its files, with passwords beside each, and says what it ski
 });
 
 test.each([
-  [{}, /has no file that ends with/],
+  [{}, /contains no \.yaml, \.yml or \.json file/],
   [{ "a.yaml": A, "b.yaml": "" }, /b\.yaml:1: the file is empty/],
-  [{ "a.yaml": A, "b.yaml": "#".repeat(2 ** 24) }, /b\.yaml: with this one the files have more than 16 MiB/],
+  [
+    { "a.yaml": A, "b.yaml": "#".repeat(2 ** 24) },
+    /b\.yaml: with this file, the total size exceeds the limit of 16 MiB/,
+  ],
 ])("a folder that may be incomplete is refused: %#", (files, message) =>
   expect(problemsText("", loadClusterFiles([folderWith(files)]).problems)).toMatch(message),
 );
@@ -180,13 +183,13 @@ test.each([
   [kafkaTopic("a", "{partition: 3}"), /^a:4: KafkaTopic a: unknown name partition; did you mean partitions/],
   [kafkaTopic("a", "{}").replace("KafkaTopic", "KafkaTopics"), /did you mean KafkaTopic/],
   [kafkaTopic("a", "{}").replace("kafka.strimzi.io", "platform.confluent.io"), /only Strimzi's/],
-  [secret("data: {}") + A, /^a:5: topics is no part of a Secret: put a line with ---/],
+  [secret("data: {}") + A, /^a:5: topics is not a field of a Secret: separate the two documents with a ---/],
   [secret("data: {}"), /nothing to apply/],
   [labelled("x") + labelled("y"), /^a:7: .*strimzi.io\/cluster is y here, and x in a:3/],
   [rule("{resource: {type: topic}, operation: Read}"), /name is missing/],
   [rule("{resource: {type: topic, name: a, patternType: match}, operation: Read}"), /literal or prefix/],
-  [rule("{resource: {type: cluster}, operation: All, type: deny, host: 10.0.0.0/8}"), /would deny nobody/],
-  [SCRAM + secret("data: {k: hunter2}"), /^a:8: Secret s: k is not text in base64/],
+  [rule("{resource: {type: cluster}, operation: All, type: deny, host: 10.0.0.0/8}"), /would match no client/],
+  [SCRAM + secret("data: {k: hunter2}"), /^a:8: Secret s: k is not base64-encoded text/],
   [SCRAM + secret("stringData: {k: hunter2}\nsops: {version: 3}"), /encrypted/],
   [SCRAM + secret("data: {}"), /the key k is missing/],
   [SCRAM.replace(/password: .*/, "password: hunter2}}"), /expected password: \{valueFrom/],

@@ -8,21 +8,21 @@ const problems = (text: string) =>
   readClusterFile(Buffer.from(text)).problems.map((one) => `${one.line}: ${one.message}`);
 
 test.skipIf(process.platform === "win32")("a path without a size is read up to the limit", async () => {
-  const message = "/dev/zero has more than 16 MiB, which is the limit";
+  const message = "/dev/zero exceeds the limit of 16 MiB";
   expect(loadClusterFile("/dev/zero").problems).toEqual([{ line: null, message }]);
   await expect(startTestCluster({ from: "/dev/zero" })).rejects.toThrow(message);
   expect(loadClusterFile("f", { bytes: Buffer.from("users: {a: {passwordFrom: {file: /dev/zero}}}") })).toMatchObject({
-    problems: [{ message: "user a: /dev/zero has more than 4 KiB, which is the limit" }],
+    problems: [{ message: "user a: /dev/zero exceeds the limit of 4 KiB" }],
   });
 });
 
 test.each([
   ["brackets", "[".repeat(1e6) + "]".repeat(1e6), "1: nested more than 20 levels deep"],
   ["dashes", `${"- ".repeat(900)}a`, "1: nested more than 20 levels deep"],
-  ["commas", `[${",".repeat(2e6)}]`, "1: more than 1000 signs without a value between them"],
+  ["commas", `[${",".repeat(2e6)}]`, "1: more than 1000 punctuation characters without a value between them"],
   ["values", `[${"a,".repeat(7e6)}]`, "1: the file has more than 1000000 values"],
-  ["tabs", `${"\t".repeat(15e6)}a`, "1: the file has more than 3000000 words, signs and line ends"],
-  ["letters", `groups: {? ${"é".repeat(16_384)}}`, "1: a text of more than 32767 bytes"],
+  ["tabs", `${"\t".repeat(15e6)}a`, "1: the file has more than 3000000 YAML tokens"],
+  ["letters", `groups: {? ${"é".repeat(16_384)}}`, "1: a string is longer than 32767 bytes"],
 ])("too many %s are refused before they are parsed", (_, text, problem) => {
   expect(problems(text)).toEqual([problem]);
 });
@@ -36,7 +36,7 @@ test("nesting is taken up to its limit, in both styles", () => {
 
 test("names that no cluster takes are mistakes of the file", () => {
   expect(problems(`topics:\n  pay.in:\n  pay_in:\n  Pay.in:\nusers:\n  ? ${"u".repeat(1_025)}`)).toEqual([
-    expect.stringMatching(/^6: user u+: a name has at most 1024 characters$/),
+    expect.stringMatching(/^6: user u+: a name may have at most 1024 characters$/),
     "3: topic pay_in collides with pay.in in line 2: names must differ in more than . and _",
   ]);
 });

@@ -91,7 +91,7 @@ test("hashes create a user, leave no old password valid, and are quoted in no me
     { kind: "create-user", line: 1, name: "a", credentials: [{ mechanism: "SCRAM-SHA-256", iterations: 8_192 }] },
   ]);
   const users = new Map([["a", [{ mechanism: "SCRAM-SHA-512", iterations: 4_096 }]]]);
-  expect(plan(text, cluster({}, { users })).refusals[0]?.message).toMatch(/needs a password for SCRAM-SHA-512 too/);
+  expect(plan(text, cluster({}, { users })).refusals[0]?.message).toMatch(/also requires a password for SCRAM-SHA-512/);
   const load = (file: string) => loadClusterFile("cluster.yaml", { bytes: Buffer.from(file) });
   for (const wrong of [text.replaceAll('"', ""), text.replace("256", "512"), text.replace("8192", "1")]) {
     const said = load(wrong).problems.map(({ message }) => message);

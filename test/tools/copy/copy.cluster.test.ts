@@ -138,7 +138,7 @@ test("a source topic that was created anew is another source", async () => {
   await both.admin.deleteTopics({ topics: ["orders"] });
   await both.source.createTopics({ orders: {} });
   await (await producerOf(client(both.source))).send(["x", "y"]);
-  await expect(copied(both)).rejects.toThrow("or the source topic was created anew");
+  await expect(copied(both)).rejects.toThrow("or the source topic was recreated");
 });
 
 test("records that the source has deleted meanwhile stop the copy unless they are skipped, and copied ones stay", async () => {
@@ -148,8 +148,8 @@ test("records that the source has deleted meanwhile stop the copy unless they ar
   await both.send(["b", "c"]);
   await both.send(["d"]);
   await both.cut(3);
-  const why = "orders-0: the source has deleted offsets 1 to 2 before they were copied";
-  await expect(copied(both)).rejects.toThrow(`${why}; --skip-missing goes on without them`);
+  const why = "orders-0: the source deleted offsets 1 to 2 before they were copied";
+  await expect(copied(both)).rejects.toThrow(`${why}; use --skip-missing to continue without those records`);
   expect(await copied(both, { skipMissing: true })).toMatchObject({
     warnings: [why],
     data: { topics: [{ missing: 2 }] },
@@ -163,7 +163,7 @@ test("a copy is not complete if the target's shorter retention has deleted a par
   expect((await copied(both, { final: true })).exitCode).toBe(0);
   await cutAt(both.target, [1]);
   const { exitCode, text } = await copied(both, { final: true });
-  expect(text).toMatch(/the target's retention has deleted records .* orders-0/);
+  expect(text).toMatch(/retention in the target has deleted, or is about to delete, records .* orders-0/);
   expect(exitCode).toBe(1);
   expect((await copied(both, { final: true, skipMissing: true })).exitCode).toBe(0);
 });
@@ -207,9 +207,11 @@ test("what cannot be copied is refused with the reason", async () => {
   const both = await stage({ topics }, { topics: { orders: {}, large: { config: { "max.message.bytes": 100 } } } });
   await both.send(["x".repeat(200)], { topic: "large" });
   await expect(copied(both)).rejects.toThrow('2 partitions in the source, 1 in the target: run "kontiki topics alter');
-  await expect(copied(both, { topics: ["large"] })).rejects.toThrow(/^target: large-0: MESSAGE_TOO_LARGE: .* raise it/);
+  await expect(copied(both, { topics: ["large"] })).rejects.toThrow(
+    /^target: large-0: MESSAGE_TOO_LARGE: .* raise the limit/,
+  );
   await expect(copied(both, { topics: ["order"] })).rejects.toThrow("order does not exist; did you mean orders?");
   await expect(copied(both, { topics: ["__consumer_offsets"] })).rejects.toThrow("is an internal topic");
-  await expect(copied({ ...both, target: both.source })).rejects.toThrow("name the same cluster");
+  await expect(copied({ ...both, target: both.source })).rejects.toThrow("point to the same cluster");
   expect(await bounds(both.target, "large")).toEqual([{ start: 0, end: 0 }]);
 });

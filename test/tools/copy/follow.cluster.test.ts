@@ -34,7 +34,7 @@ test("added partitions and new topics that match are copied with their groups, a
   const selection = { topics: ["g.*"], exclude: [".*-test"] };
   await expect(copied(both, selection)).rejects.toThrow("source: --topic 'g.*' matches no topic");
   const { says, stop } = following(both, { ...selection, final: true });
-  await says("waiting for a topic that matches");
+  await says("waiting for a matching topic");
   await both.source.createTopics({ g1: {}, gone: {}, "g-test": {} });
   await says("g1 is new in the source, and is copied too");
   await says("gone is new in the source, and is copied too");
@@ -65,7 +65,7 @@ test("a target's topic with other records is neither filled nor widened, and the
   await says("g1 has 2 partitions");
   await both.source.createTopics({ g2: { partitions: 2 } });
   await send(both.source, "g2");
-  await says("g2 is new in the source, and is left out for now: g2-0: the target's offset 0 was not copied");
+  await says("g2 is new in the source, and is skipped for now: g2-0: the target's offset 0 was not copied");
   await send(both.source, "g1", 1);
   await until(async () => expect(await expectEqual(both, "g1")).toHaveLength(1));
   expect(await stop()).toMatchObject({ exitCode: 1, data: { newTopics: ["g2"] } });
@@ -81,7 +81,9 @@ test("a batch from before the limit was lowered arrives, and the target ends wit
   await until(async () => expect(await both.source.settings("orders")).toMatchObject({ "max.message.bytes": "1000" }));
   expect(await copied(both, { final: true })).toMatchObject({
     exitCode: 0,
-    warnings: [expect.stringContaining("above its max.message.bytes=1000: the target's is raised until the copy ends")],
+    warnings: [
+      expect.stringContaining("above its max.message.bytes=1000: the target's limit is raised until the copy ends"),
+    ],
   });
   expect(await expectEqual(both)).toHaveLength(1);
   await until(async () => expect(await both.target.settings("orders")).toMatchObject({ "max.message.bytes": "1000" }));

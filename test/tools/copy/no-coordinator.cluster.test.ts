@@ -44,7 +44,7 @@ test("a copy names the cause before it waits, and then says that the records hav
       return refusal;
     }),
   );
-  expect(message).toMatch(new RegExp(`^target: .*${CAUSE}.*\n.*the records have arrived`));
+  expect(message).toMatch(new RegExp(`^target: .*${CAUSE}.*\n.*the records were copied`));
   expect(await valuesOf(target)).toEqual(["a", "b"]);
   const again = `kontiki copy --from ${source.bootstrap.join(",")} --topic orders --final`;
   expect((await typed(`${again} ${/--no-\w+/.exec(message)?.[0]}`, target)).code).toBe(0);

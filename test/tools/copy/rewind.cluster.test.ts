@@ -31,7 +31,7 @@ async function stage() {
 const REWIND = { groups: ["audit", "billing"], rewind: true };
 
 test.each([
-  { dryRun: true, after: 3, verdict: "1 offset would be set back" },
+  { dryRun: true, after: 3, verdict: "1 offset would be rewound" },
   { dryRun: false, after: 1, verdict: "1 offset set back" },
 ])("old and new offsets are shown, with dryRun $dryRun", async ({ dryRun, after, verdict }) => {
   const both = await stage();
@@ -54,7 +54,7 @@ test("no group is set back if one has members in the target, or no offsets in th
   for (const dryRun of [false, true]) {
     await expect(copied(both, { ...REWIND, groups: ["audit", "biling"], dryRun })).rejects.toThrow("has no offsets");
     expect(await offsetOf(both.target, "audit")).toBe(3);
-    await expect(copied(both, { ...REWIND, dryRun })).rejects.toThrow("group billing has members here");
+    await expect(copied(both, { ...REWIND, dryRun })).rejects.toThrow("group billing has active members in the target");
     expect(await offsetOf(both.target, "audit")).toBe(3);
   }
 });
@@ -82,6 +82,6 @@ test("--rewind is not advised for a group that has read in the target and is sto
   await consumer.disconnect();
   const { warnings, text, data } = await copied(both, { groups: ["billing"] });
   expect(data.groups).toMatchObject([{ state: "moved" }]);
-  expect(warnings).toEqual([expect.stringContaining("at 3 in orders-0, and at 1 in the source")]);
+  expect(warnings).toEqual([expect.stringContaining("in orders-0 is 3, compared with 1 in the source")]);
   expect(text + warnings.join()).not.toContain("--rewind");
 });

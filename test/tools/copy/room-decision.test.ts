@@ -38,7 +38,7 @@ test("a disk is filled up to its reserve, or up to where it would delete records
 test("a refusal names the disk and the topics that would lose records", () => {
   expect(roomFor({ disks: [disk({ atRisk: ["clicks"] })] }, [orders(900)])).toMatchObject({
     text: expect.stringContaining(
-      "900 bytes: disk /data of broker 1 has 830 bytes left before it deletes records under pressure (clicks may lose records",
+      "900 bytes: disk /data of broker 1 has 830 bytes left before records are deleted early to free space (clicks may lose records",
     ) as string,
   });
 });

@@ -59,7 +59,7 @@ async function stage(pressure: string) {
 
 describe.each([
   ["keep", "it reaches its reserve;"],
-  ["delete", "it deletes records under pressure \\(orders, quiet"],
+  ["delete", "records are deleted early to free space \\(orders, quiet"],
 ])("with %s", (pressure, limit) => {
   const named = `disk \\S+ of broker 1 has .* left before (${limit})`;
 
@@ -68,14 +68,16 @@ describe.each([
     const dry = await copied(both, { dryRun: true });
     expect(dry).toMatchObject({ exitCode: 1, data: { room: "short", topics: [{ exists: false, behind: 6 }] } });
     const refusal = await refusalOf(copied(both, { final: true }));
-    expect(refusal).toMatch(new RegExp(`^nothing was copied: not enough room for 3 MiB: ${named}`));
+    expect(refusal).toMatch(new RegExp(`^nothing was copied: not enough disk space for 3 MiB: ${named}`));
     const listed = await follow(refusal);
     expect(listed).toMatch(/quiet .*512 KiB/);
     expect(listed).not.toContain("orders");
 
     await both.makeRoom();
     await until(async () =>
-      expect((await copied(both, { dryRun: true })).text).toMatch(/orders +1 +new +6 +3 MiB.*the target has room$/s),
+      expect((await copied(both, { dryRun: true })).text).toMatch(
+        /orders +1 +new +6 +3 MiB.*the target has enough disk space$/s,
+      ),
     );
     expect((await copied(both, { final: true })).exitCode).toBe(0);
   });
@@ -83,10 +85,10 @@ describe.each([
   test("without that check it waits, names the disk, can be stopped, and goes on once there is room", async () => {
     const both = await stage(pressure);
     const waits = (warnings: readonly string[]) =>
-      warnings.some((one) => new RegExp(`^waiting for a disk: .*${named}`).test(one));
+      warnings.some((one) => new RegExp(`^waiting for disk space: .*${named}`).test(one));
     const [first, second]: [string[], string[]] = [[], []];
     const stopped = copied(both, { sizeCheck: false, isStopped: () => waits(first) }, first);
-    await expect(stopped).rejects.toThrow("stopped while waiting for a disk");
+    await expect(stopped).rejects.toThrow("stopped while waiting for disk space");
 
     const copying = copied(both, { sizeCheck: false, final: true }, second);
     await until(() => expect(waits(second)).toBe(true));
@@ -106,7 +108,7 @@ test("the gate counts what it has let pass, and a wait at it can be stopped", as
     const where = { topic: "quiet", partition: 0 };
     expect(await gate.admit(where, MIB)).toBeTypeOf("function");
     await expect(gate.pass(where, 1.6 * MIB, () => Promise.resolve())).rejects.toThrow(Stopped);
-    expect(warnings).toEqual([expect.stringMatching(/^waiting for a disk: .* of broker 1/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^waiting for disk space: .* of broker 1/)]);
     side.close();
   });
 });
@@ -118,7 +120,7 @@ test("a copy is not complete on a disk that deletes it under pressure", async ()
   await reserve(both.target, 50);
   await until(async () =>
     expect((await copied(both, { final: true })).text).toMatch(
-      /not complete.*deletes records under pressure.*: orders$/s,
+      /not complete.*deleting records because a disk is almost full.*: orders$/s,
     ),
   );
 });

@@ -16,12 +16,12 @@ test("a word that can be a name is that name, and any other must match a whole n
 
 test("patterns that miss are named, and so is the shell's star", () => {
   expect(new TopicSelection(["x.*", "ord*", "__.*", "a.*"]).unmatched(ALL)).toEqual([
-    "--topic 'x.*' matches no topic that this user may describe",
-    "--topic 'ord*' matches no topic that this user may describe; a pattern is a regular expression: write 'ord.*'",
-    "--topic '__.*' matches only internal topics, which are copied by name alone: __consumer_offsets",
+    "--topic 'x.*' matches no topic that this user is authorized to describe",
+    "--topic 'ord*' matches no topic that this user is authorized to describe; a pattern is a regular expression: write 'ord.*'",
+    "--topic '__.*' matches only internal topics, which must be selected by exact name: __consumer_offsets",
   ]);
   expect(new TopicSelection(["orders*", "a.*"], ["tset"]).doubts(ALL)).toEqual([
-    "--exclude tset matches no topic that this user may describe",
+    "--exclude tset matches no topic that this user is authorized to describe",
     "--topic 'orders*' does not match orders-eu, orders-test; a pattern is a regular expression: write 'orders.*'",
   ]);
   expect(() => new TopicSelection(["*"])).toThrow(/^--topic '\*': nothing to repeat .* write '\.\*'$/);

@@ -65,9 +65,9 @@ test("values below the target's least are raised, and others that it refuses are
   const { exitCode, warnings } = await copied(both, { final: true });
   expect(exitCode).toBe(0);
   expect(warnings).toContain(
-    "orders gets segment.bytes=1048576, the least that the target takes; the source has 1048575",
+    "orders is created with segment.bytes=1048576, the target's minimum; the source has 1048575",
   );
-  expect(warnings).toContain("orders is created without compression.lz4.level=99, which the target refuses");
+  expect(warnings).toContain("orders is created without compression.lz4.level=99, which the target rejects");
   expect(warnings).toHaveLength(LEAST.size + 1);
   expect(await both.target.settings("orders")).toMatchObject({ "retention.ms": "-1", "index.interval.bytes": "100" });
   for (const [name, least] of LEAST) expect(topicSetting(name)?.min).toBe(least);
@@ -154,7 +154,7 @@ test("a group that was set back in the source is not complete until it is set ba
   await setGroup(both.source, "billing", 1);
   expect(await copied(both, { final: true })).toMatchObject({
     exitCode: 1,
-    warnings: [expect.stringMatching(/at 3 in orders-0, and at 1 in the source.* --group billing --rewind$/)],
+    warnings: [expect.stringMatching(/in orders-0 is 3, compared with 1 in the source.* --group billing --rewind$/)],
     data: { groups: [{ state: "ahead", offsets: [{ target: 3 }] }] },
   });
   const args = ["--from", both.source.bootstrap.join(), "--topic", "orders", "--group", "billing", "--rewind"];
@@ -180,7 +180,7 @@ test("a topic that only the target compacts is no complete copy", async () => {
   await both.source.createTopics({ empty: {} });
   await both.target.createTopics({ empty: { config: { "cleanup.policy": "compact" } } });
   expect((await copied(both, { topics: ["empty"], final: true })).text).toMatch(
-    /not complete.*compacts what the source keeps.*: empty$/s,
+    /not complete.*compacted in the target but not in the source.*: empty$/s,
   );
 });
 

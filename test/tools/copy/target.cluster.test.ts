@@ -62,7 +62,9 @@ test("a cluster at feature level 1 refuses", async () => {
   const services = { coordination: { image: { featureLevel: 1 } } } as unknown as BrokerServices;
   const body = AppendCopiedRequest.toBytes({}, 0);
   const answer = await HANDLERS.get(AppendCopiedRequest.key)?.handle(services, body, requestContext({}));
-  expect(answer?.body).toMatchObject({ errorMessage: expect.stringContaining("finish its upgrade") as string });
+  expect(answer?.body).toMatchObject({
+    errorMessage: expect.stringContaining("finish upgrading the cluster") as string,
+  });
 });
 
 test("the target compacts a copied log and lets it expire, and the copy continues after both", async () => {

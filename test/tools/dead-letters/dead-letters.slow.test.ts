@@ -73,10 +73,10 @@ describe("kontiki dead-letters", () => {
     expect((await list()).text).toMatch(
       /mails +0 +2 +1 +no address\n.*Offset rejected by client\.\n.*\n\n5 dead letters in dlq\.mails/,
     );
-    expect((await putBack({ dryRun: true })).text).toContain("would put 4 records back into mails");
+    expect((await putBack({ dryRun: true })).text).toContain("would republish 4 records to mails");
     expect(await valuesIn("mails")).toHaveLength(3);
     expect((await putBack()).data).toMatchObject({ putBack: 4, repeated: 1, gone: 0, left: 0 });
-    expect((await putBack()).text).toBe("no dead letters of group mailers wait in dlq.mails");
+    expect((await putBack()).text).toBe("no dead letters of group mailers are pending in dlq.mails");
     expect([await valuesIn("mails"), await valuesIn("mails", 1)]).toEqual([
       ["a", "b", "c", "a", "b", "c"],
       ["d", "d"],
@@ -120,9 +120,9 @@ describe("kontiki dead-letters", () => {
   test("asks before other groups get the records too; --to spares them", async () => {
     await begin();
     await cluster.work("auditors", "mails", 0, ACCEPT);
-    await expect(putBack()).rejects.toThrow("nothing was put back");
+    await expect(putBack()).rejects.toThrow("nothing was republished");
     expect(warnings).toEqual([
-      expect.stringContaining("other groups read mails, and will get these records too: auditors"),
+      expect.stringContaining("other groups read mails, and will also receive these records: auditors"),
     ]);
     await cluster.createTopic("mails-retry", [1]);
     await putBack({ to: "mails-retry", ask: () => Promise.resolve(true) });

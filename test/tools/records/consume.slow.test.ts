@@ -147,7 +147,7 @@ test("a group that stops after some records gets the next ones next time, and en
   expect(await committed("stepper")).toEqual(["0:6", "1:6", "2:6"]);
   const again = start("steps", { group: "stepper", follow: false, isStartNamed: true });
   await again.end;
-  expect([again.records, again.notes]).toEqual([[], [expect.stringContaining("continues at its committed offsets")]]);
+  expect([again.records, again.notes]).toEqual([[], [expect.stringContaining("resumes at its committed offsets")]]);
 });
 
 test.each(["fails", "stalls"])("what an output that %s has not taken is not committed", async (how) => {
@@ -258,7 +258,7 @@ test("a read is limited by an end, by partitions and by a key, and a pattern get
   expect(await values({ ...byKey, max: 2 })).toBe("1-0 1-2");
   expect(await values({ ...byKey, last: 1 })).toBe("1-2");
   await expect(values({ partition: [0, 3] })).rejects.toThrow("has no partition 3");
-  await expect(values({ from: 3, until: 2 })).rejects.toThrow("--from lies after --until");
+  await expect(values({ from: 3, until: 2 })).rejects.toThrow("--from is later than --until");
   await expect(read("boun.*")).rejects.toThrow('"kontiki consume bounded"');
 });
 

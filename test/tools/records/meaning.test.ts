@@ -77,7 +77,7 @@ test("saved bytes are loaded only if the registry reads them as their decoded fo
   const own = await registryWith("cents");
   expect(await findings(own, SAVED)).toBe("");
   expect(await findings(own, SAVED.replace('"cents":1', '"cents":2'))).toMatch(/^error: "decoded" differs.*--schema/);
-  expect(await findings(await registryWith("born"), SAVED)).toMatch(/^error: .*another schema/);
+  expect(await findings(await registryWith("born"), SAVED)).toMatch(/^error: .*different schema/);
   expect(await findings(own, savedAs([2], "1", 9))).toMatch(/^error: .*unknown/);
   expect(await findings(null, SAVED, SAVED)).toMatch(/^note: edits in "decoded" are ignored.*$/);
 });

@@ -54,7 +54,7 @@ test.each([
 });
 
 test("old exports end their lines in CR alone: each is a record, which a note says", async () => {
-  const notes = ["the input's lines end in CR alone: each of them becomes a record"];
+  const notes = ["the input uses CR line endings: each line becomes a record"];
   const old = TEXT.replaceAll("\n", "\r");
   for (const size of [1, 3, 1 << 16]) {
     for (const text of [old, old.slice(0, -1), `\ufeff${old}`])

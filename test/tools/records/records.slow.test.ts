@@ -87,7 +87,7 @@ test("the error for a missing topic names a similar one, or how to create it", a
   await expect(send("lettres", "x\n")).rejects.toThrow("topic lettres does not exist; did you mean letters?");
   await expect(read("Letters")).rejects.toThrow("topic Letters does not exist; did you mean letters?");
   await expect(read("parcels")).rejects.toThrow(
-    'topic parcels does not exist; "kontiki topics create parcels" creates it',
+    'topic parcels does not exist; create it with "kontiki topics create parcels"',
   );
 });
 
@@ -95,7 +95,7 @@ const topicOf = (name: string, partitions: number, ...configs: (readonly [string
   cluster.withClient(1, (client) => createTopic(client, name, { partitions, replicas: 1, configs }));
 
 test("the error for an existing topic mentions automatic creation", async () => {
-  await expect(topicOf("letters", 1)).rejects.toThrow(/it exists already .*--if-not-exists/);
+  await expect(topicOf("letters", 1)).rejects.toThrow(/it already exists .*--if-not-exists/);
 });
 
 test("a line that is too large is named before anything behind it is sent, with what is in the log", async () => {
@@ -171,13 +171,17 @@ test("from a time, and a word where nothing is found", async () => {
   expect(await found({ agoMs: 3_600_000 })).toEqual([["old\n", "new\n"], []]);
   expect(await found(between)).toEqual([
     ["new\n"],
-    [expect.stringContaining(`no partition has offset ${between}, so it is read as a time: starting at `)],
+    [
+      expect.stringContaining(
+        `no partition has offset ${between}, so the number is interpreted as a timestamp: starting at `,
+      ),
+    ],
   ]);
   expect(await found({ sinceMs: cluster.wallMs + 60_000, isLocal: false })).toEqual([
     [],
-    [expect.stringMatching(/^times has no record of .* or later$/)],
+    [expect.stringMatching(/^times has no record at or after .*$/)],
   ]);
-  expect(await found(7)).toEqual([[], ["there is no offset 7 in times, whose end offset is 2"]]);
+  expect(await found(7)).toEqual([[], ["offset 7 does not exist in times, whose end offset is 2"]]);
   await topicOf("empty", 3);
   expect((await read("empty")).notes).toEqual(["empty has no records"]);
   expect((await read("empty", { from: "latest" })).notes).toEqual([]);

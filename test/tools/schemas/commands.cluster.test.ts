@@ -26,7 +26,7 @@ test("a file's schemas are in a test cluster with ACLs, and records go through t
 
   expect(await run(`printf '%s\\n' '${VALUE}' '{"id":1}' | kontiki produce orders --schema`)).toMatchObject({
     code: 1,
-    said: expect.stringMatching(/line 2 has a value that does not fit .*price/) as string,
+    said: expect.stringMatching(/line 2 has a value that does not match .*price/) as string,
   });
   const named = `--registry ${kafka.registry.replace("//", "//shop:s%2Fcret@")}`;
   const [own, byUrl, refused, exported] = await Promise.all([
@@ -54,7 +54,7 @@ test("a file or a topic in place of a subject, and JSON on several lines, get ad
     run("kontiki produce --schema orders"),
   ]);
   expect(topic).toContain("under the subject orders-value");
-  expect(order).toContain("--schema has taken the word after it");
+  expect(order).toContain("the word after --schema was parsed as the option's value");
   expect(await run(commandIn(file))).toBe("added version 1 of orders-value, with id 1\n");
   const [lines] = await Promise.all([
     run("kontiki produce orders --schema < pretty.json"),
@@ -66,7 +66,7 @@ test("a file or a topic in place of a subject, and JSON on several lines, get ad
 
 test("without a registry a file with schemas changes nothing, and the error says what to do", async () => {
   const path = folderWith({ ...SHOP, "cluster.yaml": FILE });
-  await expect(startTestCluster({ from: path("cluster.yaml"), schemas: false })).rejects.toThrow("need a registry");
+  await expect(startTestCluster({ from: path("cluster.yaml"), schemas: false })).rejects.toThrow("require a registry");
   const kafka = await startTestCluster({});
   onTestFinished(kafka.close);
   const { code, said } = await typed(`kontiki apply -f ${path("cluster.yaml")}`, kafka);
@@ -93,8 +93,8 @@ test("a registry over TLS gets its login only once it is trusted, and no message
     );
   const ca = folderWith({ ca: authority.certificate })("ca");
   const [untrusted, trusted] = await Promise.all([run(""), run(`--registry-ca ${ca}`)]);
-  expect(untrusted.said).toMatch(/^kontiki: https:..127.* untrusted authority: .* --registry-ca FILE\n$/);
-  expect(trusted).toEqual({ code: 1, said: `kontiki: ${url} does not accept this login\n` });
+  expect(untrusted.said).toMatch(/^kontiki: https:..127.* untrusted CA: .* --registry-ca FILE\n$/);
+  expect(trusted).toEqual({ code: 1, said: `kontiki: ${url} rejected the credentials\n` });
   expect(seen).toEqual([`/api/subjects Basic ${btoa("a:secret")}`]);
 });
 

@@ -98,7 +98,9 @@ describe("add and check", () => {
     await expect(add("int")).rejects.toThrow("not a valid name");
     await stage.ask("PUT /config/orders-value", { compatibility: "FULL", validateNewSchemas: false });
     expect((await add("int")).data).toMatchObject({ version: 1 });
-    await expect(add("int", { level: "default" })).rejects.toThrow("would also remove its validateNewSchemas");
+    await expect(add("int", { level: "default" })).rejects.toThrow(
+      "would also remove the subject's validateNewSchemas",
+    );
     await stage.ask("DELETE /config/orders-value");
     expect((await add("long")).data).toMatchObject({ version: 2 });
   });
@@ -133,10 +135,10 @@ describe("add and check", () => {
   test("files that cannot be registered are refused before a registry is asked", () => {
     const circle = { "a.proto": 'import "b.proto";', "b.proto": 'import "a.proto";' };
     const path = folderWith({ ...circle, "o.avsc": ORDER, "m1.avsc": MONEY, "m2.avsc": MONEY, "o.txt": "" });
-    expect(() => wanted(path("a.proto"))).toThrow(/in a circle: .*a.proto -> .*b.proto -> .*a.proto$/);
+    expect(() => wanted(path("a.proto"))).toThrow(/circular imports: .*a.proto -> .*b.proto -> .*a.proto$/);
     expect(() => wanted(path("o.avsc"))).toThrow("m1.avsc and m2.avsc define shop.Money");
-    expect(() => wanted(path("o.txt"))).toThrow("give its type");
-    expect(() => wanted(path("none.avsc"))).toThrow("there is no file");
+    expect(() => wanted(path("o.txt"))).toThrow("specify its type");
+    expect(() => wanted(path("none.avsc"))).toThrow(/file .* does not exist/);
   });
 });
 
@@ -159,7 +161,7 @@ test("a deletion asks, spares what is imported or new, and is for good only if t
   await remove({ version: 2, permanent: true });
   await expect(registry.schemaById(3)).rejects.toThrow();
   await remove();
-  expect((await remove()).text).toContain("deleted already");
+  expect((await remove()).text).toContain("already soft-deleted");
   await registry.schemaById(2);
   await remove({ permanent: true });
   await expect(registry.schemaById(2)).rejects.toThrow();
@@ -175,7 +177,7 @@ test("a permanent deletion spares a version that was added and soft-deleted duri
   };
   const options = { version: null, permanent: true, dryRun: false, ask };
   await expect(deleteSchemas(registry, "s", { ...options, version: 2 })).rejects.toThrow("no version 2");
-  await expect(deleteSchemas(registry, "s", options)).rejects.toThrow("a new version meanwhile");
+  await expect(deleteSchemas(registry, "s", options)).rejects.toThrow("a new version was added");
   expect(await registry.versions("s")).toEqual([1]);
   expect(await registry.versions("s", { deleted: true })).toEqual([1, 2]);
 });
@@ -188,7 +190,7 @@ test("a permanent deletion that fails after the soft one says so, and keeps the 
     deleteSubject(...args).finally(() => stage.call("PUT /mode", { mode: "READONLY" })),
   );
   const options = { version: null, permanent: true, dryRun: false, ask: () => Promise.resolve(true) };
-  await expectFailure(deleteSchemas(registry, "s", options), "but not for good");
+  await expectFailure(deleteSchemas(registry, "s", options), "but the permanent deletion failed");
   await expect(registry.versions("s")).rejects.toThrow();
   expect(await registry.schemaById(1)).toMatchObject({ text: '"int"' });
   await stage.call("PUT /mode", { mode: "READWRITE" });
@@ -232,7 +234,7 @@ describe("schemas in a cluster's file", () => {
     const ruleSet = { domainRules: [{ name: "hide", type: "ENCRYPT" }] };
     await stage.ask("POST /subjects/cards-value/versions", { schema: '"string"', ruleSet });
     await exportSchemas(registry, (text) => notes.push(text));
-    expect(notes).toEqual([expect.stringMatching(/rules of cards-value are left out/)]);
+    expect(notes).toEqual([expect.stringMatching(/rules of cards-value are not exported/)]);
   });
 
   test("that end with .json are not read as descriptions in a folder", () => {
@@ -257,10 +259,10 @@ describe("schemas in a cluster's file", () => {
   test.each([
     ["a: {}", "file is missing"],
     ["a: {file: x.avsc, compatibility: backwards}", "must be one of NONE, BACKWARD"],
-    ["a: {schema: '\"int\"'}", "needs its type"],
+    ["a: {schema: '\"int\"'}", "requires a type"],
     ["a: {type: avro, schema: {type: int}}", "put it in single quotes"],
-    ["a: {file: x.avsc, references: [{name: m, subject: m, version: 0}]}", "whole number from 1"],
-    ["a: {compatibility: FULL}\n---\nschemas:\n  a: {compatibility: NONE}", "make them agree"],
+    ["a: {file: x.avsc, references: [{name: m, subject: m, version: 0}]}", "positive integer"],
+    ["a: {compatibility: FULL}\n---\nschemas:\n  a: {compatibility: NONE}", "use the same value in both"],
   ])("have their mistakes named: %s", (entry, message) => {
     const { problems } = loadClusterFile("f.yaml", { bytes: Buffer.from(`schemas:\n  ${entry}`) });
     expect(problems.map((problem) => problem.message)).toEqual([expect.stringContaining(message)]);

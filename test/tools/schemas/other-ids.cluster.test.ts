@@ -17,13 +17,13 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
   await register(source, "orders-value", '"string"');
   const { producer } = await producerOf(client(source));
   await producer.send({ topic: "orders", messages: [{ value: Buffer.from("\0\0\0\0\x01\x06tea") }] });
-  const leftOut = [expect.stringMatching(/^_schemas is left out.*--topic _schemas/)];
+  const leftOut = [expect.stringMatching(/^_schemas is not included.*--topic _schemas/)];
   expect((await backedUp(source, store, { topics: ["orders"] })).warnings).toEqual(leftOut);
   expect((await backedUp(source, store)).warnings).toEqual([]);
   expect((await copied({ source, target }, { dryRun: true })).warnings).toEqual(leftOut);
 
   await register(target, "counts-value", '"long"');
-  const otherIds = "may stand for another schema";
+  const otherIds = "may identify a different schema";
   await expect(copied({ source, target })).rejects.toThrow(/nothing was copied.* orders-value[^]*--exclude _schemas/);
   expect((await copied({ source, target }, { dryRun: true, exclude: ["_schemas"] })).warnings).toEqual([]);
   await expect(restored(target, store, { topics: ["orders"], as: "old-orders" })).rejects.toThrow(
@@ -34,10 +34,10 @@ test("a restore and a copy say that ids clash, their advice works, and --topic n
   const refusal = await messageOf(restored(target, store));
   for (const text of [refusal, await messageOf(copied({ source, target }, { topics: null }))]) {
     expect(text).toContain(otherIds);
-    expect(text).not.toMatch(/_schemas-restored|restores only|a new topic/);
+    expect(text).not.toMatch(/_schemas-restored|restores only|a newly created topic/);
   }
   // The ids of the cluster that was backed up still hold.
-  expect(await messageOf(restored(source, store))).not.toMatch(/another schema|_schemas-restored/);
+  expect(await messageOf(restored(source, store))).not.toMatch(/different schema|_schemas-restored/);
 
   await register(target, "orders-value", '"string"');
   // The rejected copies have not created it.
@@ -63,13 +63,13 @@ test("a copy stops before a _schemas that the target's registry cannot serve, un
   ];
   await (await producerOf(client(source))).producer.send({ topic: "_schemas", messages });
   const both = { source, target: await emptyCluster({ schemas: true }) };
-  const findings = /1 subject in a context.*\n.*1 subject with encryption.*\n.*1 setting .*overrideRuleSet/;
+  const findings = /1 subject in a schema context.*\n.*1 subject with encryption.*\n.*1 setting .*overrideRuleSet/;
   await expect(copied(both, { topics: null })).rejects.toThrow(findings);
   const accepted = await copied(both, { topics: null, acceptUnservedSchemas: true });
   expect(accepted.data).toMatchObject({ records: 5, topics: [{ created: true }, { created: true }] });
   expect(accepted.text).toContain("cannot serve all of the schemas");
   // The ids agree now, so a later copy of one topic only warns.
-  expect((await copied(both)).warnings).toEqual([expect.stringContaining("may stand for another schema")]);
+  expect((await copied(both)).warnings).toEqual([expect.stringContaining("may identify a different schema")]);
   const withoutRegistry = await copied({ source, target: await emptyCluster() }, { topics: null });
   expect(withoutRegistry.warnings.join()).toMatch(findings);
 });
@@ -83,7 +83,7 @@ test("a restore lists the schemas that are not served, and takes one topic next 
   await (await producerOf(client(source))).producer.send({ topic: "_schemas", messages });
   await backedUp(source, store);
   const target = await emptyCluster({ schemas: true });
-  expect((await restored(target, store, { topics: ["_schemas"] })).text).toContain("1 subject in a context");
+  expect((await restored(target, store, { topics: ["_schemas"] })).text).toContain("1 subject in a schema context");
   await register(target, "counts-value", '"int"');
   expect((await restored(target, store, { topics: ["orders"] })).text).toContain("orders");
 });

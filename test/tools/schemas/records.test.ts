@@ -66,7 +66,7 @@ test.each(["avro/order.avsc", "proto/shop/order.proto", "json/order.json"])(
     expect(write(line, { format: "json", encoder: undefined })).toEqual(record);
     expect(write(`{"key":"paris","value":${VALUE}}`, { format: "json" })).toEqual(record);
     expect(() => write(VALUE.replace("5}", '"x"}'))).toThrow(
-      /^has a value that does not fit version 1 of t-value: .*cents/,
+      /^has a value that does not match version 1 of t-value: .*cents/,
     );
   },
 );

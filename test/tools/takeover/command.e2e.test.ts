@@ -91,7 +91,7 @@ test("while it waits for another node, probes are answered and a signal ends it"
   const node = kontiki(["node", ...config]);
   await until(30_000, "it waits", () => node.said.includes("waiting") || node.child.exitCode !== null);
   expect((await fetch(`http://127.0.0.1:${http}/live`)).status).toBe(200);
-  expect(await (await fetch(`http://127.0.0.1:${http}/startup`)).text()).toMatch(/takes over .*waiting/);
+  expect(await (await fetch(`http://127.0.0.1:${http}/startup`)).text()).toMatch(/taking over .*waiting/);
   node.child.kill("SIGTERM");
   expect(await node.ended).toBe(0);
   expect(existsSync(join(data, "kontiki"))).toBe(false);

@@ -105,7 +105,7 @@ describe("undo", () => {
       await stage.results(interrupted);
       write(stage, path, "0\n0\n");
       expect(await stage.takeOver()).toEqual([["log-starts-lost"]]);
-      expect((await run(stage, undoTakeover)).shown).toContain("the undo restores: orders-0");
+      expect((await run(stage, undoTakeover)).shown).toContain("the rollback restores: orders-0");
       expect(Buffer.from(filesOf(stage).find((file) => file.path === path)?.bytes ?? []).toString()).toBe(starts);
     }));
 
@@ -163,7 +163,7 @@ describe("finish", () => {
       expect((await run(stage, finishTakeover)).result).toEqual(["kafka-ran"]);
       const acceptLoss = ["kafka-writes:orders"];
       expect((await run(stage, finishTakeover, { answer: false, acceptLoss })).shown).toMatch(
-        /Kafka has run on .* is lost/,
+        /Kafka has run on .* will be lost/,
       );
     }));
 });

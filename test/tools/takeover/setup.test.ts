@@ -342,7 +342,7 @@ describe("a start after the takeover", () => {
   test.each(["", "null", '{"version":2}'])("is refused with the record %j", async (text) => {
     const { at, node } = await takenOver(onKraft(1), KRAFT + VOTER);
     write(`${at}/data/kontiki/takeover.json`, text);
-    expect(node).toThrow(/takeover\.json (is damaged|was written by a later version)/);
+    expect(node).toThrow(/takeover\.json (is corrupt|was written by a later version)/);
   });
 });
 
@@ -353,7 +353,7 @@ test("a voter at the port of its broker is refused by the option's name", async 
 
 test("a node with the settings of a Kafka on ZooKeeper names the takeover", () => {
   const { node } = site(onZooKeeper(1), "broker.id=1\nlog.dirs=@/data\nzookeeper.connect=zk:2181\n");
-  expect(node).toThrow('run "kontiki takeover" with them as they are');
+  expect(node).toThrow('run "kontiki takeover" with the settings unchanged');
 });
 
 const errorsOf = ({ refusals }: Findings) => refusals.map(({ message }) => message).join("\n");
@@ -458,7 +458,7 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
       "the only one that Kafka trusted in its key store",
       shared,
       `ssl.truststore.certificates=\nssl.truststore.location=${root}/shared.p12\nssl.truststore.password=secret`,
-      /every certificate from its CA/,
+      /every certificate from the same CA/,
     ],
     [
       "trusted by its intermediate",
@@ -478,9 +478,9 @@ ssl.keystore.certificate.chain=${inline(chain)}\nssl.truststore.certificates=${i
       `ssl.truststore.certificates=${inline(intermediate.certificate)}`,
       /untrusted/,
     ],
-    ["for servers only", authority.issue({ purpose: "server" }), "", /not for this purpose.*clientAuth/],
-    ["for clients only", authority.issue({ purpose: "client" }), "", /would not connect.*not for this purpose/],
-    ["for another host", authority.issue({ names: ["other"] }), "", /other host names/],
+    ["for servers only", authority.issue({ purpose: "server" }), "", /not valid for this purpose.*clientAuth/],
+    ["for clients only", authority.issue({ purpose: "client" }), "", /would not connect.*not valid for this purpose/],
+    ["for another host", authority.issue({ names: ["other"] }), "", /does not match the host name/],
     ["not checked for names", authority.issue({ names: ["other"] }), "ssl.endpoint.identification.algorithm=", /^$/],
     ["not valid yet", authority.issue({ fromHours: 1 }), "", /not valid yet/],
   ])("a certificate that is %s", async (_, identity, more, errors) => {

@@ -74,7 +74,7 @@ describe("trap 8: a Kafka that still runs is refused", () => {
 
   test("by a listener that answers, although there is no lock", async () => {
     const listener = await host.network.listen({ host: "127.0.0.1", port: 0 }, (connection) => connection.destroy());
-    expect(await look(listener)).toEqual(refused(/something listens at 127\.0\.0\.1:\d+/));
+    expect(await look(listener)).toEqual(refused(/a process is listening on 127\.0\.0\.1:\d+/));
     await listener.close();
     expect(await look(listener)).toEqual(STOPPED);
     expect(fs.readdirSync(from)).toEqual(["orders-0"]);

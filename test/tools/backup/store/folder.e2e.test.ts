@@ -76,7 +76,7 @@ describe("a store in a folder", () => {
     const store = new FolderStore(join(work, "file"));
     fs.writeFileSync(store.location, "");
     for (const call of [() => store.put("a", bytesOf(1)), () => store.get("a"), () => store.list("")])
-      await expect(call()).rejects.toThrow(/^cannot \w+ .*file\/a?: a part of the path is a file/);
+      await expect(call()).rejects.toThrow(/^cannot \w+ .*file\/a?: a component of the path is a file/);
   });
 
   test("a full disk is named as the cause, and the old object stays", async ({ skip }) => {
@@ -99,6 +99,6 @@ describe("a store in a folder", () => {
 
   test.each(["", "s3:/bucket", "s3:bucket", "s3//bucket", "s3a://bucket", "gs://bucket", "https://127.0.0.1/bucket"])(
     "%j is not taken for a folder",
-    (location) => expect(openStore(location)).rejects.toThrow("a folder or s3://bucket/prefix"),
+    (location) => expect(openStore(location)).rejects.toThrow("a directory or s3://bucket/prefix"),
   );
 });

@@ -77,7 +77,7 @@ test("a closed port is given up soon, unless the server was there before", async
   const known = open();
   await known.list("");
   server.close().closeAllConnections();
-  await expect(open().list("")).rejects.toThrow(/refuses connections; check the endpoint.*tried 3 times/);
+  await expect(open().list("")).rejects.toThrow(/refused the connection; check the endpoint.*tried 3 times/);
   await expect(known.list("")).rejects.toThrow(/tried 10 times/);
 });
 
@@ -85,10 +85,10 @@ test.each<[Reply, RegExp]>([
   [[301, error("PermanentRedirect"), { "x-amz-bucket-region": "eu-west-1" }], /use --s3-region eu-west-1/],
   [[307, "", { location: "http://127.0.0.1:1/" }], /redirects elsewhere/],
   [[400, error("ExpiredToken")], /token of the AWS_\* variables has expired/],
-  [[403, error("AccessDenied"), { "x-amz-bucket-region": "us-east-1" }], /must be allowed s3:PutObject$/],
-  [[507, error("XMinioStorageFull")], /the store is full/],
+  [[403, error("AccessDenied"), { "x-amz-bucket-region": "us-east-1" }], /must be granted s3:PutObject$/],
+  [[507, error("XMinioStorageFull")], /the object store is full/],
   [[400, error("InvalidArgument", "the-token or\nthe-secret is wrong")], /InvalidArgument: … or … is wrong$/],
-  [[404, "<html>Not found</html>"], /does not respond as S3 does \(HTTP status 404\)/],
+  [[404, "<html>Not found</html>"], /did not send a valid S3 response \(HTTP status 404\)/],
 ])("%j is final, and explained", async (reply, reason) => {
   const { open, asked } = await serve(() => reply);
   await expect(open().put("a", bytesOf(1))).rejects.toThrow(reason);
@@ -110,7 +110,7 @@ test("a web page is no stored object, no empty list and no missing key", async (
     () => store.list(""),
     () => gone.get("a"),
   ])
-    await expect(call()).rejects.toThrow("does not respond as S3 does");
+    await expect(call()).rejects.toThrow("did not send a valid S3 response");
 });
 
 test("a list goes on over empty and half pages, and leaves out the markers of folders", async () => {
@@ -132,7 +132,7 @@ test("a list goes on over empty and half pages, and leaves out the markers of fo
 test("a server that ignores ranges is not believed", async () => {
   const store = (await serve(() => [200, "abcdef", ETAG])).open();
   expect(await store.get("a", { start: 0, end: 2 })).toEqual(Buffer.from("ab"));
-  await expect(store.get("a", { start: 2, end: 4 })).rejects.toThrow("it ignores ranges");
+  await expect(store.get("a", { start: 2, end: 4 })).rejects.toThrow("it ignores the Range header");
 });
 
 test.each<[string, readonly Reply[], string | null]>([
@@ -218,7 +218,7 @@ test("a web identity token is exchanged once, and read again before its keys exp
   fs.writeFileSync(file, "revoked-token");
   nowMs += 3_550_000;
   await expect(store.list("")).rejects.toThrow(
-    "no keys for role arn:r: InvalidIdentityToken: … is refused (tried 10 times)",
+    "cannot obtain credentials for role arn:r: InvalidIdentityToken: … is refused (tried 10 times)",
   );
 });
 
@@ -254,10 +254,10 @@ test("over TLS the server's authority must be trusted, and its name must match",
   };
   const trusting = { AWS_CA_BUNDLE: saved(authority.certificate) };
   expect(await listAt(["127.0.0.1"], trusting)).toEqual([]);
-  await expect(listAt(["127.0.0.1"], {})).rejects.toThrow(/untrusted authority; name that authority with --s3-ca$/);
-  await expect(listAt(["::1"], trusting)).rejects.toThrow("a certificate for other names");
+  await expect(listAt(["127.0.0.1"], {})).rejects.toThrow(/untrusted CA; specify the CA certificate with --s3-ca$/);
+  await expect(listAt(["::1"], trusting)).rejects.toThrow("a certificate that does not match its host name");
   const secure = await serve(() => [200, page()], https.createServer());
-  await expect(secure.open().list("")).rejects.toThrow("if it uses TLS, write https://");
+  await expect(secure.open().list("")).rejects.toThrow("if the server requires TLS, use https://");
   const { open, address } = await serve(() => [200, page()]);
   await expect(open({ ...KEYS, AWS_ENDPOINT_URL: address }).list("")).rejects.toThrow("does not use TLS");
 });

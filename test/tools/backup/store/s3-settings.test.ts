@@ -93,9 +93,9 @@ describe("the target", () => {
   });
 
   test.each<[string, StoreOptions, RegExp]>([
-    ["s3://", {}, /write s3:\/\/bucket/],
-    ["s3://id:SECRET@shop", {}, /keys in AWS_ACCESS_KEY_ID/],
-    ["s3://127.0.0.1:9000/shop", {}, /the server belongs in --s3-endpoint/],
+    ["s3://", {}, /expected s3:\/\/bucket/],
+    ["s3://id:SECRET@shop", {}, /credentials in AWS_ACCESS_KEY_ID/],
+    ["s3://127.0.0.1:9000/shop", {}, /specify the server with --s3-endpoint/],
     ["s3://shop/a/..", {}, /the prefix/],
     ["s3://shop", { s3Endpoint: "http://id:SECRET@127.0.0.1" }, /not in the URL/],
     ["s3://shop", { s3Endpoint: "ftp://127.0.0.1" }, /must be a URL/],
@@ -110,9 +110,9 @@ describe("the target", () => {
 
   test("a file of authorities that has none stops the command", () => {
     const authorities = (s3Ca: string) => () => authoritiesOf({ s3Ca }, {}, readProfile({}, undefined));
-    expect(authorities(join(work, "none.pem"))).toThrow(/--s3-ca: there is no file/);
+    expect(authorities(join(work, "none.pem"))).toThrow(/--s3-ca: file .* does not exist/);
     fs.writeFileSync(join(work, "empty.pem"), "");
-    expect(authorities(join(work, "empty.pem"))).toThrow(/has no certificate in PEM/);
+    expect(authorities(join(work, "empty.pem"))).toThrow(/contains no PEM certificate/);
   });
 });
 
@@ -165,13 +165,17 @@ describe("credentials", () => {
       /AWS_SECRET_ACCESS_KEY is missing/,
     ],
     ["a wrapped token", () => ({ ...KEYS, AWS_SESSION_TOKEN: "a\nb" }), /a line break/],
-    ["an unknown profile", () => ({ ...home({ credentials: plain }), AWS_PROFILE: "b" }), /there is no \[b\] in/],
+    [
+      "an unknown profile",
+      () => ({ ...home({ credentials: plain }), AWS_PROFILE: "b" }),
+      /profile not found: no \[b\] in/,
+    ],
     [
       "a role to assume",
       () => home({ credentials: plain, config: "[default]\nrole_arn=arn:r" }),
       /uses role_arn.*export-credentials/,
     ],
-    ["a token without a role", () => ({ ...ROLE, AWS_ROLE_ARN: "" }), /needs a role/],
+    ["a token without a role", () => ({ ...ROLE, AWS_ROLE_ARN: "" }), /requires a role/],
     [
       "a token that would go to Amazon's S3",
       () => ({ ...ROLE, AWS_ENDPOINT_URL_STS: "", AWS_ENDPOINT_URL: "https://s3.eu-north-1.amazonaws.com" }),

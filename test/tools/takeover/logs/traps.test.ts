@@ -77,7 +77,7 @@ test("trap 7: a log that lost its tail is reported as not cleanly stopped, and e
   });
   const { survey } = await stage.takeOver();
   expect(survey).toMatchObject({ stoppedCleanly: false, logs: [{ end: 4, lastEpoch: 0, highestEpoch: 3 }] });
-  expect(survey.notes).toEqual([expect.stringContaining("ends at offset 4")]);
+  expect(survey.notes).toEqual([expect.stringContaining("is truncated to offset 4")]);
   const { directory, log } = await stage.open();
   expect(readAll(log)).toEqual(batches(0, 2));
   expect(log.inspect().epochs).toEqual([{ epoch: 0, start: 0 }]);

@@ -212,7 +212,7 @@ describe("the report", () => {
         "Apache Kafka 3.6 with ZooKeeper, cluster Nap71s…, broker 1 of 3, stopped cleanly",
         "2 topics, 2 partitions, 2 KiB; 17 groups, 2 users, 2 ACLs, 1 quota; 1 open transaction",
         "not carried over: message.format.version of 2 topics (no longer a setting)",
-        "kept as in Kafka, by settings of the cluster that override the nodes' files: log.message.timestamp.after.max.ms=9223372036854775807",
+        "Kafka's values are preserved as dynamic settings, which override the nodes' configuration files: log.message.timestamp.after.max.ms=9223372036854775807",
         "retention deletes nothing that Kafka would have kept",
       ]
     `);

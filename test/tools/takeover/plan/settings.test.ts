@@ -62,7 +62,7 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     ["message.timestamp.type", { "log.message.timestamp.type": "LogAppendTime" }, {}, "LogAppendTime"],
   ])("%s stays Kafka's with %j beside %j", (name, kafka, node, expected) => {
     expect(inForce(one(kafka, node), name)).toEqual([expected]);
-    expect(planOf(one(kafka, node)).notes).toEqual([expect.stringContaining("kept as in Kafka")]);
+    expect(planOf(one(kafka, node)).notes).toEqual([expect.stringContaining("Kafka's values are preserved")]);
   });
 
   test("one file for both stores no more than a new cluster has, so the file stays in force", () => {
@@ -158,12 +158,12 @@ describe("trap 1: the brokers' settings are not on the volume", () => {
     test("is rejected where the given settings delete what Kafka has long kept", () => {
       expect(aged(30 * DAY_MS, { "log.retention.hours": "168" })).toEqual([
         "retention",
-        expect.stringMatching(/^retention deletes 2 KiB of orders .* other retention settings/),
+        expect.stringMatching(/^retention will delete 2 KiB of orders .* different retention settings/),
       ]);
     });
 
     test("of what has just expired is as in Kafka", () => {
-      expect(aged(7 * DAY_MS + 60_000, {})).toEqual([`${NOTHING}; 2 KiB of orders are due in both`]);
+      expect(aged(7 * DAY_MS + 60_000, {})).toEqual([`${NOTHING}; 2 KiB of orders would expire in Kafka too`]);
     });
   });
 });
@@ -205,8 +205,8 @@ describe("dynamic settings", () => {
     ]);
     expect(plan.topics[0]?.isCompacted).toBe(true);
     expect(plan.notes).toEqual([
-      "segment.bytes is raised to 1048576, its least value here: orders",
-      "not carried over: vendor.feature of 1 topic (unknown here)",
+      "segment.bytes is raised to 1048576, the minimum in Kontiki: orders",
+      "not carried over: vendor.feature of 1 topic (unknown to Kontiki)",
     ]);
   });
 

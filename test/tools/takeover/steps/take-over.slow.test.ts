@@ -29,7 +29,7 @@ async function missTheEnd(stage: TakeoverStage): Promise<void> {
   await stage.until("the founder commits", () => has(stage, 1, "quorum/log/vote"));
   stage.machine(2).crash();
   expect(await stage.results(...runs)).toEqual(["taken-over", null, "taken-over"]);
-  expect(runs[0]?.said).toContain("node 2 did not answer at the end");
+  expect(runs[0]?.said).toContain("node 2 did not confirm completion");
 }
 
 describe("a takeover", () => {
@@ -89,7 +89,7 @@ describe("a takeover", () => {
         .network.listen({ host: `n${other}`, port: 9093 }, (connection) => connection.destroy());
       const run = stage.run(id);
       await stage.sim.sleep(3_000);
-      expect(run.said).toContain(`Kafka probably still runs on node ${other},`);
+      expect(run.said).toContain(`Kafka is probably still running on node ${other},`);
     }),
   );
 
@@ -260,7 +260,9 @@ describe("an interrupted takeover", () => {
     onStage(THREE, async (stage) => {
       await missTheEnd(stage);
       const again = stage.run(2);
-      await stage.until("it says what to do", () => again.said.includes("or start that node if it is done"));
+      await stage.until("it says what to do", () =>
+        again.said.includes("or start that node if its takeover is complete"),
+      );
       stage.start(1);
       expect(await stage.results(again)).toEqual(["taken-over"]);
       stage.start(2, 3);

@@ -138,7 +138,7 @@ test.runIf(process.env.TEST_KONTIKI_ZOOKEEPER === "all")(
       ))
         expect([refused.code, refused.stdout + refused.stderr]).toEqual([
           1,
-          expect.stringContaining("not stopped in order"),
+          expect.stringContaining("not shut down cleanly"),
         ]);
 
       await stage.launch();

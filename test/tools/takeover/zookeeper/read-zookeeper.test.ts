@@ -96,7 +96,7 @@ describe("files", () => {
     const snapshot = { "snapshot.a4": SNAPSHOT };
     expect(await fromFiles(LOGS, snapshot)).toEqual(await fromFiles(FILES));
     for (const files of [snapshot, { ...snapshot, "log.1": FIRST_LOG.subarray(0, entryBounds(FIRST_LOG)[9]) }])
-      expect((await refusalOf(() => fromFiles(files)))?.message).toContain("give its dataLogDir too");
+      expect((await refusalOf(() => fromFiles(files)))?.message).toContain("specify its dataLogDir too");
   });
 
   test("a torn last entry ends the log", async () => {
