@@ -5,15 +5,18 @@ import { join } from "node:path";
 import { ROOT, run } from "./processes.mjs";
 import { commandOf, NAMESPACE, startLocally } from "./target.mjs";
 
-/** The blocks of code in deploy/README.md between this heading and the next. */
+const PAGES = ["deploy/README.md", "docs/operate/kubernetes-backup.md", "docs/operate/kubernetes-disks.md"];
+
+/** Returns the code blocks between this heading and the next in the chart's pages. */
 export function blocksOf(heading) {
-  const parts = readFileSync(`${ROOT}/deploy/README.md`, "utf8").split(/^```\w*\n([^]*?)^```$/m);
+  const text = PAGES.map((page) => readFileSync(`${ROOT}/${page}`, "utf8")).join("\n");
+  const parts = text.split(/^```\w*\n([^]*?)^```$/m);
   const blocks = [];
   let current = "";
   for (const [i, part] of parts.entries())
     if (i % 2 === 0) current = [...part.matchAll(/^#+ (.*)$/gm)].at(-1)?.[1] ?? current;
     else if (current === heading) blocks.push(part);
-  if (blocks.length === 0) throw new Error(`deploy/README.md has no code under "${heading}"`);
+  if (blocks.length === 0) throw new Error(`no code under "${heading}" in ${PAGES.join(", ")}`);
   return blocks;
 }
 
