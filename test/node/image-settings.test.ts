@@ -146,8 +146,8 @@ const COMPOSE = "test/harness/foreign/image/compose";
 const files = readdirSync(join(ROOT, COMPOSE)).filter((file) => file.endsWith(".yaml"));
 type Service = { image: string; ports?: unknown; environment?: string[] | Record<string, unknown> };
 
-test.each(files)("%s is accepted or refused as docs/start/docker.md says", (file) => {
-  const row = text("docs/start/docker.md")
+test.each(files)("%s is accepted or refused as docs/reference/image.md says", (file) => {
+  const row = text("docs/reference/image.md")
     .split("\n")
     .find((line) => line.includes(file));
   expect(row).toBeDefined();

@@ -43,7 +43,7 @@ async function repair(cluster, kontiki, topic) {
   await until("status reports no shared rack", 30_000, async () => (await shared()) === 0);
 }
 
-/** Follows deploy/README.md. Only the chart's pods are drained, so that the lab keeps its DNS servers. */
+/** Follows docs/operate/kubernetes-scaling.md. Only the chart's pods are drained, so that the lab keeps its DNS servers. */
 async function drain(cluster, client) {
   const evict = (machine, ...more) => k("drain", machine, "--delete-emptydir-data", ...more);
   await k("cordon", "node2");

@@ -60,7 +60,7 @@ async function expectOpen(cluster, expected, { ports = PORTS, certificate } = {}
   }
 }
 
-/** As deploy/README.md does it: only the changed values are given. @returns the notes */
+/** As docs/operate/kubernetes-security.md does it: only the changed values are given. @returns the notes */
 function upgrade(cluster, values, reuse = "--reset-then-reuse-values") {
   const options = [reuse, "--set", values, "--wait", "--timeout", "15m"];
   return helm([cluster.helm, "upgrade", RELEASE, CHART, ...options], { forMs: 910_000 });

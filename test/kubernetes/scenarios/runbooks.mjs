@@ -1,4 +1,4 @@
-/** What deploy/README.md and Helm's notes tell a user to do, by their own commands: values that a hook applies, backup and restore, and a change of volumes. */
+/** What the manual and Helm's notes tell a user to do, by their own commands: values that a hook applies, backup and restore, and a change of volumes. */
 import { apply, Client, k, secret } from "../cluster.mjs";
 import { IMAGE } from "../images.mjs";
 import { start, until } from "../processes.mjs";
@@ -67,7 +67,10 @@ async function applied(cluster, terminal) {
   expect("partitions of orders", topics.find(({ name }) => name === "orders").partitions, 16);
   same("nodes", before, await identities(cluster, ""));
 
-  for (const command of [splitAt(blocksOf("Expose")[1], "port-forward")[1], commandsAfter(notes, "Forward its port")]) {
+  for (const command of [
+    splitAt(blocksOf("Open the console")[0], "port-forward")[1],
+    commandsAfter(notes, "Forward its port"),
+  ]) {
     const forward = terminal.start(command);
     try {
       await forward.says("Forwarding from");

@@ -1,4 +1,4 @@
-/** From Bitnami's chart to this one on the same claims, by the steps of docs/start/takeover.md, while a client goes on. */
+/** From Bitnami's chart to this one on the same claims, by the steps of docs/start/takeover-kubernetes.md, while a client goes on. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Runs the files of compose/ with this image in place of Kafka's, and with `kontiki zookeeper` in place of ZooKeeper's. docs/start/docker.md has their table. */
+/** Runs the files of compose/ with this image in place of Kafka's, and with `kontiki zookeeper` in place of ZooKeeper's. docs/reference/image.md has their table. */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -171,7 +171,7 @@ export function kontiki(words, nodes) {
 
 export const copy = (from, to, ...words) => kontiki(["copy", "--from", from.brokers.join(","), ...words], to);
 
-/** Those of docs/start/migrating.md. */
+/** Those of docs/start/mirrormaker.md. */
 export const MIRROR_SETTINGS = {
   "replication.policy.class": "org.apache.kafka.connect.mirror.IdentityReplicationPolicy",
   "sync.group.offsets.enabled": true,

@@ -54,7 +54,11 @@ await run("MirrorMaker 2", async () => {
     }
     const moved = wanted.findIndex(({ offset }, i) => offset !== got[i].offset);
     const where = `${wanted[moved]?.offset} becomes ${got[moved]?.offset}`;
-    check(`mirror: ${topic} does not keep its offsets: ${where}`, moved >= 0, "docs/start/migrating.md says otherwise");
+    check(
+      `mirror: ${topic} does not keep its offsets: ${where}`,
+      moved >= 0,
+      "docs/start/mirrormaker.md says otherwise",
+    );
   }
 
   /** Records that a group has yet to read. */
