@@ -7,9 +7,9 @@ export { QueueError } from "./client/queue/queue-error.js";
 export type * from "./client/queue/types.js";
 
 /**
- * Makes a sender of jobs, and a worker of a share group. It connects with its first send, or when its first loop asks for a job.
+ * Creates a client that sends jobs and consumes them in a share group. The client connects on first use.
  *
- * @throws QueueError "bad-option"
+ * @throws QueueError "bad-option" if an option is invalid
  */
 export function openQueue(options: QueueOptions): Queue {
   return new ShareQueue(options, { makeWorld: makeClientWorld, warn: emitWarning });

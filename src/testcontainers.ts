@@ -20,7 +20,7 @@ import { addressText } from "./platform/world/address.js";
 
 export type { RemoteBroker, RemoteCluster, RemoteFault, RemoteSnapshot } from "./testing/kit/control/remote.js";
 
-/** The options of `startTestCluster`, without those for addresses and the log. Paths in settings are the container's. */
+/** The options of `startTestCluster`, except for addresses and logging. Paths in settings refer to the container. */
 export type KontikiContainerOptions = Omit<TestClusterOptions, (typeof NOT_HERE)[number]>;
 
 const NOT_HERE = ["port", "schemasPort", "host", "advertised", "log"] as const;
@@ -29,13 +29,13 @@ const FIRST_PORT = 9092;
 const REGISTRY_PORT = 8081;
 const CONTROL_PORT = "9080";
 
-/** Describes a container that runs a test cluster. `start()` runs it. */
+/** Defines a container that runs a test cluster. Call `start()` to launch the container. */
 export class KontikiContainer extends GenericContainer {
   readonly #options: KontikiContainerOptions;
 
   /**
    * @param image the name of an image that was built from deploy/Dockerfile
-   * @throws TypeError or RangeError for a wrong option
+   * @throws TypeError or RangeError for an invalid option
    */
   constructor(image: string, options: KontikiContainerOptions = {}) {
     if (typeof image !== "string")
@@ -69,7 +69,7 @@ export class KontikiContainer extends GenericContainer {
 
 export interface StartedKontikiContainer extends RemoteCluster {}
 
-/** Has the calls of `TestCluster`. `close` and `stop` are the same. */
+/** A running container with the methods of `TestCluster`. `close` and `stop` are equivalent. */
 export class StartedKontikiContainer extends AbstractStartedContainer {
   readonly #options: KontikiContainerOptions;
   #cluster: RemoteCluster;
@@ -83,14 +83,14 @@ export class StartedKontikiContainer extends AbstractStartedContainer {
     this.#offerCalls();
   }
 
-  /** Restarts the container with a new cluster, perhaps on other ports. */
+  /** Restarts the container with a new, empty cluster. The mapped ports can change. */
   override async restart(options?: Partial<RestartOptions>): Promise<void> {
     await super.restart(options);
     this.#cluster = await startCluster(this, this.#options);
     this.#offerCalls();
   }
 
-  /** Stops the container in any case; then rejects if a fault has never struck. */
+  /** Stops the container, and then rejects if a fault was never triggered. */
   override async stop(options?: Partial<StopOptions>): Promise<StoppedTestContainer> {
     const closed = this.#isStopped ? Promise.resolve() : this.#cluster.close();
     this.#isStopped = true;

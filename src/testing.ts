@@ -5,8 +5,8 @@ import type { TestCluster, TestClusterOptions } from "./testing/kit/types.js";
 export type * from "./testing/kit/types.js";
 
 /**
- * Starts real brokers inside this process, with their data in memory, and resolves when they are ready for clients.
- * The first call loads the brokers' code, so a test file that is skipped does not pay for it.
+ * Starts real brokers in this process with their data in memory, and resolves when they are ready for clients. The
+ * broker code is loaded on the first call, so importing this module is fast.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   return (await import("./testing/kit/test-cluster.js")).startTestCluster(options);

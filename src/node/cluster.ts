@@ -23,37 +23,40 @@ import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { readSettings, SettingsError } from "./settings.js";
 
 export interface ClusterOptions {
-  /** Number of nodes: 1, 3 or 5. From three on, topics have three replicas, two of which must be in sync. Default: 1. */
+  /**
+   * Number of nodes: 1, 3 or 5. With three or more nodes, topics have three replicas and `min.insync.replicas=2`.
+   * Default: 1.
+   */
   readonly nodes?: number;
   /**
-   * Client port of the first node, on loopback; the others have the next ones. The controllers of the Raft quorum
-   * listen 10,000 higher. Default: free ports.
+   * Client port of the first node, on loopback. The other nodes use consecutive ports, and each controller listens on
+   * its node's client port plus 10,000. Default: free ports.
    */
   readonly port?: number;
   /**
-   * Folder for the data of all nodes. A later start on the same folder finds its topics and records again.
-   * Default: a temporary folder, which `close()` removes.
+   * Data directory for all nodes. Reuse the directory to keep topics and records across restarts. Default: a temporary
+   * directory, which `close()` removes.
    */
   readonly data?: string;
   /**
-   * What coordinates the nodes. With `"zookeeper"` they use the ZooKeeper that `zookeeper.connect` in `settings`
-   * names, or else a built-in server. Default: `"raft"`.
+   * Selects the metadata store. `"zookeeper"` uses the ensemble in the `zookeeper.connect` setting, or starts a
+   * built-in server if that setting is absent. Default: `"raft"`.
    */
   readonly coordination?: "raft" | "zookeeper";
-  /** Serves a schema registry on a free port of loopback, or where `kontiki.schemas.listener` in `settings` says. Default: false. */
+  /** Enables the schema registry, on a free loopback port unless `kontiki.schemas.listener` is set. Default: false. */
   readonly schemas?: boolean;
-  /** Settings of all nodes, by Kafka's names: `{ "num.partitions": 6 }`. */
+  /** Kafka settings for all nodes, such as `{ "num.partitions": 6 }`. */
   readonly settings?: { readonly [name: string]: string | number | boolean };
 }
 
 export interface Cluster {
   /** `host:port` of each node. */
   readonly bootstrap: readonly string[];
-  /** The same addresses, separated by commas. */
+  /** The node addresses as a comma-separated string. */
   readonly bootstrapServers: string;
-  /** The URL of the schema registry. Empty if it is off. */
+  /** URL of the schema registry. Empty if the registry is disabled. */
   readonly registry: string;
-  /** Stops the nodes, and rejects if one of them has failed meanwhile. It may be called more than once. */
+  /** Stops the cluster, and rejects if a node failed while the cluster was running. Safe to call repeatedly. */
   close(): Promise<void>;
 }
 
@@ -77,10 +80,10 @@ interface Surroundings {
 const PORT_TRIES = 5;
 
 /**
- * Starts a cluster on real files inside this process, and resolves when it is ready for clients. If it rejects, it
- * leaves nothing behind.
+ * Starts a cluster in this process with its data on disk, and resolves when the cluster is ready for clients. If
+ * startup fails, all resources are released.
  *
- * @throws SettingsError for a wrong option or setting, and NetworkFault "address-in-use" if a port is taken
+ * @throws SettingsError for an invalid option or setting, and NetworkFault "address-in-use" if a port is in use
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const count = options.nodes ?? 1;

@@ -1,5 +1,5 @@
 export type QueueErrorCode =
-  /** These end a loop. */
+  /** Fatal errors, which stop a worker. */
   | "bad-option"
   | "misuse"
   | "unreachable"
@@ -9,14 +9,14 @@ export type QueueErrorCode =
   | "unknown-topic"
   | "unsupported"
   | "refused"
-  /** Why the signal of a job has aborted. */
+  /** Reasons for aborting a job's signal. */
   | "lock-lost"
   | "unconfirmed"
   | "timed-out"
   | "closed"
-  /** Too much waits to be sent. */
+  /** The send buffer is full. */
   | "full"
-  /** Only warnings. */
+  /** Warnings, which are passed to `onWarning`. */
   | "skipped"
   | "corrupt"
   | "job-failed";

@@ -1,4 +1,4 @@
-/** What users of `kontiki/queue` see. */
+/** Public types of `kontiki/queue`. */
 import type { QueueError } from "./queue-error.js";
 
 /** An AbortSignal, in a way that also compiles in a project without the types of Node or the DOM. */
@@ -7,38 +7,47 @@ type Signal = typeof globalThis extends { AbortSignal: { prototype: infer Known 
   : { readonly aborted: boolean };
 
 export interface QueueOptions {
-  /** `host:port` of one or more brokers: a list, or separated by commas. */
+  /** Bootstrap brokers as `host:port`, in an array or a comma-separated string. */
   readonly brokers: string | readonly string[];
-  /** The share group. Each record goes to one of its workers. A queue that only sends needs none. */
+  /** Name of the share group. Not required if you only send jobs. */
   readonly group?: string;
   /**
-   * Where the group begins in a partition that it has never read. This sets the group's `share.auto.offset.reset`. Left out, that setting stays as it is; its default
-   * is `latest`, which skips the records that are there already.
+   * Sets the group's `share.auto.offset.reset`, which applies to partitions that the group has never consumed. If you
+   * omit this option, the setting is unchanged. The setting defaults to `latest`, which skips existing records.
    */
   readonly from?: "earliest" | "latest" | undefined;
   /** The `client.id`, which `kontiki groups describe` shows. Default: `kontiki-queue`. */
   readonly clientId?: string | undefined;
-  /** Connects with TLS. `true` trusts the authorities of the system. Default: no TLS. */
+  /** Enables TLS. `true` trusts the system's certificate authorities. Default: no TLS. */
   readonly tls?: boolean | QueueTls | undefined;
-  /** Logs in with a password or a token. Default: no login. */
+  /** SASL mechanism and credentials. Default: no authentication. */
   readonly sasl?: QueueSasl | undefined;
-  /** How long a loop, or the first send to a topic, tries to reach the cluster. Afterwards a loop never gives up. Default: 10,000. */
+  /**
+   * Timeout for the initial connection of a worker loop, or of the first send to a topic. After its initial connection,
+   * a worker reconnects indefinitely. Default: 10,000.
+   */
   readonly connectTimeoutMs?: number | undefined;
-  /** How long `send` retries while a partition fails. A request that is under way may add 15 s without progress. Default: 60,000. */
+  /**
+   * How long `send` retries. An in-flight request can exceed this timeout, until it has made no progress for 15
+   * seconds. Default: 60,000.
+   */
   readonly sendTimeoutMs?: number | undefined;
-  /** Is called with errors that do not end a loop. Default: `process.emitWarning`. */
+  /**
+   * Callback for non-fatal errors: handler exceptions, job timeouts, and cluster errors that persist for 5 seconds.
+   * Default: `process.emitWarning`.
+   */
   readonly onWarning?: ((warning: QueueError) => void) | undefined;
 }
 
 /** Certificates and keys are PEM text, not paths. */
 export interface QueueTls {
-  /** The authorities whose certificates are trusted. Default: those of the system. */
+  /** Trusted CA certificates. Default: the system's CAs. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
-  /** The client's certificate, for brokers that require one. */
+  /** Client certificate for mTLS. */
   readonly cert?: string | Uint8Array | undefined;
   /** The private key of `cert`. */
   readonly key?: string | Uint8Array | undefined;
-  /** The name that brokers' certificates must be for. Default: the host that is dialled. `null`: any. */
+  /** Host name to verify in broker certificates. `null` disables host name verification. Default: the broker's host. */
   readonly servername?: string | null | undefined;
 }
 
@@ -52,42 +61,45 @@ export type QueueSasl =
     }
   | {
       readonly mechanism: AnyCase<"OAUTHBEARER">;
-      /** A function is called before each login. */
+      /** If a function is given, it is called before each authentication. */
       readonly token: string | (() => string | Promise<string>);
       readonly extensions?: { readonly [name: string]: string } | undefined;
     };
 
 export interface TakeOptions {
-  /** How many jobs may be handed out and unanswered at once. Default: 1. */
+  /** Maximum number of jobs that the worker processes concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** The most jobs that are fetched ahead. A worker fetches no more than it can do in 0.1 s. Default: 100. */
+  /** Maximum number of prefetched jobs. A worker prefetches at most 0.1 seconds of work. Default: 100. */
   readonly prefetch?: number | undefined;
-  /** A job without an answer after this time is given back as by `retryLater`, and its signal aborts. Default: no limit. */
+  /** Time after which an unacknowledged job's signal aborts and the job is retried with backoff. Default: no limit. */
   readonly jobTimeoutMs?: number | undefined;
   /**
-   * How long a failed job waits for its next delivery: after its first, second and further ones. The last number repeats; 0 is no wait, and the most is an hour.
+   * Backoff after each failed delivery attempt, from 0 to one hour. The last delay applies to all further attempts.
    * Default: 1 s, 10 s, 50 s, 2 min.
    */
   readonly retryDelayMs?: number | readonly number[] | undefined;
-  /** Gives up the loop's partitions at once, and ends it, without an error, once the jobs in progress are answered. */
+  /**
+   * Aborting this signal shuts the worker down gracefully. The worker releases its partitions immediately, and the loop
+   * ends after the running jobs are acknowledged.
+   */
   readonly signal?: Signal | undefined;
 }
 
 type Bytes = string | Uint8Array | null;
 
 export interface SendOptions {
-  /** Jobs with the same key go to the same partition. Default: none. */
+  /** Record key. Jobs with the same key are written to the same partition. Default: none. */
   readonly key?: Bytes | undefined;
-  /** By name, or as a list like `job.headers`, where a name may repeat. */
+  /** Record headers. Use the array form to repeat a header name. */
   readonly headers?:
     { readonly [name: string]: Bytes } | readonly { readonly key: string; readonly value: Bytes }[] | undefined;
-  /** The partition to write to. Default: by the key; without one, the partitions take turns. */
+  /** The partition to write to. Default: chosen by key, or round-robin if the job has no key. */
   readonly partition?: number | undefined;
-  /** Milliseconds since 1970. It does not delay the job. Default: now. */
+  /** Record timestamp in Unix milliseconds. A future timestamp does not delay the job. Default: now. */
   readonly timestamp?: number | undefined;
 }
 
-/** Where a job is stored. */
+/** The location and timestamp of a job that was sent. */
 export interface Sent {
   readonly topic: string;
   readonly partition: number;
@@ -98,27 +110,36 @@ export interface Sent {
 
 export interface Queue {
   /**
-   * Adds a job, and resolves when all in-sync replicas have it. Its retries write no duplicate. A string, bytes and null are stored as they are, and any other value as JSON.
+   * Produces a job idempotently, and resolves after all in-sync replicas have stored it. Strings, bytes and null are
+   * stored unchanged, and other values are encoded as JSON.
    *
-   * @throws QueueError; only after "unconfirmed" may the job be in the topic
+   * @throws QueueError. If its code is "unconfirmed", the job may have been written
    */
   send(topic: string, value: unknown, options?: SendOptions): Promise<Sent>;
   /**
-   * The jobs of these topics. Each needs an answer: `done`, `retry`, `retryLater` or `reject`. Leaving the loop gives back those that have none.
+   * Iterates over the jobs in these topics. Acknowledge each job with `done`, `retry`, `retryLater` or `reject`.
+   * Leaving the loop releases unacknowledged jobs for redelivery.
    *
-   * @throws QueueError from the loop, for what a retry cannot mend
+   * @throws QueueError during iteration if an error is not retriable
    */
   take(topics: string | readonly string[], options?: TakeOptions): AsyncIterableIterator<Job>;
-  /** Calls `handle` for each job. Unless it answers itself, the job is done when it returns, and retried after `retryDelayMs` when it throws. Resolves when the loop has ended. */
+  /**
+   * Calls `handle` for each job, and resolves when the worker stops. Unless the handler acknowledges the job itself,
+   * the job is marked done when the handler returns, and retried after `retryDelayMs` when the handler throws.
+   */
   work(topics: string | readonly string[], handle: (job: Job) => unknown, options?: TakeOptions): Promise<void>;
-  /** Ends all loops now: sends the answers that were given, and gives back all other jobs. Waits for the outcome of each `send`. */
+  /**
+   * Stops all workers immediately, sends pending acknowledgements, and releases unacknowledged jobs. Waits for pending
+   * `send` calls.
+   */
   close(): Promise<void>;
 }
 
 /**
- * A record that is locked for this worker. The lock is renewed until the job is answered.
+ * A record that is locked for this worker. The client renews the lock until the job is acknowledged.
  *
- * Answers never reject. `true`: the cluster has stored the answer. `false`: it has not said so, the job may come again, and `signal.reason` says why.
+ * `done`, `retry` and `reject` resolve to `true` if the cluster has stored the acknowledgement. Otherwise, they resolve
+ * to `false`, the job may be redelivered, and `signal.reason` gives the cause.
  */
 export interface Job {
   readonly topic: string;
@@ -129,25 +150,30 @@ export interface Job {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly { readonly key: string; readonly value: Uint8Array | null }[];
-  /** How often the record has been delivered; 1 the first time. */
+  /** Number of times that the record has been delivered, starting at 1. */
   readonly deliveryCount: number;
-  /** Aborts with a QueueError when the job is no longer this worker's: another one may have it. */
+  /** Aborts with a QueueError when this worker loses the job, which another worker may then receive. */
   readonly signal: Signal;
-  /** The value as UTF-8; empty for null. */
+  /** Decodes the value as UTF-8. Returns an empty string for a null value. */
   text(): string;
-  /** The last header of this name, as UTF-8; null if there is none. */
+  /** Decodes the last header with this name as UTF-8. Returns null if the header is missing. */
   header(name: string): string | null;
   /** Parses the value as JSON, without checking its type. @throws SyntaxError */
   json<Value = unknown>(): Value;
-  /** Acknowledges the job, which never comes again. */
+  /** Marks the job as processed, so that it is not delivered again. */
   done(): Promise<boolean>;
-  /** Gives the job back. It comes again at once, to any worker, unless its deliveries are used up. */
+  /** Releases the job for immediate redelivery to any worker, unless it has reached the delivery limit. */
   retry(): Promise<boolean>;
-  /** Gives the job back after a wait, by default the loop's `retryDelayMs`. Other jobs go on meanwhile. @throws QueueError "bad-option" */
+  /**
+   * Releases the job for redelivery after a delay, which defaults to `retryDelayMs`. The delay does not block other
+   * jobs.
+   *
+   * @throws QueueError "bad-option" if the delay is invalid
+   */
   retryLater(delayMs?: number): void;
   /**
-   * Gives up on the job. It never comes again, and goes to the group's dead letters if there are any. Kontiki writes
-   * the reason into the letter.
+   * Discards the job without further retries. If the group has a dead-letter topic, Kontiki writes a dead letter that
+   * includes the reason.
    */
   reject(reason?: string | Error): Promise<boolean>;
 }

@@ -1,99 +1,113 @@
-/** What users of `kontiki/testing` see. It imports nothing, so that its declarations compile in any project, also without Node's types. */
+/** Public types of `kontiki/testing`. This file has no imports, so it compiles even without Node's types. */
 
 /** Milliseconds, or a number with a unit: `"250ms"`, `"30s"`, `"5m"`, `"1h30m"`, `"7d"`. */
 export type Duration = number | string;
 
-/** Settings by Kafka's names: `{ "auto.create.topics.enable": false }`. */
+/** Kafka settings by name, such as `{ "auto.create.topics.enable": false }`. */
 export interface Settings {
   readonly [name: string]: string | number | boolean;
 }
 
 export interface TestClusterOptions {
-  /** Number of nodes, from 1 to 9. Each is a broker and a voter. Default: 1. */
+  /** Number of nodes, from 1 to 9. Each node is both a broker and a controller. Default: 1. */
   readonly nodes?: number;
-  /** Path of a file or a folder for `kontiki apply`, or several: what they name exists from the start, and after `reset()`. The other options take precedence. */
+  /**
+   * Cluster files or directories to apply at startup, in the format of `kontiki apply`. The other options override
+   * these files.
+   */
   readonly from?: string | readonly string[];
-  /** Topics that exist from the start, and after `reset()`. */
+  /** Topics to create at startup. They still exist after `reset()`. */
   readonly topics?: { readonly [name: string]: TopicOptions };
-  /** Settings of all brokers, by Kafka's names. */
+  /** Kafka settings for all brokers. Unknown names are rejected. */
   readonly settings?: Settings;
-  /** `"manual"`: the brokers' clock stands still between calls of `advance`. Default: `"real"`. */
+  /** With `"manual"`, the brokers' clock moves only when you call `advance`. Default: `"real"`. */
   readonly clock?: "real" | "manual";
   /** Passwords by user name, for PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512. */
   readonly users?: { readonly [name: string]: string };
-  /** How clients connect. Default: `"SASL_PLAINTEXT"` with `users`, otherwise `"PLAINTEXT"`. */
+  /** Security protocol of the client listener. Default: `"SASL_PLAINTEXT"` with `users`, otherwise `"PLAINTEXT"`. */
   readonly protocol?: "PLAINTEXT" | "SSL" | "SASL_PLAINTEXT" | "SASL_SSL";
-  /** Serves a schema registry, with the brokers' logins and TLS. Its URL is `registry`. Default: false. */
+  /** Enables the schema registry, with the same authentication and TLS settings as the brokers. Default: false. */
   readonly schemas?: boolean;
-  /** Port of the schema registry. Default: a free one. */
+  /** Port of the schema registry. Default: a free port. */
   readonly schemasPort?: number;
-  /** Port of the first broker; the others have the next ones. Default: free ports. */
+  /** Port of the first broker. The other brokers use consecutive ports. Default: free ports. */
   readonly port?: number;
-  /** Where the brokers listen: `"0.0.0.0"` for clients in containers or on other machines. Default: `"127.0.0.1"`. */
+  /** Bind address of the brokers. Use `"0.0.0.0"` for remote or containerized clients. Default: `"127.0.0.1"`. */
   readonly host?: string;
-  /** `host:port` of each broker as clients reach it, if ports are mapped. */
+  /** Advertised `host:port` of each broker, for use with port mapping. */
   readonly advertised?: readonly string[];
-  /** Gets each line of the nodes' logs, as JSON. */
+  /** Callback that receives each log line of the nodes, as JSON. */
   readonly log?: (line: string) => void;
 }
 
 export interface TopicOptions {
   /** Number of partitions, at most 10,000. Default: 1. */
   readonly partitions?: number;
-  /** Replicas of each partition, at most one for each node. Default: 3, or the number of nodes if that is smaller. */
+  /** Replication factor, at most the number of nodes. Default: 3, or the number of nodes if that is smaller. */
   readonly replicas?: number;
-  /** Settings of the topic, by Kafka's names: `{ "cleanup.policy": "compact" }`. */
+  /** Topic settings, such as `{ "cleanup.policy": "compact" }`. */
   readonly config?: Settings;
 }
 
-/** Which requests of clients a fault strikes, for how long, and what happens to them: one of `error`, `drop`, `close`, `rebalance` and `delay`, which may also go with `error` or `close`. */
+/**
+ * A rule that injects a failure into matching client requests. Specify one effect: `error`, `drop`, `close`,
+ * `rebalance` or `delay`. You can also combine `delay` with `error` or `close`.
+ */
 export interface Fault {
-  /** Kafka's name of the API: `"Produce"`, `"OffsetCommit"`. Default: all. */
+  /** Matches only requests of this Kafka API, such as `"Produce"` or `"OffsetCommit"`. Default: all. */
   readonly api?: string;
-  /** One version of that API, or the first and the last. */
+  /** Matches only this API version, or this inclusive range of versions. */
   readonly version?: number | readonly [first: number, last: number];
-  /** Strikes only requests for this topic. */
+  /** Matches only requests for this topic. */
   readonly topic?: string;
-  /** Strikes only requests for the partition with this number. */
+  /** Matches only requests for this partition. */
   readonly partition?: number;
-  /** Strikes only requests for this group. */
+  /** Matches only requests for this group. */
   readonly group?: string;
-  /** Strikes only requests with this `client.id`. */
+  /** Matches only requests with this `client.id`. */
   readonly clientId?: string;
-  /** Strikes only requests to the broker with this id. */
+  /** Matches only requests to the broker with this id. */
   readonly broker?: number;
 
-  /** The fault ends after it has struck so many requests. */
+  /** Removes the fault after it has affected this number of requests. */
   readonly times?: number;
-  /** The fault ends so long after the first request that it strikes, by the clients' real time. */
+  /** Removes the fault this long after it was first triggered, measured in real time. */
   readonly for?: Duration;
 
-  /** The response has this error, by Kafka's name. It must be one that the API can answer. */
+  /** Name of the Kafka error to return. The error must be valid for the API. */
   readonly error?: string;
-  /** The response comes so much later. */
+  /** Delays the response by this duration. */
   readonly delay?: Duration;
-  /** No response comes. Since none may overtake it, the next request on that connection closes it, unless it is dropped too. */
+  /**
+   * Drops the response. Responses must stay in order, so the connection closes at the next request that is not dropped.
+   */
   readonly drop?: boolean;
-  /** The connection closes in place of the response, or after half of it, which implies `handled`. */
+  /** Closes the connection instead of responding. `"mid-response"` sends half of the response and implies `handled`. */
   readonly close?: boolean | "mid-response";
-  /** The members of `group` give up their partitions at their next heartbeat, and get none until the fault ends. */
+  /** Revokes the partitions of all members of `group` at their next heartbeat, until the fault is removed. */
   readonly rebalance?: "endless";
-  /** The broker handles the request before the fault strikes: the record is written, and its acknowledgement is lost. */
+  /** Processes the request before applying the fault, for example to write a record but lose its acknowledgement. */
   readonly handled?: boolean;
 }
 
 export interface ActiveFault {
-  /** How many requests it has struck. One that the broker handles counts once that is done. */
+  /** Number of requests that triggered the fault. If the broker processes a request, it is counted afterwards. */
   readonly struck: number;
-  /** Resolves once it has struck so many requests; rejects, with the reason, if it ends before that or real time is over. Defaults: 1, `"30s"`. */
+  /**
+   * Waits until the fault has been triggered `times` times, once by default. Rejects if the fault is removed first, or
+   * after `within` (30 seconds of real time by default).
+   */
   whenStruck(times?: number, within?: Duration): Promise<void>;
-  /** Ends it: delayed responses are sent, and connections with a dropped one close. If it has never struck, `close()` still fails. */
+  /**
+   * Removes the fault, sends delayed responses, and closes connections that have a dropped response. `close()` still
+   * fails if the fault was never triggered.
+   */
   clear(): void;
 }
 
-/** One line of the form that `kontiki simulate --history` writes. */
+/** An entry of the request history, in the format of `kontiki simulate --history`. */
 export interface HistoryEntry {
-  /** What happened: `write`, `poll`, `commit`, `transaction`, … */
+  /** The operation, such as `write`, `poll`, `commit` or `transaction`. */
   readonly f: string;
   readonly type?: "invoke" | "ok" | "fail" | "info";
   readonly atMs: number;
@@ -101,43 +115,43 @@ export interface HistoryEntry {
 }
 
 export interface Verified {
-  /** Entries of the history. */
+  /** Number of history entries that were checked. */
   readonly entries: number;
-  /** Names of the rules that were applied, as in docs/internals/invariants.md. */
+  /** Names of the invariants that were checked, as listed in docs/internals/invariants.md. */
   readonly rules: readonly string[];
 }
 
 export interface TestCluster {
   /** `host:port` of each broker. */
   readonly bootstrap: readonly string[];
-  /** The same, separated by commas. */
+  /** The broker addresses as a comma-separated string. */
   readonly bootstrapServers: string;
-  /** The URL of the schema registry, whichever brokers run. Empty without the option `schemas`. */
+  /** URL of the schema registry, which stays valid if a broker fails. Empty if the registry is disabled. */
   readonly registry: string;
 
-  /** Strikes requests of clients from now on. A fault that never strikes fails `close()`. */
+  /** Injects a fault into matching client requests. `close()` fails if the fault is never triggered. */
   fail(fault: Fault): ActiveFault;
-  /** Gives a broker to kill, freeze or cut off. Brokers are numbered from 1. */
+  /** Returns a handle for killing, pausing or isolating a broker. Broker ids start at 1. */
   broker(id: number): TestBroker;
-  /** Makes broker `to` the leader of a partition; by default another broker that runs. */
+  /** Moves partition leadership to broker `to`, or by default to any other running broker. */
   moveLeader(topic: string, partition: number, to?: number): Promise<void>;
-  /** Makes broker `to` the coordinator of a group or a transactional id; by default another broker that runs. */
+  /** Moves a group or transaction coordinator to broker `to`, or by default to any other running broker. */
   moveCoordinator(of: string | { readonly transactionalId: string }, to?: number): Promise<void>;
-  /** Ends every fault: of requests, brokers and links. */
+  /** Removes all request, broker and network faults. */
   heal(): Promise<void>;
 
-  /** The brokers' date, in milliseconds since 1970. */
+  /** Returns the brokers' current time, in Unix milliseconds. */
   now(): number;
-  /** Moves the brokers' clock, and resolves when all that is due by then has happened. The timers of clients stay real. */
+  /** Advances the brokers' clock, and resolves after all due timers have run. Client timers are not affected. */
   advance(duration: Duration): Promise<void>;
 
   /** Saves topics, records, groups, transactions, users, ACLs, quotas, settings, schemas and the clock. */
   snapshot(): Promise<Snapshot>;
-  /** Puts back what a snapshot has saved, and ends every fault. To connected clients the brokers have restarted. */
+  /** Restores a snapshot and removes all faults. Connected clients experience a restart of all brokers. */
   restore(snapshot: Snapshot): Promise<void>;
   /** Restores the state in which the cluster started. */
   reset(): Promise<void>;
-  /** Creates topics, which `reset()` removes again. */
+  /** Creates topics. A later `reset()` deletes them. */
   createTopics(topics: { readonly [name: string]: TopicOptions }): Promise<void>;
 
   /** Reads the records of a topic without a client, sorted by partition and offset. */
@@ -148,37 +162,46 @@ export interface TestCluster {
   partitions(topic: string): Promise<TestPartition[]>;
   /** Lists the groups with their members, offsets and lag, sorted by id. */
   groups(): Promise<TestGroup[]>;
-  /** Gives all settings that are in force for a topic, or without one for the brokers. */
+  /** Returns the effective settings of a topic, or of the brokers if `topic` is omitted. */
   settings(topic?: string): Promise<{ [name: string]: string }>;
 
-  /** What clients did and saw, since the start or the last restore. */
+  /** Returns the client operations and their results since startup or the last restore. */
   history(): Promise<HistoryEntry[]>;
-  /** Applies the guarantees for clients to the history, and rejects with each violation. */
+  /** Checks the request history against the delivery guarantees. Rejects with an error that lists all violations. */
   verify(): Promise<Verified>;
 
-  /** Frees ports and memory; then rejects if a fault has never struck, or a node has stopped by itself. Further calls do nothing. */
+  /**
+   * Stops the cluster and frees its ports and memory. Rejects if a fault was never triggered or a node stopped
+   * unexpectedly. Repeated calls have no effect.
+   */
   close(): Promise<void>;
 }
 
-/** `kill`, `stop`, `start`, `resume` and `reconnect` resolve when the cluster has dealt with them: leaders have moved, and replicas that run are in sync. */
+/**
+ * Controls one broker. `kill`, `stop`, `start`, `resume` and `reconnect` resolve after leadership has moved and all
+ * running replicas are in sync.
+ */
 export interface TestBroker {
   readonly id: number;
   /** `host:port`. */
   readonly address: string;
   readonly state: "running" | "frozen" | "down";
-  /** Its connections close, and it loses all that it has not synced to its disk. */
+  /** Crashes the broker. Its connections close, and it loses all data that it has not fsynced. */
   kill(): Promise<void>;
-  /** A controlled shutdown, as by SIGTERM. */
+  /** Shuts the broker down cleanly, like SIGTERM. */
   stop(): Promise<void>;
-  /** Starts it again after `kill` or `stop`. */
+  /** Restarts the broker after `kill` or `stop`. */
   start(): Promise<void>;
-  /** As by SIGSTOP: it accepts connections, and answers nothing. The others notice by their timeouts, in real time or in `advance`. */
+  /**
+   * Pauses the broker, like SIGSTOP: it accepts connections but does not respond. The other nodes detect the failure
+   * when their timeouts expire, in real time or during `advance`.
+   */
   freeze(): Promise<void>;
-  /** Ends a `freeze`. */
+  /** Resumes the broker after `freeze`. */
   resume(): Promise<void>;
-  /** Nothing passes between it and these brokers, or all others if none is named. Clients still reach it. */
+  /** Isolates the broker from the given brokers, or by default from all brokers. Clients can still reach it. */
   cutOffFrom(...brokers: number[]): Promise<void>;
-  /** Ends a `cutOffFrom`. */
+  /** Removes the network partition that `cutOffFrom` created. */
   reconnect(): Promise<void>;
 }
 
@@ -190,9 +213,9 @@ export interface Snapshot {
 export interface RecordsOptions {
   /** Reads only this partition. Default: all. */
   readonly partition?: number;
-  /** `"read_uncommitted"` also gives records of open and aborted transactions. Default: `"read_committed"`. */
+  /** `"read_uncommitted"` includes records of open and aborted transactions. Default: `"read_committed"`. */
   readonly isolation?: "read_committed" | "read_uncommitted";
-  /** How keys, values and the values of headers become text. Default: `"utf8"`. */
+  /** Encoding of the returned keys, values and header values. Default: `"utf8"`. */
   readonly encoding?: "utf8" | "base64" | "hex";
 }
 
@@ -202,7 +225,7 @@ export interface TestRecord {
   timestamp: number;
   key: string | null;
   value: string | null;
-  /** A header that is repeated has a list. */
+  /** Header values by name. A repeated header has an array of values. */
   headers: { [name: string]: string | null | (string | null)[] };
 }
 
@@ -215,12 +238,12 @@ export interface TestPartition {
 
 export interface TestGroup {
   id: string;
-  /** Kafka's name: `"Stable"`, `"Empty"`, `"PreparingRebalance"`, … */
+  /** The group state, such as `"Stable"`, `"Empty"` or `"PreparingRebalance"`. */
   state: string;
   /** Id of the broker that coordinates the group. */
   coordinator: number;
   members: GroupMember[];
-  /** Has an entry for each partition that has a committed offset, or is assigned. */
+  /** One entry for each partition that is assigned or has a committed offset. */
   offsets: GroupOffset[];
   /** Sum of the lags in `offsets`. */
   lag: number;
@@ -236,8 +259,8 @@ export interface GroupMember {
 export interface GroupOffset {
   topic: string;
   partition: number;
-  /** Null: none is committed. */
+  /** The committed offset, or a share group's start offset. Null if the group has no offset for the partition. */
   offset: number | null;
-  /** Offsets from the committed one, or from the start of the log, to its end. Null without a leader. */
+  /** Consumer lag, measured from the log start if no offset is committed. Null if the partition has no leader. */
   lag: number | null;
 }

@@ -4,14 +4,14 @@ import type { Fault, Snapshot, TestBroker, TestCluster } from "../types.js";
 /** Resolves with the JSON of the answer, or rejects with the API's message. */
 export type Ask = (method: string, path: string, body?: object) => Promise<unknown>;
 
-/** Has the calls of `TestCluster`. Those that are synchronous there return a promise here. */
+/** Provides the methods of `TestCluster` for a cluster in another process. `fail` and `now` return promises. */
 export interface RemoteCluster extends Omit<TestCluster, "fail" | "broker" | "now" | "snapshot" | "restore"> {
   fail(fault: Fault): Promise<RemoteFault>;
   broker(id: number): RemoteBroker;
   now(): Promise<number>;
   snapshot(): Promise<RemoteSnapshot>;
   restore(snapshot: RemoteSnapshot): Promise<void>;
-  /** Frees a snapshot: the cluster keeps 100 at most. */
+  /** Deletes a snapshot. A cluster can store at most 100 snapshots. */
   deleteSnapshot(snapshot: RemoteSnapshot): Promise<void>;
 }
 
@@ -20,11 +20,11 @@ export interface RemoteBroker extends Omit<TestBroker, "state"> {
 }
 
 export interface RemoteFault {
-  /** How many requests it has struck. */
+  /** Returns the number of requests that triggered the fault. */
   struck(): Promise<number>;
-  /** Resolves once it has struck so many requests; rejects if it ends before that. Default: 1. */
+  /** Waits until the fault has been triggered `times` times, once by default. Rejects if the fault is removed first. */
   whenStruck(times?: number): Promise<void>;
-  /** Ends it. If it has never struck, `close()` still fails. */
+  /** Removes the fault. `close()` still fails if the fault was never triggered. */
   clear(): Promise<void>;
 }
 
