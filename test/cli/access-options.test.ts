@@ -83,14 +83,14 @@ describe("rules", () => {
     [{ operation: ["read"], topic: ["t"] }, "missing --allow USER or --deny USER"],
     [{ allow: ["a"], operation: ["read"] }, "missing the resource: --topic"],
     [{ allow: ["a"], topic: ["t"] }, "missing --operation, --producer or --consumer"],
-    [{ allow: ["a"], topic: ["t"], consumer: true }, "--consumer needs a --group"],
-    [{ allow: ["a"], producer: true }, "need a --topic"],
-    [{ allow: ["a"], consumer: true, topic: ["t"], group: ["g"], cluster: true }, "use a command of its own"],
-    [{ allow: ["a"], producer: true, operation: ["read"], topic: ["t"] }, "give either"],
-    [{ allow: ["a"], operation: ["write"], group: ["g"] }, "--operation write: a group has only read, delete"],
-    [{ allow: ["a"], operation: ["read"], topic: ["ord*"] }, "begin with ord, give --topic ord --prefixed"],
-    [{ allow: ["a"], operation: ["read"], topic: ["ord*"], prefixed: true }, "give --topic ord --prefixed"],
-    [{ allow: ["a"], operation: ["read"], topic: ["*-log"] }, "no topic is called *-log"],
+    [{ allow: ["a"], topic: ["t"], consumer: true }, "--consumer also requires --group"],
+    [{ allow: ["a"], producer: true }, "require --topic"],
+    [{ allow: ["a"], consumer: true, topic: ["t"], group: ["g"], cluster: true }, "run a separate command"],
+    [{ allow: ["a"], producer: true, operation: ["read"], topic: ["t"] }, "--operation cannot be combined"],
+    [{ allow: ["a"], operation: ["write"], group: ["g"] }, "--operation write: a group supports only read, delete"],
+    [{ allow: ["a"], operation: ["read"], topic: ["ord*"] }, "begin with ord, use --topic ord --prefixed"],
+    [{ allow: ["a"], operation: ["read"], topic: ["ord*"], prefixed: true }, "use --topic ord --prefixed"],
+    [{ allow: ["a"], operation: ["read"], topic: ["*-log"] }, "*-log is not a valid topic name"],
   ] as const)("%j is no rule", (words, wrong) => expect(() => rulesOf(words)).toThrow(wrong));
 
   test("no option is without effect: it changes the rules, or is refused with a reason", () => {
@@ -194,7 +194,7 @@ describe("a new password", () => {
     ["", "is empty"],
     ["\n", "is empty"],
     ["s3cret\ntwo\n", "has several lines"],
-    ["x".repeat(5_000), "is longer than any password"],
+    ["x".repeat(5_000), "exceeds the maximum password length"],
   ])("is not taken from a file %j", async (text, wrong) => {
     await expect(inFile(text)).rejects.toThrow(wrong);
     if (text.length > 1) await expect(inFile(text)).rejects.not.toThrow(text.slice(0, 6));

@@ -61,17 +61,17 @@ test("a token, and a file that may have a new one at each login", () => {
 });
 
 test.each([
-  [["security.protocol=TLS"], "security.protocol=TLS is none of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"],
+  [["security.protocol=TLS"], "security.protocol=TLS is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"],
   [["security.protocol=SASL_PLAINTEXT"], "sasl.mechanism is missing"],
   [["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=GSSAPI"], "sasl.mechanism=GSSAPI is not supported"],
   [["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN"], "sasl.jaas.config is missing"],
   [
     ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", `${PLAIN} required username="a" password="s3cret"`],
-    "sasl.jaas.config: a semicolon is missing at its end",
+    "sasl.jaas.config: the final semicolon is missing",
   ],
   [
     ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", `${SCRAM} username="a" password="s3cret";`],
-    "sasl.jaas.config is for ScramLoginModule, and sasl.mechanism=PLAIN needs PlainLoginModule",
+    "sasl.jaas.config is for ScramLoginModule, but sasl.mechanism=PLAIN requires PlainLoginModule",
   ],
   [
     ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", `${PLAIN} user="a" password="s3cret";`],
@@ -84,7 +84,7 @@ test.each([
       `${BEARER} clientSecret="s3cret";`,
       "sasl.oauthbearer.token.endpoint.url=https://login.example.com",
     ],
-    "tokens are not fetched over HTTP from https://login.example.com: save it in a file",
+    "tokens are not fetched over HTTP from https://login.example.com: save the token in a file",
   ],
   [["ssl.engine.factory.class=com.example.Engine"], "ssl.engine.factory.class names a Java class"],
 ])("%j is refused", (lines, wrong) => {
@@ -94,5 +94,5 @@ test.each([
 });
 
 test("a file that is not there", () => {
-  expect(() => readClientConfig(join(folder, "none"), {}, [])).toThrow(`there is no file ${join(folder, "none")}`);
+  expect(() => readClientConfig(join(folder, "none"), {}, [])).toThrow(`file ${join(folder, "none")} does not exist`);
 });

@@ -192,17 +192,20 @@ test("a voter that has stopped following is reported, one that is a moment behin
   ).toEqual([]);
   expect(
     late(member(2, "voter", { caughtUpMsAgo: 34_000 }), member(3, "voter", { lag: 2, caughtUpMsAgo: null })),
-  ).toEqual(["voter 2 has not followed the quorum for 34 seconds", "voter 3 does not follow the quorum"]);
+  ).toEqual([
+    "voter 2 has not caught up with the quorum leader for 34 seconds",
+    "voter 3 is not replicating the metadata log",
+  ]);
 });
 
 test("a learner is named, with what to do", () => {
   const notes = (...members: readonly QuorumMember[]) => learnerNotes([member(1, "leader"), ...members]);
   expect(notes(member(2, "voter"))).toEqual([]);
   const [wiped] = notes(member(2, "voter"), member(2, "learner", { directory: "c", state: "returns" }));
-  expect(wiped).toContain("node 2 came back on another disk (c, before a): it is a learner and does not vote");
-  expect(wiped).toContain("If the old disk still exists, start the node with that one");
-  expect(notes(member(2, "learner"))[0]).toContain("node 2 follows the quorum as a learner");
+  expect(wiped).toContain("node 2 rejoined with a different disk (c, previously a): it is a learner and does not vote");
+  expect(wiped).toContain("If the old disk still exists, start the node with the old disk");
+  expect(notes(member(2, "learner"))[0]).toContain("node 2 replicates the metadata log as a learner");
   expect(notes(member(2, "learner", { state: "gone" }))[0]).toContain(
-    "node 2 has no vote and does not follow the quorum: start it",
+    "node 2 is not a voter and is not replicating the metadata log: start it",
   );
 });

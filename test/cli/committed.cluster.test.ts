@@ -53,7 +53,7 @@ test("aborted records and what follows an open transaction are left out, and the
   await open.send({ topic: "pay", messages: [{ value: "open" }] });
   expect(await read(true)).toEqual({
     values: committed,
-    notes: [expect.stringMatching(/^partition 0 has an open transaction at offset 9: what follows is left out; /)],
+    notes: [expect.stringMatching(/^partition 0 has an open transaction at offset 9: later records are omitted; /)],
   });
   await open.abort();
   await producer.disconnect();

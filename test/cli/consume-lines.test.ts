@@ -32,8 +32,8 @@ test("a format has the tokens of kcat", () => {
   ];
   expect(line({ ...plain, headers }, { format })).toBe("t 2 7 1000 [] -1 é 2 a=1,b=NULL 100%\tA\\n\n");
   expect(line(plain, { format: lineFormat("%k"), nullMarker: "-" })).toBe("-");
-  expect(() => lineFormat("%v")).toThrow(/^%v is no token: .*%s value/);
-  expect(() => lineFormat("%s%")).toThrow("% is no token");
+  expect(() => lineFormat("%v")).toThrow(/^%v is not a format token: .*%s value/);
+  expect(() => lineFormat("%s%")).toThrow("% is not a format token");
   expect(() => lineFormat("json")).toThrow("use --json");
 });
 

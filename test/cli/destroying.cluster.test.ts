@@ -126,7 +126,7 @@ describe("with records", () => {
     await apply("topics: [ordres]");
     for (const name of ["ordres", "sredro"])
       expect((await apply(`topics: [${name}]`, { ...deleting, dryRun: true })).notes).toEqual([
-        `topic orders is deleted with 1,200 records, and ${name} has none; did you mean orders?`,
+        `topic orders will be deleted with 1,200 records, while ${name} has no records; did you mean orders?`,
       ]);
     expect(await apply("topics: [ordres]", deleting)).toMatchObject({ outcome: "applied" });
     expect(await topics()).toEqual(["ordres"]);

@@ -62,8 +62,8 @@ test("a killed node starts again when dev said it would, and the cluster is anno
   await pass(1);
   child(4).ready();
   expect(printed).toEqual([
-    'node 2 exited (SIGKILL); it starts again in 20 s, or now with "kontiki revive"',
-    "node 2 starts again as process 4",
+    'node 2 exited (SIGKILL); restarting in 20 s, or immediately with "kontiki revive"',
+    "node 2 is restarting as process 4",
     "node 2 is back",
   ]);
   expect(onReady).toHaveBeenCalledOnce();
@@ -73,19 +73,21 @@ test("a node that keeps failing waits twice as long each time, is given up, and 
   const { processes } = cluster();
   for (const seconds of [20, 40, 80]) {
     newest().end(1);
-    expect(printed.at(-1)).toContain(`starts again in ${seconds} s`);
+    expect(printed.at(-1)).toContain(`restarting in ${seconds} s`);
     await pass(seconds * 1_000);
     if (seconds === 40) newest().ready(); // for a moment only
   }
   newest().end(1);
-  expect(printed.at(-1)).toMatch(/^node 3 exited \(code 1\); giving up after 3 restarts .*"kontiki revive"$/);
+  expect(printed.at(-1)).toMatch(
+    /^node 3 exited \(code 1\); not retrying after 3 failed restarts\. .*"kontiki revive"$/,
+  );
   await pass(3_600_000);
   expect(children).toHaveLength(6);
 
   const revived = processes.revive(null, 60_000);
   newest().end(1);
   expect(await revived).toEqual([{ name: "node 3", state: "down", pid: null }]);
-  expect(printed.at(-1)).toContain("starts again in 20 s");
+  expect(printed.at(-1)).toContain("restarting in 20 s");
 });
 
 test("a node that recovers each time is never given up", async () => {
@@ -108,7 +110,7 @@ test("a revived node is not started a second time, and only the named one is rev
   expect(await revived).toEqual([{ name: "node 2", state: "ready", pid: 4 }]);
   await pass(3_600_000);
   expect(children).toHaveLength(4);
-  expect(printed).toContain('node 3 exited (code 0); it was asked to stop, and stays down until "kontiki revive"');
+  expect(printed).toContain('node 3 exited (code 0); it was stopped on request: restart it with "kontiki revive"');
 });
 
 test("revive does not wait for ever", async () => {
@@ -123,7 +125,7 @@ test("with restarts turned off a node stays down, and dev ends with the last one
   const { onEnd } = cluster({ afterMs: null });
   child(1).end("SIGKILL");
   await pass(3_600_000);
-  expect(printed).toEqual(['node 1 exited (SIGKILL); "kontiki revive" brings it back']);
+  expect(printed).toEqual(['node 1 exited (SIGKILL); restart it with "kontiki revive"']);
   child(2).end("SIGKILL");
   child(3).end("SIGKILL");
   expect(onEnd.mock.calls).toEqual([[false]]);
@@ -152,7 +154,7 @@ test("the ZooKeeper server starts again too, and stops last", async () => {
   const { processes, onEnd } = cluster({ nodes: 1, zookeeper: true });
   child(1).end("SIGKILL");
   await pass(20_000);
-  expect(printed.at(-1)).toBe("zookeeper starts again as process 3");
+  expect(printed.at(-1)).toBe("zookeeper is restarting as process 3");
   processes.stop();
   expect(child(3).signals).toEqual([]);
   child(2).end(0);

@@ -56,7 +56,7 @@ test("a number of nodes that adds no safety, and a port that is in use", async (
   await new Promise<void>((resolve) => taken.listen(port, "127.0.0.1", resolve));
   try {
     await expect(runDev({ nodes: 1, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
-      `port ${port} is in use: stop the program that listens there, or choose another --port`,
+      `port ${port} is in use: stop the process that is using it, or choose another --port`,
     );
   } finally {
     taken.close();
@@ -87,7 +87,7 @@ test("a folder of another number of nodes, or of several clusters", async () => 
   );
   belongs(3, "b");
   await expect(runDev({ nodes: 3, port, data, ephemeral: false, coordination: "raft" })).rejects.toThrow(
-    "holds nodes of different clusters, a and b: choose another folder with --data",
+    "holds nodes of different clusters, a and b: choose another directory with --data",
   );
 });
 
@@ -101,7 +101,7 @@ test("a folder whose cluster still runs, though one of its nodes has been killed
   const running = await lockFile(join(folder, "node-2", ".lock"));
   try {
     await expect(runDev({ nodes: 3, port, data: folder, ephemeral: false, coordination: "raft" })).rejects.toThrow(
-      "is in use by a cluster that runs: stop it, or choose another folder",
+      "is in use by a running cluster: stop it, or choose another directory",
     );
   } finally {
     running?.release();
@@ -126,10 +126,12 @@ test("a folder of the other coordinator, and --zookeeper without --coordination"
       mkdirSync(join(folder, `node-${node}`));
       writeFileSync(join(folder, `node-${node}`, "meta.properties"), `version=1\ncluster.id=a\nnode.id=${node}\n`);
     }
-    await expect(start("raft")).rejects.toThrow("start it with --coordination zookeeper, or choose another folder");
-    await expect(start("zookeeper")).rejects.toThrow("on a ZooKeeper elsewhere: name that with --zookeeper");
+    await expect(start("raft")).rejects.toThrow("start it with --coordination zookeeper, or choose another directory");
+    await expect(start("zookeeper")).rejects.toThrow(
+      "uses an external ZooKeeper: specify its address with --zookeeper",
+    );
     mkdirSync(join(folder, "node-2", "quorum"));
-    await expect(start("zookeeper")).rejects.toThrow("start it with --coordination raft, or choose another folder");
+    await expect(start("zookeeper")).rejects.toThrow("start it with --coordination raft, or choose another directory");
     await expect(start("raft", "127.0.0.1:2181")).rejects.toThrow("--zookeeper: add --coordination zookeeper");
   } finally {
     rmSync(folder, { recursive: true });
@@ -144,6 +146,6 @@ test("an invalid --zookeeper is refused before any node is started", async () =>
   );
   const ephemeral = { nodes: 1, port, ...folder, ephemeral: true, zookeeper: "zk1:2181" };
   await expect(runDev({ ...ephemeral, coordination: "zookeeper" })).rejects.toThrow(
-    "--ephemeral: the ZooKeeper that --zookeeper names would remember topics whose records are gone",
+    "--ephemeral: the external ZooKeeper (--zookeeper) would keep metadata for topics whose records are deleted on exit",
   );
 });

@@ -75,23 +75,23 @@ test.each([
 
 test.each([
   ["topics --describe --under-replicated-partitions", '"kontiki status" lists'],
-  ["topics --create --delete --topic t", "--create and --delete are two commands"],
+  ["topics --create --delete --topic t", "--create and --delete are separate commands"],
   ["topics --alter --entity-type users --entity-name t", "this command is for topics"],
   ["topics describe --topic", "option '--topic' argument missing"],
   ["topics list --nothing", `unknown option '--nothing': "kontiki topics list --help" lists the options`],
-  ["groups --delete-offsets --group g", "--delete-offsets needs --topic"],
+  ["groups --delete-offsets --group g", "--delete-offsets requires --topic"],
   ["acls --remove --allow-principal User:a --topic t --force", "matches every operation"],
-  ["acls add --allow-principal a --deny-principal b --allow-host h --topic t", "run one command for each"],
+  ["acls add --allow-principal a --deny-principal b --allow-host h --topic t", "run a separate command for each"],
   ["consume -t t -X security.protocol=SSL", "--command-config FILE"],
-  ["-b a:1 -t t -e", "needs -C to consume"],
+  ["-b a:1 -t t -e", "requires -C to consume"],
   ["produce --topic t --request-required-acks 0", "acks=all"],
   ["kafka-delete-records.sh", 'use "kontiki topics empty"'],
-  ["brokers settings", `unknown command 'settings': "kontiki brokers" has list, config,`],
+  ["brokers settings", `unknown command 'settings': the subcommands of "kontiki brokers" are list, config,`],
   [
     "topics --describe",
-    `'name'. "kontiki topics describe --help" has examples and options:\n  kontiki topics describe`,
+    `'name'. "kontiki topics describe --help" shows examples and options:\n  kontiki topics describe`,
   ],
-  ["-P -t orders records.bin", '"kontiki produce --help" has examples and options'],
+  ["-P -t orders records.bin", '"kontiki produce --help" shows examples and options'],
   ["users list alice", "too many arguments for 'list'"],
 ])("%s is answered with: %s", (line, says) => {
   expect(parse(line)).toContain(says);

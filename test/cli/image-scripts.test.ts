@@ -49,8 +49,8 @@ test("the console consumer starts at the end, and obeys its configuration file",
   expect(consumer("--group g")).toMatchObject({ from: "latest", group: "g", committed: false });
   const file = { "group.id": "f", "isolation.level": "read_committed", "auto.offset.reset": "earliest" };
   expect(consumer("--topic t", file)).toMatchObject({ from: "beginning", group: "f", committed: true });
-  expect(() => consumer("--group g", file)).toThrow("one group");
-  expect(() => consumer("--offset 3")).toThrow("needs --partition");
+  expect(() => consumer("--group g", file)).toThrow("the same group");
+  expect(() => consumer("--offset 3")).toThrow("requires --partition");
 });
 
 test.each([

@@ -85,19 +85,19 @@ test.each([
   [
     [handshake(), plain(), metadata],
     "wrong",
-    /^127\.0\.0\.1:\d+ refuses user alice: the name or the password in alice\.properties is wrong$/,
+    /^127\.0\.0\.1:\d+ rejected user alice: the user name or password in alice\.properties is wrong$/,
   ],
   [
     [handshake("UNSUPPORTED_SASL_MECHANISM"), plain(), metadata],
     "secret",
-    /does not offer PLAIN but PLAIN, SCRAM-SHA-256: change sasl\.mechanism in alice\.properties$/,
+    /does not support PLAIN \(enabled mechanisms: PLAIN, SCRAM-SHA-256\): change sasl\.mechanism in alice\.properties$/,
   ],
   [
     [handshake("ILLEGAL_SASL_STATE"), plain(), metadata],
     "secret",
-    /does not accept logins: take SASL_ out of security\.protocol in alice\.properties/,
+    /does not use SASL: remove SASL_ from security\.protocol in alice\.properties/,
   ],
-  [[metadata], "secret", /is too old for a login by SASL$/],
+  [[metadata], "secret", /is too old to support SASL authentication$/],
 ])("%#: one line says what to change, and there is no retry", async (handlers, password, line) => {
   const error = await connect(handlers, as(password)).catch((one: unknown) => one);
   expect(error).toBeInstanceOf(UserError);
@@ -110,7 +110,7 @@ test("a listener that wants a login, and a command that has none", async () => {
   const question = ask(client);
   await broker.close(); // as such a listener ends the connection at the first question
   await expect(question).rejects.toThrow(
-    /ended the connection.*; if it requires a login, give a file with security.protocol=SASL_SSL or SASL_PLAINTEXT by --command-config$/,
+    /closed the connection.*; if the listener requires authentication, pass a file with security.protocol=SASL_SSL or SASL_PLAINTEXT to --command-config$/,
   );
 });
 
@@ -128,7 +128,7 @@ test("a listener that speaks TLS, and a command that does not", async () => {
       5_000,
     ),
   ).rejects.toThrow(
-    /^127\.0\.0\.1:\d+ speaks TLS: give a file with security\.protocol=SSL or SASL_SSL by --command-config$/,
+    /^127\.0\.0\.1:\d+ requires TLS: pass a file with security\.protocol=SSL or SASL_SSL to --command-config$/,
   );
   await listener.close();
 });

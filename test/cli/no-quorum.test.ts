@@ -122,7 +122,7 @@ test("a quorum that is lost during a command is noted, since its leader does not
   const told = new Promise<string>((resolve) => void watchQuorum(client, resolve));
   await sim.until("it is asked again", () => one.asked.length >= 2);
   isLost = true;
-  expect(await told).toBe("the metadata quorum has no leader: waiting for node 2; this command waits for it");
+  expect(await told).toBe("the metadata quorum has no leader: waiting for node 2; this command waits for a leader");
 });
 
 test("a command waits for an election, and notes a slow one within 3 s", async () => {
@@ -133,11 +133,12 @@ test("a command waits for an election, and notes a slow one within 3 s", async (
   const notes: string[] = [];
   await expect(requireQuorum(await connect(one), (text) => notes.push(text))).resolves.toBeUndefined();
   expect(notes).toEqual([
-    "the metadata quorum has no leader: an election is under way among 2 of 3 voters; this command waits for it",
+    "the metadata quorum has no leader: an election is under way among 2 of 3 voters; this command waits for a leader",
   ]);
 });
 
-const SILENCE = "the metadata quorum does not answer: more than half of its voters must run and reach each other";
+const SILENCE =
+  "the metadata quorum does not respond: a majority of its voters must be running and able to reach each other";
 
 test("a quorum that does not answer at all is noted, too", async () => {
   const one = await broker([
@@ -152,7 +153,7 @@ test("a quorum that does not answer at all is noted, too", async () => {
     const client = await connect(one);
     const begun = sim.nowMs;
     const told = await new Promise<string>((resolve) => void run(client, resolve).catch(() => undefined)); // it goes on
-    expect(told).toBe(`${SILENCE}; this command waits for it`);
+    expect(told).toBe(`${SILENCE}; this command waits for a leader`);
     expect(sim.nowMs - begun).toBeLessThan(MOST_MS);
   }
   const notes: string[] = [];
@@ -168,7 +169,7 @@ test("a command that only reads warns that metadata may be out of date", async (
     warnWithoutQuorum(await connect(one), (text) => notes.push(text), "brokers show what they knew last"),
   );
   expect(notes).toEqual([
-    "the metadata quorum has no leader: more than half of its voters must run and reach each other; brokers show what they knew last",
+    "the metadata quorum has no leader: a majority of its voters must be running and able to reach each other; brokers show what they knew last",
   ]);
   expect(ms).toBeLessThan(MOST_MS);
 });
@@ -274,10 +275,10 @@ test("frozen and missing brokers are noted within 3 s, and the error lists what 
   );
   await expect(connecting).rejects.toThrow(
     new RegExp(
-      `no broker answers.*\\n {2}127.0.0.1:${frozen.port} did not answer within [45]\\S* s\\n {2}gone:9092: refused: .*$`,
+      `no broker is responding.*\\n {2}127.0.0.1:${frozen.port} did not respond within [45]\\S* s\\n {2}gone:9092: refused: .*$`,
     ),
   );
-  expect(notes).toEqual([`no broker has answered yet, still trying 127.0.0.1:${frozen.port}, gone:9092, soon`]);
+  expect(notes).toEqual([`no broker has responded yet, still trying 127.0.0.1:${frozen.port}, gone:9092, soon`]);
 });
 
 test("a frozen broker does not hold up the next one", async () => {

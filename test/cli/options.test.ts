@@ -108,7 +108,7 @@ test("sizes and times", () => {
 
 test("--by-duration takes Java's form, but no months", () => {
   expect(["PT1H30M", "P0DT90M", "90m"].map(javaDuration)).toEqual(Array(3).fill({ agoMs: 5_400_000 }));
-  expect(() => javaDuration("P6M")).toThrow("must not have months");
+  expect(() => javaDuration("P6M")).toThrow("must not contain months");
   expect(["P180D", "PT6M"].map(javaDuration)).toEqual([{ agoMs: 180 * 86_400_000 }, { agoMs: 360_000 }]);
 });
 

@@ -92,20 +92,20 @@ test("a user's life: added, let in by each mechanism, given another password, de
     "alice  SCRAM-SHA-256 (4,096 iterations), SCRAM-SHA-512 (4,096 iterations)",
   ]);
   await expect(give("alice", "new", "two")).rejects.toThrow('user alice exists; "kontiki users password alice"');
-  await expect(give("bob", "known", "two")).rejects.toThrow('there is no user bob; "kontiki users add bob"');
+  await expect(give("bob", "known", "two")).rejects.toThrow('user bob does not exist; "kontiki users add bob"');
 
   for (const mechanism of ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])
     expect((await as("alice", "one", mechanism, topics)).data).toEqual([]);
   await give("alice", "known", "two");
   for (const mechanism of ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])
     await expect(as("alice", "one", mechanism, topics)).rejects.toThrow(
-      /refuses user alice: the name or the password in \S+client\.properties is wrong$/,
+      /rejected user alice: the user name or password in \S+client\.properties is wrong$/,
     );
   expect((await as("alice", "two", "SCRAM-SHA-512", topics)).data).toEqual([]);
 
   await asAdmin((client) => deleteUser(client, "alice"));
-  await expect(as("alice", "two", "SCRAM-SHA-512", topics)).rejects.toThrow("refuses user alice");
-  await expect(asAdmin((client) => deleteUser(client, "alice"))).rejects.toThrow("there is no user alice");
+  await expect(as("alice", "two", "SCRAM-SHA-512", topics)).rejects.toThrow("rejected user alice");
+  await expect(asAdmin((client) => deleteUser(client, "alice"))).rejects.toThrow("user alice does not exist");
 });
 
 test("each broker is dialled as the command itself has logged in", async () => {
@@ -118,7 +118,7 @@ test("a password for one mechanism is none for the others", async () => {
   expect((await asAdmin(listUsers)).data).toEqual([
     { name: "carol", credentials: [{ mechanism: "SCRAM-SHA-512", iterations: 4096 }] },
   ]);
-  await expect(as("carol", "two", "SCRAM-SHA-256", topics)).rejects.toThrow("refuses user carol");
+  await expect(as("carol", "two", "SCRAM-SHA-256", topics)).rejects.toThrow("rejected user carol");
 });
 
 test("what a user may not do is refused by Kafka's name, until a rule allows it", async () => {
@@ -139,7 +139,7 @@ test("what a user may not do is refused by Kafka's name, until a rule allows it"
 
 test("a command without a login, and one that asks for what is not offered", async () => {
   await expect(withFile(null, topics)).rejects.toThrow(
-    "if it requires a login, give a file with security.protocol=SASL_SSL or SASL_PLAINTEXT by --command-config",
+    "if the listener requires authentication, pass a file with security.protocol=SASL_SSL or SASL_PLAINTEXT to --command-config",
   );
   await expect(
     withFile(
@@ -150,7 +150,9 @@ test("a command without a login, and one that asks for what is not offered", asy
       ],
       topics,
     ),
-  ).rejects.toThrow("does not offer OAUTHBEARER but PLAIN, SCRAM-SHA-256, SCRAM-SHA-512: change sasl.mechanism in");
+  ).rejects.toThrow(
+    "does not support OAUTHBEARER (enabled mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512): change sasl.mechanism in",
+  );
 });
 
 test("only who may alter the cluster sees what a partition has lost, or gives it up", async () => {

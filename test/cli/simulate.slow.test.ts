@@ -21,7 +21,7 @@ afterEach(() => vi.restoreAllMocks());
 
 test.each([
   [{ ...good, faults: "kill,earthquake" }, "earthquake"],
-  [{ ...good, faults: "kill,zookeeper-killed" }, "zookeeper-killed needs --coordination zookeeper"],
+  [{ ...good, faults: "kill,zookeeper-killed" }, "zookeeper-killed requires --coordination zookeeper"],
   [{ ...good, nodes: 0 }, "--nodes"],
   [{ ...good, nodes: 12 }, "--nodes"],
   [{ ...good, minutes: NaN }, "--minutes"],
@@ -44,14 +44,14 @@ test("refused: options that would do nothing", async () => {
   await expect(simulate({ ...options, shrink: true })).rejects.toThrow("--keep");
   await expect(simulate({ ...options, seeds: 2, history: "never-written" })).rejects.toThrow("--history");
   await expect(simulate({ ...options, seeds: 2, watch: true })).rejects.toThrow("--watch: works with a single seed");
-  await expect(simulate({ ...options, port: 8080 })).rejects.toThrow("--port: needs --watch");
+  await expect(simulate({ ...options, port: 8080 })).rejects.toThrow("--port: requires --watch");
   await expect(simulate({ ...options, seeds: 2, faults: "earthquake" })).rejects.toThrow("earthquake");
 });
 
 test("many seeds fail if their processes die", async () => {
   // There is no main.js among the sources, so that each process ends at once.
   await expect(simulate({ ...options, seeds: 2 })).rejects.toThrow(
-    "0 of 2 seeds ran; a process of the simulation ended with code 1",
+    "0 of 2 seeds ran; a simulation process exited with code 1",
   );
 });
 
@@ -119,7 +119,9 @@ test("a run is repeated from its JSON output, however that was saved", async () 
       await refused(output.replace('"offsets.topic.num.partitions":"', '"offsets.topic.num.partitions":"x')),
     ).toMatch(/^UsageError: --plan: F: settings: .*offsets\.topic\.num\.partitions/);
     await expect(simulate({ ...options, plan: folder })).rejects.toThrow(/^--plan: .* is a directory, not a file$/);
-    await expect(simulate({ ...options, plan: join(folder, "none") })).rejects.toThrow(/^--plan: there is no file /);
+    await expect(simulate({ ...options, plan: join(folder, "none") })).rejects.toThrow(
+      /^--plan: file \S+ does not exist/,
+    );
   } finally {
     rmSync(folder, { recursive: true });
   }

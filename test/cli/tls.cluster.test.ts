@@ -85,17 +85,21 @@ test("a cluster that asks for certificates", async () => {
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(/certificate.*ssl\.keystore/);
   const foreign = store("eve.pem", Authority.create("Another").issue({ subject: "CN=alice" }));
   expect(await refusal(port, ["security.protocol=SSL", trust, foreign])).toMatch(
-    /does not trust the certificate that \S+ names in ssl\.keystore\.location$/,
+    /does not trust the client certificate configured by ssl\.keystore\.location in \S+$/,
   );
   expect(await refusal(port, null)).toMatch(
-    /ended the connection.*; if it requires TLS, give a file with security.protocol=SSL or SASL_SSL by --command-config$/,
+    /closed the connection.*; if the listener requires TLS, pass a file with security.protocol=SSL or SASL_SSL to --command-config$/,
   );
 });
 
 test.each([
   ["of an unknown authority", Authority.create("Another").issue(), /untrusted authority/],
   ["that has expired", authority.issue({ fromHours: -48, untilHours: -1 }), /has expired/],
-  ["for another name", authority.issue({ names: ["kafka-1.example.com"], addresses: [] }), /for other host names/],
+  [
+    "for another name",
+    authority.issue({ names: ["kafka-1.example.com"], addresses: [] }),
+    /does not match the host name/,
+  ],
 ])("a certificate %s", async (_, identity, line) => {
   const port = await listening(identity);
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(line);
@@ -112,7 +116,7 @@ test("a port that speaks no TLS", async () => {
   closing.push(() => cluster.close());
   const port = portOf(cluster);
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(
-    /ended the connection before it spoke TLS; if it is a port in plain text, take SSL out/,
+    /closed the connection during the TLS handshake; if the listener does not use TLS, set security\.protocol to PLAINTEXT/,
   );
 });
 

@@ -24,7 +24,7 @@ test("both of Kafka's authorizers stand for the same rules", () => {
 });
 
 test.each([
-  [{ "authorizer.class.name": "com.example.Ranger" }, "authorizer.class.name: com.example.Ranger is Java code"],
+  [{ "authorizer.class.name": "com.example.Ranger" }, "authorizer.class.name: com.example.Ranger is a Java class"],
   [{ "authorizer.class.name": STANDARD, "super.users": "User:a,admin;b" }, "super.users: b is not a principal"],
   [{ "allow.everyone.if.no.acl.found": "false" }, "has no effect without an authorizer"],
 ])("what cannot take effect stops the start: %j", (given, message) => expect(() => read(given)).toThrow(message));

@@ -92,7 +92,7 @@ test("three nodes in one program need neither gRPC nor a logger", async () => {
 
 test("a number of nodes that is none is refused", async () => {
   for (const nodes of [0, -1, 1.5, Number.NaN])
-    await expect(startCluster({ nodes })).rejects.toThrow("is not a number of nodes");
+    await expect(startCluster({ nodes })).rejects.toThrow("is not a valid node count");
 });
 
 test("a program's own listeners are what clients are told", async () => {

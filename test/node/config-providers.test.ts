@@ -88,13 +88,13 @@ describe("a value is found", () => {
 
 describe("a start is refused", () => {
   test.each([
-    ["${file:FOLDER/none:key}", "there is no file FOLDER/none"],
+    ["${file:FOLDER/none:key}", "file FOLDER/none does not exist"],
     ["${file:FOLDER/names.properties:kee}", "the file has no key kee"],
     ["${file:FOLDER/names.properties}", "followed by a colon"],
-    ["${dir:FOLDER:none}", "there is no file FOLDER/none"],
-    ["${dir:FOLDER/sub:../names.properties}", "must not contain a folder"],
+    ["${dir:FOLDER:none}", "file FOLDER/none does not exist"],
+    ["${dir:FOLDER/sub:../names.properties}", "must not contain a directory"],
     ["${env:NONE}", "the variable NONE is not set"],
-    ["${vault:secret/data:key}", "config.providers names no vault"],
+    ["${vault:secret/data:key}", "config.providers does not list vault"],
   ])("%s", (given, reason) => {
     save("names.properties", "keystore=s3cret\n");
     const reference = given.replace("FOLDER", folder);
@@ -149,7 +149,7 @@ test("a client's file: all that is missing, a line each", () => {
   expect(refusal(() => loadClientSettings(file, { B: "s3cret" }))).toBe(
     `a: \${env:A}: the variable A is not set (${file})\nc: \${env:C}: the variable C is not set (${file})`,
   );
-  expect(refusal(() => loadClientSettings(join(folder, "nobody"), {}))).toContain("there is no file");
+  expect(refusal(() => loadClientSettings(join(folder, "nobody"), {}))).toContain("nobody does not exist");
 });
 
 const ignoresFileModes = process.platform === "win32" || process.getuid?.() === 0;

@@ -53,7 +53,7 @@ test.each([
 test("a thread that hangs is ended", async () => {
   const { api, log, call } = start({ hangMs: 100 });
   expect((await call("hang")).status).toBe(503);
-  expect([log[0]?.fields, api.isRunning]).toEqual([{ reason: "no answer for 100 ms" }, false]);
+  expect([log[0]?.fields, api.isRunning]).toEqual([{ reason: "no response for 100 ms" }, false]);
 });
 
 test("it runs from the first request until it is idle and has no sessions", async () => {

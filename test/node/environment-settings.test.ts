@@ -87,11 +87,11 @@ Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="z
   });
 
   test.each([
-    [join(folder, "none"), /there is no file .*none: its users cannot log in/],
+    [join(folder, "none"), /file .*none does not exist: the users in this file cannot authenticate/],
     [file("cut.conf", `KafkaServer { ${PLAIN} user_a="s3cret"; }`), /a semicolon is missing after KafkaServer/],
     [file("open.conf", `KafkaServer { ${PLAIN} user_a="s3cret"`), /section 1 is not NAME/],
-    [file("unfilled.conf", `KafkaServer { ${PLAIN} user_a="\${pw}"; };`), /there is no -D option for \$\{pw\}/],
-    [file("other.conf", `KafkaClient { ${PLAIN} username="a"; };`), /has no section KafkaServer/],
+    [file("unfilled.conf", `KafkaServer { ${PLAIN} user_a="\${pw}"; };`), /no -D option defines \$\{pw\}/],
+    [file("other.conf", `KafkaClient { ${PLAIN} username="a"; };`), /has no KafkaServer section/],
   ])("that lets nobody in is told, and stops nothing: %s", (path, why) => {
     const { users, warnings } = sasl("CLIENTS", { KAFKA_OPTS: `${OPTION}=${path}` });
     expect([users, warnings]).toEqual([{}, [expect.stringMatching(why)]]);
@@ -169,7 +169,7 @@ describe("keystores as the images of Apache and Confluent have them", () => {
 
   test("that are missing stop the start by the name of the variable", () => {
     expect(() => stores("SSL", { ...KEYS, KAFKA_SSL_KEY_CREDENTIALS: "none" })).toThrow(
-      /^KAFKA_SSL_KEY_CREDENTIALS: there is no file .*none; put the file there, or set ssl\.key\.password/,
+      /^KAFKA_SSL_KEY_CREDENTIALS: file .*none does not exist; put the file there, or set ssl\.key\.password/,
     );
   });
 });

@@ -54,7 +54,7 @@ test("1, 3, 5, 3 and 1 voters by one value each, and nothing that was acknowledg
   expect(votersOf(4)).toEqual([0, 1, 2, 3, 4]);
   await set(0, 1, 2);
   await set(0);
-  expect(notes.join("\n")).toMatch(/waiting for node 1, which does not follow the quorum yet/);
+  expect(notes.join("\n")).toMatch(/waiting for node 1, which is not replicating the metadata log yet/);
   for (const id of [1, 2, 3, 4]) await pods.stop(id);
   expect((await set(0)).text).toBe("node 0 votes");
   expect((await listVoters(client, () => undefined)).data).toMatchObject({

@@ -43,11 +43,11 @@ describe("over HTTP", () => {
     };
     const get = await serve(node);
     expect(await get("/live")).toBe("200 live");
-    expect(await get("/startup")).toBe("503 the node starts: 12 of 3400 logs are open");
-    expect(await get("/ready")).toBe("503 not ready: the node starts: 12 of 3400 logs are open");
+    expect(await get("/startup")).toBe("503 the node is starting: 12 of 3400 logs are open");
+    expect(await get("/ready")).toBe("503 not ready: the node is starting: 12 of 3400 logs are open");
     expect(await get("/metrics")).toMatch(/^200 /);
     progress.open = 3_400;
-    expect(await get("/startup")).toBe("503 the node starts");
+    expect(await get("/startup")).toBe("503 the node is starting");
     node.started = true;
     node.broker = { isReady: () => true, awaits: () => null };
     expect(await get("/startup")).toBe("200 started");
@@ -76,7 +76,9 @@ test("a node that waits for others which only an update brings back lets that up
     const get = await serve({ started: true, thread: thread as never, broker });
     expect(await get("/ready")).toBe("503 not ready: 2 of 3 voters are needed");
     waitsInVain = true;
-    expect(await get("/ready")).toBe("200 ready for an update to go on, and not for clients: 2 of 3 voters are needed");
+    expect(await get("/ready")).toBe(
+      "200 ready for the rolling update to continue, but not for clients: 2 of 3 voters are needed",
+    );
   }
 });
 

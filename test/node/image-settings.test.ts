@@ -56,7 +56,7 @@ test("a node that may be one of several gets neither a quorum of its own nor few
 
 test("records go to the volume, and two volumes are not guessed between", () => {
   expect(given({}, ["/", "/bitnami"])["log.dirs"]).toBe(resolve("/bitnami/kafka/data"));
-  expect(() => load({}, ["/data", "/var/lib/kafka/data"])).toThrow("add KAFKA_LOG_DIRS");
+  expect(() => load({}, ["/data", "/var/lib/kafka/data"])).toThrow("set KAFKA_LOG_DIRS");
   expect(given({ KAFKA_LOG_DIRS: "/data" }, ["/data", "/kafka"])["log.dirs"]).toBe(resolve("/data"));
 });
 
@@ -69,12 +69,12 @@ test("topics to create", () => {
   const lines = { KAFKA_CREATE_TOPICS: "a:1:1:compact,delete\r\nb:1:1", KAFKA_CREATE_TOPICS_SEPARATOR: "$'\\n'" };
   expect(load(lines).topics).toHaveLength(2);
   for (const wrong of ["a:0:1", "a:x", "a b:1:1", "a:1:1:keep"])
-    expect(() => load({ KAFKA_CREATE_TOPICS: wrong })).toThrow(`${wrong} is not NAME:PARTITIONS:REPLICAS`);
+    expect(() => load({ KAFKA_CREATE_TOPICS: wrong })).toThrow(`${wrong} must have the form NAME:PARTITIONS:REPLICAS`);
 });
 
 test("Bitnami's users need a password each, which may have quotes", () => {
   const sasl = { KAFKA_CFG_LISTENERS: "SASL_PLAINTEXT://:9092", KAFKA_CLIENT_USERS: "a,b" };
-  expect(() => load({ ...sasl, KAFKA_CLIENT_PASSWORDS: "x" })).toThrow("give a password for each user");
+  expect(() => load({ ...sasl, KAFKA_CLIENT_PASSWORDS: "x" })).toThrow("specify a password for each user");
   const { settings, users } = load({ ...sasl, KAFKA_CLIENT_PASSWORDS: 'x,y"\\z' });
   expect(Object.fromEntries(users.map(({ name, password }) => [name, password]))).toEqual({ a: "x", b: 'y"\\z' });
   expect(processConfig(settings).listeners[0]?.security.sasl?.plainUsers).toBeNull(); // PLAIN asks the cluster too
@@ -100,11 +100,11 @@ test("the only voter gives internal topics a replica on each broker that has joi
 
 test("--zookeeper stands for the broker of the container only if it names that broker's ZooKeeper", () => {
   const own = { KAFKA_ZOOKEEPER_CONNECT: "zk1:2181,zk2:2181/shop" };
-  expect(insteadOfZooKeeper("zk2/shop/", undefined, own)).toContain("the broker of this container");
+  expect(insteadOfZooKeeper("zk2/shop/", undefined, own)).toContain("this container's broker");
   for (const other of ["zk1:2181", "zk1:2181/test", "zk1:2182/shop", "zk3:2181/shop", ""])
     expect(() => insteadOfZooKeeper(other, undefined, own)).toThrow("use --bootstrap-server");
   expect(() => insteadOfZooKeeper("zk1:2181", undefined, {})).toThrow("use --bootstrap-server");
-  expect(() => insteadOfZooKeeper("zk1:2181/shop", "kafka:9092", own)).toThrow("give only --bootstrap-server");
+  expect(() => insteadOfZooKeeper("zk1:2181/shop", "kafka:9092", own)).toThrow("use only --bootstrap-server");
 });
 
 test("Bitnami's variables that no listener can honour are named, and an empty one asks for certificates", () => {

@@ -40,7 +40,7 @@ describe("a node without data", () => {
   ])("refuses %s", (_, folder, mount, kafkas) => {
     const found = beside(folder, mount, { [kafkas]: KAFKAS });
     expect(found?.isRefused).toBe(true);
-    expect(found?.message).toContain(`${kafkas} has the data of Apache Kafka (node 2 of cluster Nap71s)`);
+    expect(found?.message).toContain(`${kafkas} contains Apache Kafka data (node 2 of cluster Nap71s)`);
   });
 
   test.each([

@@ -74,13 +74,13 @@ describe("files for Apache Kafka", () => {
   test("several controllers by their addresses alone: what to write", () => {
     const several = KAFKA_4.replace("servers=localhost:9093", "servers=a:9093,b:9093");
     expect(() => node(several)).toThrow(
-      "replace it by controller.quorum.voters=1@a:9093,2@b:9093 with the node.id of each",
+      "replace it with controller.quorum.voters=1@a:9093,2@b:9093, using the node.id of each",
     );
   });
 
   test("ZooKeeper: the line, and what to write in its place", () => {
     expect(() => node("broker.id=0\nzookeeper.connect=localhost:2181\nlog.dirs=/tmp/kafka-logs\n")).toThrow(
-      /^zookeeper\.connect=localhost:2181: the nodes store the metadata themselves.*controller\.quorum\.voters=.*\(line 2 of .*server\.properties\)$/,
+      /^zookeeper\.connect=localhost:2181: nodes store the metadata themselves.*controller\.quorum\.voters=.*\(line 2 of .*server\.properties\)$/,
     );
   });
 
@@ -104,7 +104,7 @@ describe("slips that would cost data", () => {
   test.each([
     ["log.retention.ms=0", "log.retention.ms=0: must be at least 1, or -1"],
     ["log.retention.hours=0", "log.retention.hours=0: must be at least 1, or -1"],
-    ["controller.quorum.voters=1@127.0.0.1:9093;2@127.0.0.1:9094", "separate several values by commas"],
+    ["controller.quorum.voters=1@127.0.0.1:9093;2@127.0.0.1:9094", "separate multiple values with commas"],
     [
       "advertised.listeners=PLAINTEXT://${HOST}:9092",
       "${HOST} is not a host name or address: a placeholder was not replaced",

@@ -50,7 +50,7 @@ describe("what differs between the pods of a set", () => {
     [
       "advertised.listeners",
       "PLAINTEXT://{podIp}:9092",
-      "{podIp} is unknown; there are {id}, {pod}, {ordinal}, {hostIP}, {podIP}, {zone}",
+      "{podIp} is unknown; valid placeholders are {id}, {pod}, {ordinal}, {hostIP}, {podIP}, {zone}",
     ],
     [
       "advertised.listeners",
@@ -66,7 +66,7 @@ describe("what differs between the pods of a set", () => {
 
   test("a pod without a number at its end cannot be numbered", () => {
     expect(() => node([SHARED], { ...POD, POD_NAME: "log-x7f2k" })).toThrow(
-      "node.id: {ordinal+100} is replaced by the number at the end of POD_NAME, but log-x7f2k has none",
+      "node.id: {ordinal+100} is replaced by the number at the end of POD_NAME, but log-x7f2k does not end in a number",
     );
   });
 });
@@ -92,9 +92,9 @@ describe("a quorum by number", () => {
 
   test("half of it, or both ways at once, is refused", () => {
     expect(() => node([changed("kontiki.quorum.address", "log-0:9093")])).toThrow("must be set together");
-    expect(() => node([SHARED, "controller.quorum.voters=0@a:9093"])).toThrow("exclude each other");
+    expect(() => node([SHARED, "controller.quorum.voters=0@a:9093"])).toThrow("are mutually exclusive");
     expect(() => node([changed("node.id", "1")])).toThrow(
-      "node 1 is one of the voters but process.roles has no controller",
+      "node 1 is one of the voters but process.roles does not include controller",
     );
   });
 });

@@ -102,7 +102,7 @@ test("a node is ready before anybody can dial it by its name", async () => {
     [one, two].every(
       (node) =>
         missing(node) ===
-        `there is no cluster yet: it is founded once all 3 voters have met; waiting for node 3 at node-3:${ports[5]} (its name does not resolve)`,
+        `there is no cluster yet: bootstrapping requires all 3 voters to be connected; waiting for node 3 at node-3:${ports[5]} (host name does not resolve)`,
     ),
   );
   const three = await start(3);

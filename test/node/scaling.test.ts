@@ -58,14 +58,14 @@ test("new topics and committed offsets have as many copies as there are brokers 
   for (const id of [1, 2]) await start(id, 3);
   const grown = await hook("after", 0, 1, 2);
   expect(grown.text).toBe(
-    '3 voters, 3 brokers\nnote: alone has fewer replicas than the 3 of a new topic: "kontiki topics move alone --to 0,1,2 --replicas 3" adds them',
+    '3 voters, 3 brokers\nnote: alone has fewer replicas than the default of 3 for new topics: "kontiki topics move alone --to 0,1,2 --replicas 3" adds replicas',
   );
   expect(grown.data).toMatchObject({ widened: ["__consumer_offsets"], thin: ["alone"] });
   await create("grown");
   expect(await factors(client)).toEqual({ alone: 1, __consumer_offsets: 3, grown: 3 });
 
   await expect(hook("before", 0)).rejects.toThrow(
-    "__consumer_offsets, grown have 3 replicas of each partition, and 1 broker would be left for them (0)",
+    "__consumer_offsets, grown have 3 replicas of each partition, and only 1 broker would remain (0)",
   );
   for (const name of ["__consumer_offsets", "grown"])
     await moveTopic(client, name, { to: [0], replicas: 1, throttle: null, wait: true, note: () => undefined });
@@ -74,13 +74,13 @@ test("new topics and committed offsets have as many copies as there are brokers 
   expect((await hook("after", 0)).text).toBe("1 voter, 1 broker; unregistered: 1, 2");
   await create("shrunk");
   expect(await factors(client)).toMatchObject({ shrunk: 1 });
-  await expect(drainBrokers(client, [0])).rejects.toThrow("no broker would be left for them");
+  await expect(drainBrokers(client, [0])).rejects.toThrow("no broker would remain");
   client.close();
 }, 90_000);
 
 test("a first installation that never came up is no cluster to wait for: the next upgrade goes on", async () => {
   for (const id of [1, 2]) await start(id, 3); // node 0 cannot start
   expect((await hook("before", 0, 1, 2)).text).toBe(
-    "there is no cluster yet, or too few of its voters run for a quorum: this change may bring it up",
+    "the cluster is not bootstrapped yet, or too few voters are running for a quorum; continuing, because this change may repair it",
   );
 });

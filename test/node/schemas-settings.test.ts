@@ -70,12 +70,17 @@ test.each<[string, string, Given, string]>([
 
 test.each<[string, string, Given, string]>([
   ["http://:8081", "PLAINTEXT SASL_SSL", {}, "passwords would cross the network in plain text"],
-  [":8081", "PLAINTEXT SASL_PLAINTEXT", {}, "logins need HTTPS, which needs a certificate: set ssl.keystore.location"],
-  ["http://8081", "PLAINTEXT SSL", certificates("outer"), "show certificates, which needs TLS"],
-  [":8081", "PLAINTEXT SASL_SSL", through("inner"), "would let in whom other listeners keep out: use OUTER"],
+  [
+    ":8081",
+    "PLAINTEXT SASL_PLAINTEXT",
+    {},
+    "authentication requires HTTPS, which requires a certificate: set ssl.keystore.location",
+  ],
+  ["http://8081", "PLAINTEXT SSL", certificates("outer"), "authenticate with certificates, which requires TLS"],
+  [":8081", "PLAINTEXT SASL_SSL", through("inner"), "would bypass the authentication of other listeners: use OUTER"],
   [":8081", "PLAINTEXT PLAINTEXT", through("other"), "is not among the broker's listeners: use OUTER or INNER"],
-  [":8081", "PLAINTEXT PLAINTEXT", LOCAL, "would be open beyond localhost"],
-  ["https://8081", "PLAINTEXT PLAINTEXT", {}, "HTTPS needs a certificate"],
+  [":8081", "PLAINTEXT PLAINTEXT", LOCAL, "would be exposed beyond localhost"],
+  ["https://8081", "PLAINTEXT PLAINTEXT", {}, "HTTPS requires a certificate"],
   ["host:8081/registry", "PLAINTEXT PLAINTEXT", {}, "has a path"],
   ["true", "PLAINTEXT PLAINTEXT", {}, "has no port"],
 ])("%s with listeners %s and %j stops the start: %s", (text, protocols, more, expected) => {

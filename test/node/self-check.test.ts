@@ -148,17 +148,17 @@ const OTHERS: readonly (readonly [
     "another node",
     "n2",
     { id: 2, clusterId: "c" },
-    /^node 2 answers there: .*\{id\} in advertised\.listeners=EXTERNAL/,
+    /^node 2 responds at this address: .*\{id\} in advertised\.listeners=EXTERNAL/,
   ],
   [
     "a node of another cluster, though its id is the same",
     "n2",
     { id: 1, clusterId: "d" },
-    /^a node of another cluster answers there \(d\)/,
+    /^a node of another cluster responds at this address \(d\)/,
   ],
-  ["a controller", "n2", "controller", /^a controller answers there/],
+  ["a controller", "n2", "controller", /^a controller responds at this address/],
   ["another program", "n2", "mute", /does not respond like a broker/],
-  ["a name that nobody knows", "nowhere", null, /^the name does not resolve here/],
+  ["a name that nobody knows", "nowhere", null, /^the host name does not resolve on this node/],
 ];
 
 test.each(OTHERS)("it names what answers in its place: %s", async (_, host, who, told) => {

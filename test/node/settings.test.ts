@@ -193,7 +193,7 @@ describe("names and values", () => {
 });
 
 test.each([
-  [{ "max.connections.per.ip": "0" }, "refuses every client"],
+  [{ "max.connections.per.ip": "0" }, "rejects every client"],
   [{ "max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:9" }, null],
 ])("settings that contradict each other are refused: %o", (given, wrong) => {
   if (wrong === null) expect(() => read(given)).not.toThrow();
@@ -250,11 +250,11 @@ describe("settings of one listener", () => {
     expect(config({ ...two, "inter.broker.listener.name": "two" }).interBrokerListener).toBe("TWO");
     expect(() => config({ ...two, "inter.broker.listener.name": "THREE" })).toThrow("not among the broker's listeners");
     expect(() => config({ ...two, "security.inter.broker.protocol": "SSL" })).toThrow(
-      "no listener of this broker speaks",
+      "no listener of this broker uses",
     );
     expect(() =>
       config({ ...two, "inter.broker.listener.name": "TWO", "security.inter.broker.protocol": "SSL" }),
-    ).toThrow("keep one of the two");
+    ).toThrow("remove one of the two settings");
   });
 });
 
@@ -292,10 +292,12 @@ describe("what a node is", () => {
   test("rules between settings", () => {
     expect(() => config({ "broker.id": "2" })).toThrow("node.id and broker.id differ");
     expect(() => config({ "controller.quorum.voters": "2@localhost:9093" })).toThrow("add node 1 as id@host:port");
-    expect(() => config({ "process.roles": "broker" })).toThrow("process.roles has no controller");
+    expect(() => config({ "process.roles": "broker" })).toThrow("process.roles does not include controller");
     expect(() => config({ "controller.quorum.voters": "1@a:1,1@b:2" })).toThrow("duplicate id");
-    expect(() => config({ listeners: "PLAINTEXT://:9092" })).toThrow("the controller role listens there");
-    expect(() => config({ listeners: "CONTROLLER://:9093" })).toThrow("a broker needs a listener");
+    expect(() => config({ listeners: "PLAINTEXT://:9092" })).toThrow(
+      "the controller role requires a controller listener",
+    );
+    expect(() => config({ listeners: "CONTROLLER://:9093" })).toThrow("a broker requires a client listener");
     expect(() => config({ listeners: "PLAINTEXT://:9093,CONTROLLER://:9093" })).toThrow(
       "CONTROLLER has the same port as another listener",
     );

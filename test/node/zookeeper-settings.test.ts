@@ -87,7 +87,7 @@ describe("a broker on ZooKeeper", () => {
       zookeeper: { servers: [{ host: "localhost", port: 2181 }], sessionMs: 18_000 },
     });
     expect(warnings.filter((one) => one.startsWith("zookeeper."))).toEqual([
-      "zookeeper.connection.timeout.ms: has no meaning here, ignored",
+      "zookeeper.connection.timeout.ms: has no effect in Kontiki, ignored",
     ]);
   });
 });
@@ -140,10 +140,10 @@ describe("settings of the other coordinator", () => {
       return "";
     };
     expect(refusal({ "process.roles": "broker,controller" })).toBe(
-      "process.roles: remove it, because with kontiki.coordination=zookeeper there is no quorum of controllers",
+      "process.roles: remove it, because kontiki.coordination=zookeeper does not use a controller quorum",
     );
     expect(refusal({ "process.roles": "controller", "controller.quorum.voters": "1@a:1" })).toBe(
-      "process.roles, controller.quorum.voters: remove them, because with kontiki.coordination=zookeeper there is no quorum of controllers",
+      "process.roles, controller.quorum.voters: remove them, because kontiki.coordination=zookeeper does not use a controller quorum",
     );
     expect(refusal({ "kontiki.quorum.size": "3" })).toMatch(/^kontiki\.quorum\.size: remove it/);
     expect(refusal({ "process.roles": "broker", "controller.quorum.voters": "" })).toBe("");
@@ -157,7 +157,7 @@ describe("settings of the other coordinator", () => {
       "broker.heartbeat.interval.ms": "2000",
     };
     expect(read({ ...ON_ZOOKEEPER, ...others }).warnings).toEqual(
-      Object.keys(others).map((name) => `${name}: has no meaning here, ignored`),
+      Object.keys(others).map((name) => `${name}: has no effect in Kontiki, ignored`),
     );
   });
 
@@ -188,10 +188,10 @@ describe("settings of the other coordinator", () => {
     };
     const { settings, warnings } = read({ ...IN_A_QUORUM, ...left });
     expect(warnings).toEqual([
-      "zookeeper.connect: has no meaning here, ignored",
+      "zookeeper.connect: has no effect in Kontiki, ignored",
       "zookeeper.conect: unknown setting, ignored",
-      "zookeeper.session.timeout.ms: has no meaning here, ignored",
-      "control.plane.listener.name: has no meaning here, ignored",
+      "zookeeper.session.timeout.ms: has no effect in Kontiki, ignored",
+      "control.plane.listener.name: has no effect in Kontiki, ignored",
     ]);
     expect(settings.coordinator).toBe("raft");
     expect(settings.given().filter(([name]) => name.startsWith("zookeeper."))).toEqual([]);
@@ -200,7 +200,7 @@ describe("settings of the other coordinator", () => {
   test("without a word on who coordinates, both ways are told", () => {
     const { "kontiki.coordination": _, ...kafkas } = ON_ZOOKEEPER;
     expect(() => read(kafkas)).toThrow(
-      /^zookeeper\.connect=zk1.*: the nodes store the metadata themselves.*controller\.quorum\.voters=.*; or keep ZooKeeper with kontiki\.coordination=zookeeper$/,
+      /^zookeeper\.connect=zk1.*: nodes store the metadata themselves.*controller\.quorum\.voters=.*; or keep ZooKeeper with kontiki\.coordination=zookeeper$/,
     );
     expect(() => read({ ...kafkas, "kontiki.coordination": "zookeper" })).toThrow(
       /^kontiki\.coordination=zookeper: must be one of raft, zookeeper$/,

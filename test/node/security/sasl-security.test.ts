@@ -104,7 +104,7 @@ test("whom to trust where the keys of tokens are", () => {
 test("what one should know is said, and does not stop anything", () => {
   expect(serving({}, "SASL_PLAINTEXT").notes).toEqual([expect.stringMatching(/passwords unencrypted/)]);
   expect(serving({ "sasl.mechanism.inter.broker.protocol": "PLAIN" }).notes).toEqual([
-    expect.stringMatching(/sasl.mechanism.inter.broker.protocol has no effect here/),
+    expect.stringMatching(/sasl.mechanism.inter.broker.protocol has no effect in Kontiki/),
   ]);
 });
 
@@ -116,7 +116,7 @@ describe("the start is refused", () => {
       /GSSAPI \(Kerberos\) is not supported; the mechanisms are PLAIN/,
     ],
     ["no such mechanism", { "sasl.enabled.mechanisms": "SCRAM-SHA-1" }, /unknown mechanism SCRAM-SHA-1/],
-    ["no mechanism", { "sasl.enabled.mechanisms": "" }, /no client could log in/],
+    ["no mechanism", { "sasl.enabled.mechanisms": "" }, /no client could authenticate/],
     ["no keys", { "sasl.enabled.mechanisms": "OAUTHBEARER" }, /sasl.oauthbearer.jwks.endpoint.url is required/],
     [
       "keys in the clear",
@@ -136,13 +136,13 @@ describe("the start is refused", () => {
     [
       "Java code",
       { "sasl.server.callback.handler.class": "com.example.Users" },
-      /names a Java class, which cannot run here/,
+      /names a Java class, which Kontiki cannot load/,
     ],
     ["a text that is no JAAS", { "sasl.jaas.config": `${PLAIN_MODULE} user_a="s3cret"` }, /semicolon is missing/],
     [
       "another's module",
       { "listener.name.clients.scram-sha-512.sasl.jaas.config": `${PLAIN_MODULE};` },
-      /has PlainLoginModule, but SCRAM-SHA-512 needs ScramLoginModule/,
+      /has PlainLoginModule, but SCRAM-SHA-512 requires ScramLoginModule/,
     ],
     ["an administrator without a password", { "kontiki.admin.user": "root" }, /add kontiki.admin.password/],
     ["a password without an administrator", { "kontiki.admin.password": "s3cret" }, /add kontiki.admin.user/],

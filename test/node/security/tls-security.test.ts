@@ -73,12 +73,12 @@ describe("a listener with TLS", () => {
   });
 
   test.each([
-    [{ "ssl.keystore.location": "" }, "TLS needs a certificate"],
-    [{ "ssl.client.auth": "required" }, "needs ssl.truststore.location"],
+    [{ "ssl.keystore.location": "" }, "TLS requires a certificate"],
+    [{ "ssl.client.auth": "required" }, "requires ssl.truststore.location"],
     [{ "ssl.enabled.protocols": "TLSv1.1" }, "older versions are not secure"],
     [{ "ssl.protocol": "SSLv3" }, "older versions are not secure"],
-    [{ "ssl.cipher.suites": "TLS_RSA_WITH_ROT13" }, "not supported here"],
-    [{ "ssl.keystore.location": "/nowhere" }, "listener SSL: ssl.keystore.location: there is no file /nowhere"],
+    [{ "ssl.cipher.suites": "TLS_RSA_WITH_ROT13" }, "not supported: remove from the list"],
+    [{ "ssl.keystore.location": "/nowhere" }, "listener SSL: ssl.keystore.location: file /nowhere does not exist"],
   ])("does not start with %j", (more, told) => {
     expect(() => listener(more as unknown as Readonly<Record<string, string>>)).toThrow(told);
   });
@@ -122,7 +122,10 @@ describe("certificates change while a node runs", () => {
     ]);
     fs.rmSync(store);
     wait();
-    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([next.chain, expect.stringContaining("no file")]);
+    expect([tls.current().own?.chain, tls.state().wrong]).toEqual([
+      next.chain,
+      expect.stringContaining("does not exist"),
+    ]);
 
     save(next);
     wait();

@@ -111,7 +111,7 @@ test("a move that has failed does not hinder the next", async () => {
   const replicas = (await kafka.partitions("orders"))[0]?.replicas ?? [];
   const [cutOff = 0, other = 0] = [1, 2, 3, 4, 5].filter((id) => !replicas.includes(id));
   await kafka.broker(cutOff).cutOffFrom();
-  await expect(kafka.moveLeader("orders", 0, cutOff)).rejects.toThrow("cut off");
+  await expect(kafka.moveLeader("orders", 0, cutOff)).rejects.toThrow("isolated");
   await kafka.moveLeader("orders", 0, other);
   expect(await kafka.partitions("orders")).toMatchObject([{ leader: other, replicas: { length: 3 } }]);
 });
@@ -135,14 +135,14 @@ test("a group and a transaction go on when their coordinators move", async () =>
 test("what cannot be done says why", async () => {
   const kafka = await cluster({ nodes: 3 });
   expect(() => kafka.broker(0)).toThrow("0 is not a whole number from 1 to 3");
-  await expect(kafka.broker(1).cutOffFrom(1)).rejects.toThrow("cannot be cut off from itself");
+  await expect(kafka.broker(1).cutOffFrom(1)).rejects.toThrow("cannot be isolated from itself");
   await expect(kafka.moveLeader("orders", 7, 1)).rejects.toThrow("partition: 7 is not");
   await kafka.broker(2).kill();
   await expect(kafka.moveLeader("orders", 0, 2)).rejects.toThrow("moveLeader: broker 2 is down");
   await expect(kafka.broker(2).freeze()).rejects.toThrow("broker 2 is down");
   await kafka.broker(3).kill();
   await expect(kafka.createTopics({ more: {} })).rejects.toThrow("broker 2 is down, broker 3 is down");
-  await expect((await cluster()).moveLeader("orders", 0)).rejects.toThrow("no other broker runs");
+  await expect((await cluster()).moveLeader("orders", 0)).rejects.toThrow("no other broker is running");
 });
 
 test("after any faults of brokers, heal() brings back every replica and every acknowledged record", async () => {

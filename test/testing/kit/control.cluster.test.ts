@@ -97,12 +97,12 @@ describe("the calls", () => {
     await ok("POST /start");
     expect(await send("POST /close")).toMatchObject({
       status: 409,
-      json: { error: expect.stringMatching(/never struck.*NOT_ENOUGH_REPLICAS/s) },
+      json: { error: expect.stringMatching(/never triggered.*NOT_ENOUGH_REPLICAS/s) },
     });
     await kafka.close();
     expect(await send("GET /now")).toMatchObject({
       status: 409,
-      json: { error: "no cluster runs: POST /start starts one" },
+      json: { error: "no cluster is running: start one with POST /start" },
     });
   });
 
@@ -110,13 +110,16 @@ describe("the calls", () => {
     const { id } = await ok("POST /faults", REFUSED);
     expect(await send(`POST /faults/${id}/wait`, { timeout: "20ms" })).toMatchObject({
       status: 409,
-      json: { error: expect.stringContaining("has struck 0 of 1 times in 20 ms: no Produce request came") },
+      json: { error: expect.stringContaining("has triggered 0 of 1 times in 20 ms: no Produce request arrived") },
     });
     expect((await send(`POST /faults/${id}/wait`, { times: 0 })).status).toBe(400);
     expect((await send(`POST /faults/${id}/wait`, { timeout: "30d" })).status).toBe(400);
     const waiting = send(`POST /faults/${id}/wait`);
     await kafka.heal();
-    expect(await waiting).toMatchObject({ status: 409, json: { error: expect.stringContaining("ended after 0") } });
+    expect(await waiting).toMatchObject({
+      status: 409,
+      json: { error: expect.stringContaining("ended after triggering 0") },
+    });
   });
 
   test("beyond the limit of faults, the oldest that has struck is forgotten", async () => {
@@ -183,7 +186,7 @@ describe("the calls", () => {
     expect(await values()).toEqual(["one"]);
     expect(await ok("GET /snapshots")).toEqual([snapshot]);
     await kafka.deleteSnapshot(snapshot);
-    await expect(kafka.restore(snapshot)).rejects.toThrow(`there is no snapshot ${snapshot.id}`);
+    await expect(kafka.restore(snapshot)).rejects.toThrow(`unknown snapshot ${snapshot.id}`);
     await kafka.reset();
     expect(await values()).toEqual([]);
   });
@@ -252,30 +255,30 @@ describe("requests", () => {
   );
 
   test.each<[string, string | object, number, string]>([
-    ["GET /nothing", "", 404, "GET / lists them"],
-    ["GET /advance", "", 405, "/advance takes POST, not GET"],
+    ["GET /nothing", "", 404, "GET / lists the routes"],
+    ["GET /advance", "", 405, "/advance accepts POST, not GET"],
     ["POST /advance", "{duration: 1}", 400, "the body is not JSON"],
     ["POST /advance", '"7d"', 400, "must be a JSON object"],
     ["POST /advance", "", 400, "is not a duration"],
     ["POST /advance", { duraton: 1 }, 400, "did you mean duration?"],
     ["POST /advance?duration=1", "", 400, "in a JSON body"],
-    ["POST /advance", second.padEnd(BODY_MAX_BYTES + 1), 413, `the limit is ${BODY_MAX_BYTES}`],
-    ["POST /faults", { api: "Produce", error: "UNKNOWN_MEMBER_ID" }, 400, "cannot answer UNKNOWN_MEMBER_ID"],
+    ["POST /advance", second.padEnd(BODY_MAX_BYTES + 1), 413, `exceeds the limit of ${BODY_MAX_BYTES}`],
+    ["POST /faults", { api: "Produce", error: "UNKNOWN_MEMBER_ID" }, 400, "cannot return UNKNOWN_MEMBER_ID"],
     ["POST /faults", "", 400, "missing effect"],
     ["GET /faults?struck=no", "", 400, "not a whole number"],
-    ["GET /faults/0", "", 404, "there is no fault 0"],
-    ["DELETE /snapshots/x", "", 404, "there is no snapshot x"],
+    ["GET /faults/0", "", 404, "unknown fault 0"],
+    ["DELETE /snapshots/x", "", 404, "unknown snapshot x"],
     ["POST /brokers/4/kill", "", 404, "from 1 to 3"],
     ["POST /brokers/1/cut-off", { from: 1 }, 400, "from itself"],
     ["POST /brokers/1/cut-off", { from: [null] }, 400, "not a whole number"],
-    ["POST /move-leader", { topic: "orders" }, 400, "needs a topic and a partition"],
+    ["POST /move-leader", { topic: "orders" }, 400, "requires a topic and a partition"],
     ["POST /move-leader", { topic: "orders", partition: 2 }, 400, "from 0 to 1"],
     ["POST /move-coordinator", "", 400, "either group or transactionalId"],
     ["POST /topics", { prices: null }, 400, "must be an object"],
     ["GET /topics/order/records", "", 404, "did you mean orders?"],
     ["GET /topics/%ff/records", "", 400, "escape"],
     ["GET /topics/orders/records?isolation=all", "", 400, "read_committed"],
-    ["POST /start", { host: "localhost" }, 400, "there is no option host"],
+    ["POST /start", { host: "localhost" }, 400, "unknown option host"],
     ["POST /start", { nodes: 10 }, 400, "from 1 to 9"],
     ["POST /start", { advertised: ["localhost:1"] }, 400, "for each broker"],
   ])("%s is refused (%#), and the cluster goes on", async (line, body, status, words) => {

@@ -46,7 +46,7 @@ test("with logins its users and ACLs hold, also after reset", async () => {
 
 test("the option users replaces a password that is not on this machine", async () => {
   await expect(start(SAMPLE, { protocol: "SASL_PLAINTEXT" })).rejects.toThrow(
-    /cluster\.yaml:9: user shop: there is no file/,
+    /cluster\.yaml:9: user shop: file \S+ does not exist/,
   );
   const kafka = await start(SAMPLE, { users: { shop: "test" } });
   await send(kafka, "test", "orders");

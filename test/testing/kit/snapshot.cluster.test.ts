@@ -194,11 +194,11 @@ test("a restore ends faults, and one that never struck still fails close()", asy
   kafka.fail({ api: "Produce", error: "INVALID_RECORD" });
   await kafka.reset();
   await (await producerOf(client(kafka))).send(["a"]);
-  await expect(kafka.close()).rejects.toThrow(/a fault never struck[^]*INVALID_RECORD/);
+  await expect(kafka.close()).rejects.toThrow(/a fault never triggered[^]*INVALID_RECORD/);
 });
 
 test("a snapshot belongs to its cluster", async () => {
   const [one, other] = await Promise.all([cluster(), cluster()]);
-  await expect(other.restore(await one.snapshot())).rejects.toThrow("of the same cluster");
+  await expect(other.restore(await one.snapshot())).rejects.toThrow("on the same cluster");
   await expect(one.restore(one.snapshot() as never)).rejects.toThrow("await snapshot()");
 });

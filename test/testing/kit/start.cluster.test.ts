@@ -99,24 +99,24 @@ describe("a test cluster", () => {
   });
 
   test.each<[unknown, string]>([
-    [{ node: 3 }, "there is no option node; did you mean nodes?"],
+    [{ node: 3 }, "unknown option node; did you mean nodes?"],
     [{ nodes: "3" }, 'nodes: "3" is not a whole number from 1 to 9'],
     [{ nodes: 0 }, "nodes: 0 is not"],
     [{ clock: "fake" }, '"fake" is not one of "real", "manual"'],
     [{ topics: ["orders"] }, "topics: must be an object, as in { orders: { partitions: 6 } }"],
     [{ topics: { orders: 6 } }, "topics.orders: must be an object"],
     [{ topics: { orders: { partition: 6 } } }, "did you mean partitions?"],
-    [{ topics: { orders: { replicas: 3 } } }, "topics.orders.replicas: 3 replicas need as many nodes, not 1"],
+    [{ topics: { orders: { replicas: 3 } } }, "topics.orders.replicas: 3 replicas exceed the number of nodes (1)"],
     [{ topics: { "or ders": {} } }, "or ders"],
     [{ topics: { orders: { config: { "retention.mss": 1 } } } }, "did you mean retention.ms?"],
     [{ settings: { "num.partition": 2 } }, "did you mean num.partitions?"],
     [{ settings: { "num.partitions": "many" } }, "num.partitions"],
-    [{ settings: { listeners: "SSL://:9093" } }, "sets listeners by itself"],
+    [{ settings: { listeners: "SSL://:9093" } }, "sets listeners automatically"],
     [{ settings: { "broker.rack": null } }, "broker.rack is null"],
     [{ topics: { orders: { config: null } } }, "topics.orders.config: must be an object"],
     [{ protocol: "SSL" }, "ssl.keystore"],
-    [{ users: { alice: "x" }, protocol: "PLAINTEXT" }, "clients do not log in"],
-    [{ users: { alice: 1 } }, "needs a name and a password"],
+    [{ users: { alice: "x" }, protocol: "PLAINTEXT" }, "has no password authentication"],
+    [{ users: { alice: 1 } }, "requires a name and a password"],
   ])("refuses %j", async (options, message) => {
     await expect(startTestCluster(options as TestClusterOptions)).rejects.toThrow(message);
   });
@@ -193,9 +193,9 @@ describe("reading", () => {
 
   test("a wrong name is an error, not an empty list", async () => {
     const kafka = await cluster();
-    await expect(kafka.records("ordres")).rejects.toThrow("records: there is no topic ordres; did you mean orders?");
+    await expect(kafka.records("ordres")).rejects.toThrow("records: unknown topic ordres; did you mean orders?");
     await expect(kafka.records("orders", { partition: 1 })).rejects.toThrow("partition: 1 is not");
-    await expect(kafka.settings("other")).rejects.toThrow("there is no topic other; there is: orders");
+    await expect(kafka.settings("other")).rejects.toThrow("unknown topic other; available: orders");
   });
 });
 

@@ -74,7 +74,7 @@ test("a record that KafkaJS loses by using a sequence number again is shown, and
   await producer.disconnect();
   expect(await kafka.records("orders")).toMatchObject([{ value: "one" }]);
   expect(await verified("write")).toMatchObject([
-    { type: "info", why: "REQUEST_TIMED_OUT, by a fault" },
+    { type: "info", why: "REQUEST_TIMED_OUT, injected by a fault" },
     { type: "info", why: expect.stringContaining("other records with the same sequence numbers") },
   ]);
 });

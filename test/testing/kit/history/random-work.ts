@@ -220,6 +220,6 @@ export async function disturb(run: Run): Promise<void> {
 /** Faults that never struck are no failure here. */
 export async function close(kafka: TestCluster): Promise<void> {
   await kafka.close().catch((error: unknown) => {
-    if (!String(error).includes("never struck")) throw error;
+    if (!String(error).includes("never triggered")) throw error;
   });
 }

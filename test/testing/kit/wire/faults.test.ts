@@ -12,25 +12,25 @@ test.each<[unknown, string]>([
   [{ delayMs: 5 }, 'did you mean "delay"?'],
   [{ topic: 5, drop: true }, "topic must be a name, not 5"],
   [{ close: "later" }, 'true or "mid-response"'],
-  [{ error: "NOT_COORDINATOR" }, "error needs an api"],
-  [{ version: 3, drop: true }, "version needs an api"],
+  [{ error: "NOT_COORDINATOR" }, "error requires an api"],
+  [{ version: 3, drop: true }, "version requires an api"],
   [{ api: "Produce", version: 2, drop: true }, "Produce has versions 3 to 13"],
   [{ api: "Produce", version: [9, 4], drop: true }, "not [9, 4]"],
-  [{ api: "Heartbeat", error: "MESSAGE_TOO_LARGE" }, "It can answer COORDINATOR_LOAD_IN_PROGRESS, "],
-  [{ api: "Heartbeat", error: "NONE" }, "cannot answer NONE"],
+  [{ api: "Heartbeat", error: "MESSAGE_TOO_LARGE" }, "It can return COORDINATOR_LOAD_IN_PROGRESS, "],
+  [{ api: "Heartbeat", error: "NONE" }, "cannot return NONE"],
   [{ api: "Heartbeat", error: "NOT_CORDINATOR" }, 'did you mean "NOT_COORDINATOR"?'],
   [{ api: "Produce", version: 12, error: "UNKNOWN_TOPIC_ID" }, "only in version 13"],
   [{ api: "DescribeLogDirs", version: 2, error: "KAFKA_STORAGE_ERROR" }, "only in versions 3 to"],
   [{ api: "Heartbeat", topic: "orders", drop: true }, "cannot be matched by topic"],
   [{ api: "Produce", group: "g", drop: true }, "cannot be matched by group"],
   [{ api: "CreateTopics", partition: 0, drop: true }, "cannot be matched by partition"],
-  [{ drop: true, close: true }, "drop and close exclude each other"],
+  [{ drop: true, close: true }, "drop and close are mutually exclusive"],
   [{ drop: true, delay: 5 }, "remove delay or drop"],
   [{ delay: 5, handled: true }, "remove handled"],
   [{ close: "mid-response", handled: false }, "remove handled"],
   [{ rebalance: "endless", times: 1 }, "remove times"],
-  [{ drop: true, times: 0 }, "times must be a whole number from 1 up"],
-  [{ drop: true, partition: 0.5 }, "partition must be a whole number from 0 up"],
+  [{ drop: true, times: 0 }, "times must be a whole number of at least 1"],
+  [{ drop: true, partition: 0.5 }, "partition must be a whole number of at least 0"],
   [{ drop: true, broker: 4 }, "from 1 to 3, not 4"],
   [{ delay: "soon" }, "is not a duration"],
   [{ drop: true, for: 0 }, "longer than 0"],
@@ -41,8 +41,8 @@ test.each<[unknown, string]>([
 });
 
 test.each<[Fault, Fault, string]>([
-  [{ api: "PRODUCE" }, { api: "Fetch" }, "no Fetch request came"],
-  [{ version: [8, 9] }, { version: 10 }, "1 Produce request came, none for version 10 (only for 9)"],
+  [{ api: "PRODUCE" }, { api: "Fetch" }, "no Fetch request arrived"],
+  [{ version: [8, 9] }, { version: 10 }, "1 Produce request arrived, none for version 10 (only for 9)"],
   [{ broker: 2 }, { broker: 1 }, "none for broker 1 (only for 2)"],
   [{ clientId: "shop" }, { clientId: "shap" }, "none for clientId shap (only for shop)"],
   [{ topic: "orders" }, { topic: "ordres" }, "none for topic ordres (only for orders)"],
@@ -60,7 +60,7 @@ test("a fault that was cleared before it struck names itself", () => {
   const { wire } = rig();
   wire.fail({ api: "Produce", topic: "ordres", error: "MESSAGE_TOO_LARGE" }).clear();
   expect(wire.clearFaults()).toEqual([
-    'fail({ api: "Produce", topic: "ordres", error: "MESSAGE_TOO_LARGE" }): no Produce request came',
+    'fail({ api: "Produce", topic: "ordres", error: "MESSAGE_TOO_LARGE" }): no Produce request arrived',
   ]);
 });
 
@@ -99,7 +99,7 @@ describe("how long", () => {
     wire.clearFaults();
     sent.answer();
     await once;
-    await expect(twice).rejects.toThrow("ended after 1 of 2 strikes");
+    await expect(twice).rejects.toThrow("ended after triggering 1 of 2 times");
     expect(clock.timers.size).toBe(0);
   });
 });
