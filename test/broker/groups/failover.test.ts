@@ -245,7 +245,7 @@ describe("a log that refuses or tarries", () => {
     expect(await assign(15 * 2 ** 20)).toBe("NONE");
     expect(a.assignment).toHaveLength(15 * 2 ** 20);
     expect(await assign(16 * 2 ** 20)).toBe("UNKNOWN_SERVER_ERROR");
-    expect(sim.warnings.join()).toContain("group record is too large");
+    expect(sim.warnings.join()).toContain("group metadata record is too large");
     expect(await assign(100)).toBe("NONE");
   });
 

@@ -438,8 +438,10 @@ describe("FindCoordinator", () => {
     ]);
     await sim.clock.settle();
     const what =
-      "offsets.topic.replication.factor is 3, and 1 broker is alive: set it to 1 on every node and restart them, or start more brokers";
-    expect(sim.warnings).toEqual([`groups have no coordinator: their topic was not created: ${what}`]);
+      "offsets.topic.replication.factor is 3, but only 1 broker is alive: set it to 1 on every node and restart the nodes, or start more brokers";
+    expect(sim.warnings).toEqual([
+      `group coordinator is unavailable: the internal topic could not be created: ${what}`,
+    ]);
     for (let i = 2; i < 5; i++) {
       const [told] = (await sim.api.findCoordinator(ask(0, ["g"]), context(4))).coordinators ?? [];
       expect([named(told ?? {}), told?.errorMessage]).toEqual([

@@ -60,5 +60,5 @@ test("without records below a damaged place the reader is told of the damage", a
   for (let i = 0; i < 3; i++) append(log);
   await written(log);
   await log.markDamaged(offset(1));
-  expect(() => read(log, 0, log.end, 1000)).toThrow("damaged from 1");
+  expect(() => read(log, 0, log.end, 1000)).toThrow("corrupt from offset 1");
 });

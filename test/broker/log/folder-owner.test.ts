@@ -60,7 +60,7 @@ describe("a node is refused, with both ids and what to do,", () => {
       "in the folder of a Kafka broker",
       { data: folder("/data", ["orders-0"], kafkas) },
       new RegExp(
-        `^/data belongs to Apache Kafka \\(node 1 of cluster ${cluster}\\), and this is node 1 of Kontiki: .*log\\.dirs`,
+        `^/data belongs to Apache Kafka \\(node 1 of cluster ${cluster}\\), but this is Kontiki node 1: .*log\\.dirs`,
       ),
     ],
     [
@@ -76,7 +76,7 @@ describe("a node is refused, with both ids and what to do,", () => {
     [
       "below a folder of Kafka, which would take it for a partition",
       { data: folder("/kafka/node-1"), above: [folder("/kafka", ["__cluster_metadata-0"], kafkas)] },
-      /^\/kafka belongs to Apache Kafka .* elsewhere with log\.dirs/,
+      /^\/kafka belongs to Apache Kafka .* log\.dirs to a separate, empty directory/,
     ],
     [
       "with its metadata in Kafka's folder",
@@ -86,12 +86,12 @@ describe("a node is refused, with both ids and what to do,", () => {
     [
       "in another node's folder",
       { data: folder("/data", [], ours("a", 7)), quorum: null },
-      /^\/data belongs to node 7, and this is node 1: .*log\.dirs/,
+      /^\/data belongs to node 7, but this is node 1: .*log\.dirs/,
     ],
     [
       "with another node's quorum",
       { quorum: folder("/data/quorum", [], ours("a", 7)) },
-      /^\/data\/quorum belongs to node 7, and this is node 1/,
+      /^\/data\/quorum belongs to node 7, but this is node 1/,
     ],
     [
       "between two clusters",
@@ -101,7 +101,7 @@ describe("a node is refused, with both ids and what to do,", () => {
     [
       "where it would found a second cluster",
       { data: folder("/data", ["orders-0"], ours("a")) },
-      /^\/data belongs to cluster a, whose metadata is not in \/data\/quorum: /,
+      /^\/data belongs to cluster a, whose metadata is not in \/data\/quorum, /,
     ],
   ])("%s", (_, given, said) => expect(ownershipProblem(folders(given))).toMatch(said));
 });

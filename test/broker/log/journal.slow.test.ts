@@ -246,7 +246,7 @@ describe("the two halves", () => {
     machine.powerLoss("none");
     for (const at of [50, 60]) machine.disk.flipBit(JOURNAL, end - at, 0);
     const after = await start(2);
-    expect(after.lines[0]).toMatchObject({ message: expect.stringMatching(/^journal is damaged/) });
+    expect(after.lines[0]).toMatchObject({ message: expect.stringMatching(/^journal is corrupt/) });
     expect(after.logs.map((log) => log.recovery.lostBelowDurable)).toEqual([true, true]);
   });
 
@@ -554,7 +554,7 @@ describe("the file", () => {
     const after = await start(2);
     expect(after.logs.map((log) => readAll(log))).toEqual(before);
     expect(after.lines).toMatchObject([
-      { message: expect.stringMatching(/^journal has wrong bytes/), positions: [at] },
+      { message: expect.stringMatching(/^corrected corrupt bytes in the journal/), positions: [at] },
     ]);
   });
 
@@ -566,7 +566,7 @@ describe("the file", () => {
     machine.powerLoss("none");
     for (const at of [50, 60]) machine.disk.flipBit(JOURNAL, HEAD_BYTES + at, 0);
     const { lines } = await start(0);
-    expect(lines).toMatchObject([{ message: expect.stringMatching(/^journal is damaged/) }]);
+    expect(lines).toMatchObject([{ message: expect.stringMatching(/^journal is corrupt/) }]);
     expect(last.map((bytes, i) => Buffer.from(machine.disk.durable(segmentOf(i)) ?? []).includes(bytes))).toEqual([
       true,
       true,
@@ -611,10 +611,14 @@ describe("a partition's folder that was replaced after a power loss", () => {
   }
 
   test.each<[string, Parameters<typeof replaced>[0], RegExp]>([
-    ["an older copy", (left) => left.subarray(0, sizeAt(left)), /it has \d+ bytes, and \d+ were synced/],
-    ["a replica that went on with other records", (left) => Buffer.concat([left, ...others(5, 100)]), /other records/],
-    ["a log with other batches from its start", () => Buffer.concat(others(20, 333)), /other records/],
-    ["a folder without that segment", () => null, /it is missing/],
+    ["an older copy", (left) => left.subarray(0, sizeAt(left)), /the segment has only \d+ bytes, but \d+ were synced/],
+    [
+      "a replica that went on with other records",
+      (left) => Buffer.concat([left, ...others(5, 100)]),
+      /different records/,
+    ],
+    ["a log with other batches from its start", () => Buffer.concat(others(20, 333)), /different records/],
+    ["a folder without that segment", () => null, /the segment is missing/],
   ])("by %s is not written to, and its log reports a loss", async (_, replace, detail) => {
     expect(await replaced(replace)).toMatchObject({
       lines: [{ log: "t-0", detail: expect.stringMatching(detail), path: `${JOURNAL}.unreplayed` }],

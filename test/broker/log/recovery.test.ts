@@ -144,7 +144,9 @@ describe("a torn tail and damage", () => {
           from,
           [{ base: from, next: Number.parseInt(third, 10) }],
         ]);
-        expect(() => log.plan(offset(from), { maxBytes: 1, upTo: log.end, wholeFirstBatch: true })).toThrow("damaged");
+        expect(() => log.plan(offset(from), { maxBytes: 1, upTo: log.end, wholeFirstBatch: true })).toThrow(
+          "is corrupt from offset",
+        );
         next.kill();
       }
     },

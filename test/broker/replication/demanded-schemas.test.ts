@@ -92,9 +92,9 @@ test.each(["gzip", "snappy", "lz4", "zstd"] as const)("%s hides nothing, here or
 test("a refusal says that the registry is off, and `kontiki produce` adds its option", async () => {
   const { send } = await stage(["key", "value"]);
   const advised = async (record: Partial<NewRecord>) => withAdvice((await send(batch([record])))?.message ?? "");
-  expect(await advised({ value: PLAIN })).toContain("; --schema writes JSON");
+  expect(await advised({ value: PLAIN })).toContain("; use --schema to encode JSON");
   expect(await advised({ key: PLAIN })).toContain("; --key-schema writes JSON");
-  expect(await advised({ value: framed(3) })).toMatch(/registry is off .* no other$/);
+  expect(await advised({ value: framed(3) })).toMatch(/registry is disabled .* are not queried$/);
 });
 
 test("another topic is appended to at once, and the registry is not asked", async () => {
@@ -142,7 +142,7 @@ test("without a registry, known schemas pass for a while, and others get an erro
   expect([await errorOf(ofIds(1)), await errorOf(ofIds(1))]).toEqual(["NONE", "NONE"]);
   expect(await send(ofIds(1, 3))).toMatchObject({
     error: "NOT_ENOUGH_REPLICAS",
-    message: "the schema registry cannot be asked: The topic _schemas has no leader.",
+    message: "the schema registry is unavailable: The topic _schemas has no leader.",
   });
   await sim.sleep(expiryMs);
   expect(await errorOf(ofIds(1))).toBe("NOT_ENOUGH_REPLICAS");

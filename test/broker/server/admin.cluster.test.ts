@@ -290,7 +290,7 @@ test("a replica on a broker with a negative id is refused, not given to broker 0
       timeoutMs: 5_000,
     });
     expect(created.topics.map((one) => [errorName(one.errorCode), one.errorMessage, one.topicId])).toEqual([
-      ["INVALID_REPLICA_ASSIGNMENT", "there is no broker -1", NO_UUID],
+      ["INVALID_REPLICA_ASSIGNMENT", "broker -1 is not registered", NO_UUID],
     ]);
     const more = await client.ask(CreatePartitionsRequest, CreatePartitionsResponse, {
       topics: [{ name: "t", count: 2, assignments: [{ brokerIds: [-1] }] }],
@@ -298,7 +298,7 @@ test("a replica on a broker with a negative id is refused, not given to broker 0
       validateOnly: false,
     });
     expect(more.results.map((one) => [errorName(one.errorCode), one.errorMessage])).toEqual([
-      ["INVALID_REPLICA_ASSIGNMENT", "there is no broker -1"],
+      ["INVALID_REPLICA_ASSIGNMENT", "broker -1 is not registered"],
     ]);
   });
 });
@@ -308,12 +308,12 @@ test("a topic that a request names more than once is refused in plain words", as
   await ask(async (client) => {
     const made = await client.ask(CreateTopicsRequest, CreateTopicsResponse, { topics: [topic, topic] });
     expect(made.topics.map(({ errorMessage }) => errorMessage)).toEqual([
-      "the request names this topic more than once",
+      "the request contains this topic more than once",
     ]);
     const more = { name: "t", count: 2, assignments: null };
     const grown = await client.ask(CreatePartitionsRequest, CreatePartitionsResponse, { topics: [more, more] });
     expect(grown.results.map(({ errorMessage }) => errorMessage)).toEqual([
-      "the request names this topic more than once",
+      "the request contains this topic more than once",
     ]);
   });
 });

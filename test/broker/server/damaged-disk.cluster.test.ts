@@ -124,7 +124,7 @@ test("what it has changed is told to who asks for it, all else goes on", async (
       await expectVerdictOfStatus(client);
       const shown = await status(client);
       expect(shown).toMatchObject({ exitCode: 2, data: { healthy: false } });
-      expect(shown.text).toContain(`damaged records from offset ${DAMAGED} on: no other replica is in sync`);
+      expect(shown.text).toContain(`corrupt records starting at offset ${DAMAGED}: no other replica is in sync`);
       const asked = await client.ask(ListOffsetsRequest, ListOffsetsResponse, {
         replicaId: -1,
         topics: [{ name: "t", partitions: [{ partitionIndex: 0, timestamp: BigInt(1_000 + DAMAGED) }] }],

@@ -68,7 +68,7 @@ test("each is named once for a peer, however often it tries, and its connection 
     (line) => JSON.parse(line) as { readonly msg: string; readonly client: string; readonly sent?: string },
   );
   expect(told.map((one) => [one.msg, one.client, one.sent?.split(/[:,]/)[0]])).toEqual([
-    ...["a TLS handshake", "an HTTP request", "an HTTP CONNECT"].map((sent) => [
+    ...["received a TLS handshake", "received an HTTP request", "received an HTTP CONNECT"].map((sent) => [
       "connection closed: not a Kafka client",
       "127.0.0.1",
       sent,
@@ -81,10 +81,10 @@ test("each is named once for a peer, however often it tries, and its connection 
 const CLIENTS = { protocol: "PLAINTEXT", mechanisms: [], http: "" } as const;
 
 test.each([
-  ["a TLS handshake", Buffer.from("1603010200010001fc0303aa", "hex")],
-  ["an HTTP request", Buffer.from("PRI * HTTP/2.0")],
-  ["a PROXY protocol header", Buffer.from("PROXY TCP4 1")],
-  ["a PROXY protocol header", Buffer.from("0d0a0d0a000d0a515549540a", "hex")],
+  ["received a TLS handshake", Buffer.from("1603010200010001fc0303aa", "hex")],
+  ["received an HTTP request", Buffer.from("PRI * HTTP/2.0")],
+  ["received a PROXY protocol header", Buffer.from("PROXY TCP4 1")],
+  ["received a PROXY protocol header", Buffer.from("0d0a0d0a000d0a515549540a", "hex")],
   [undefined, Buffer.from("000000160012000300000001", "hex")], // ApiVersions
   [undefined, Buffer.from("160300000001000c00000001", "hex")], // a Fetch of 352 MiB
   [undefined, Buffer.from("1603", "hex")],

@@ -38,7 +38,7 @@ test("each partition is answered in its place, and asked for once", async () => 
       "UNKNOWN_TOPIC_OR_PARTITION",
       ["INVALID_REQUEST"],
     ]);
-    expect(answer.responses[1]?.partitions[0]?.errorMessage).toBe("the request names this partition more than once");
+    expect(answer.responses[1]?.partitions[0]?.errorMessage).toBe("the request contains this partition more than once");
     const listed = await client.ask(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, {
       topics: [
         { name: "t", partitionIndexes: [0, 0, 1] },

@@ -96,11 +96,11 @@ test("the leader itself is removed, stays out through a restart of all, and vote
     await expect(removeVoter(client, gone.id)).rejects.toThrow(`node ${gone.id} is not a voter`);
     expect((await addVoter(client, gone.id)).text).toBe(`node ${gone.id} is now a voter: 3 voters`);
     expect((await removeVoter(client, gone.id)).text).toBe(
-      `node ${gone.id} is no longer a voter: 2 voters; if one of them fails, metadata cannot change: add another`,
+      `node ${gone.id} is no longer a voter: 2 voters; if either voter fails, metadata cannot change: add a third voter`,
     );
     expect(await add(client, here)).toBe("NONE");
     expect((await addVoter(client, gone.id)).text).toBe(`node ${gone.id} is already a voter: 3 voters`);
-    await expect(addVoter(client, 9)).rejects.toThrow("node 9 does not follow the quorum");
+    await expect(addVoter(client, 9)).rejects.toThrow("node 9 is not replicating the metadata log");
     expect(ids((await look(client)).voters)).toEqual([1, 2, 3]);
   });
 });

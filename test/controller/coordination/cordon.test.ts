@@ -55,7 +55,8 @@ test("new topics and partitions leave it out; where too few brokers are left the
   expect(holders(model, "t")).toEqual(new Set([1, 2]));
   expect(create(model, "wide", 3)).toMatchObject({
     error: "INVALID_REPLICATION_FACTOR",
-    message: "3 replicas need as many brokers, and 2 may get new partitions: 3 is cordoned (cordoned.log.dirs)",
+    message:
+      "replication factor 3 exceeds the number of brokers that accept new partitions (2): broker 3 is cordoned (cordoned.log.dirs)",
   });
   expect(holders(model, "before").size).toBe(3); // it keeps what it has
 
@@ -87,6 +88,6 @@ test("its own file says so with its registration, until a dynamic setting says o
   expect(is()).toBe(true);
   expect(cordon(model, 3, "*,data")).toMatchObject({
     error: "INVALID_CONFIG",
-    message: "cordoned.log.dirs: * stands alone: it means all directories",
+    message: "cordoned.log.dirs: * means all directories, and cannot be combined with other entries",
   });
 });

@@ -79,7 +79,7 @@ test("topics that differ in letter case alone are two, unless the disks would ke
     ).reply.results.map(({ error, message }) => [error, message]);
   const refused = (name: string, other: string) => [
     "INVALID_TOPIC_EXCEPTION",
-    `Topic '${name}' collides with existing topic: ${other}, because this disk ignores letter case, and both would have the same folder`,
+    `Topic '${name}' collides with existing topic: ${other}, because the file system is case-insensitive, and both topics would use the same directory`,
   ];
   expect(errors("T", "Orders", "orders", "u")).toEqual([
     refused("T", "t"),
@@ -544,7 +544,7 @@ describe("topics", () => {
     expect(refused(-1)).toEqual([
       [
         "INVALID_REPLICATION_FACTOR",
-        "default.replication.factor is 3, and 2 brokers are alive: set it to 2 or less on every node and restart them, or start more brokers",
+        "default.replication.factor is 3, but only 2 brokers are alive: set it to 2 or less on every node and restart the nodes, or start more brokers",
       ],
     ]);
     expect(refused(3)).toEqual([
@@ -555,8 +555,8 @@ describe("topics", () => {
   });
 
   test.each([
-    ["__consumer_offsets", "would lose them"],
-    ["_schemas", "a schema registry cannot read it"],
+    ["__consumer_offsets", "lose their committed offsets"],
+    ["_schemas", "the schema registry does not support more"],
   ])("%s does not grow, since its readers depend on its number of partitions", (name, reason) => {
     const model = threeUp();
     make(model, topic(name, [[1]]));
@@ -790,7 +790,7 @@ describe("settings", () => {
     const older = new Model({}, 4);
     older.up(1);
     expect(make(older, topic("a", [[1]], [demand]), topic("t", [[1]]))).toMatchObject([
-      { error: "INVALID_CONFIG", message: expect.stringContaining("needs feature level 5") as unknown },
+      { error: "INVALID_CONFIG", message: expect.stringContaining("requires feature level 5") as unknown },
       { error: "NONE" },
     ]);
     expect(alter(older, "topic", "t", demand)).toBe("INVALID_CONFIG");

@@ -27,7 +27,7 @@ function cluster() {
 }
 
 const beyond = (total: number, max = 100): unknown =>
-  expect.stringContaining(`broker 2 would hold ${total} replicas, but has memory for ${max}:`);
+  expect.stringContaining(`broker 2 would host ${total} replicas, but has memory for only ${max}:`);
 
 test("topics and partitions are created up to the memory of the smallest broker that gets a replica", () => {
   const { create, grow } = cluster();

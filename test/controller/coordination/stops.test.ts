@@ -29,7 +29,7 @@ const views = fc
     newcomers: [],
     settled,
   }));
-const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync, and needs 2", unsparing: [] };
+const HARM: Impact = { harmed: 2, harm: "t-0 would have 1 of 3 replicas in sync, but requires 2", unsparing: [] };
 const ask = (id: NodeId, impact: Impact = NO_IMPACT) => ({ id, patient: true, together: false, impact });
 
 describe("a request to stop", () => {
@@ -75,7 +75,7 @@ describe("a request to stop", () => {
   test("is refused while another voter is dead, and the response names that voter", () => {
     expect(judgeStop(three([0, 1]), ask(nodeId(1)))).toMatchObject({
       may: false,
-      harms: ["the metadata quorum would have 1 of 3 voters in step, and needs 2: waiting for node 2"],
+      harms: ["the metadata quorum would have 1 of 3 voters caught up, but requires 2: waiting for node 2"],
     });
     expect(judgeStop(three([1]), ask(nodeId(1))).may).toBe(false); // a lone survivor is no uninstall
     expect(judgeStop(three([0, 1, 2]), ask(nodeId(1))).may).toBe(true);
@@ -89,7 +89,7 @@ describe("a request to stop", () => {
     };
     expect(judgeStop(two, ask(nodeId(0)))).toMatchObject({
       may: true,
-      costs: ["the metadata quorum has 2 voters and cannot do without any"],
+      costs: ["the metadata quorum has 2 voters and loses its majority if any voter stops"],
     });
   });
 });

@@ -15,11 +15,11 @@ const LEADERLESS = "the metadata quorum has no leader: 2 of 3 voters are needed"
 
 test("what a controller says of the quorum is better than what a dial tells", () => {
   const search = new ControllerSearch(controllers, nodeId(7));
-  expect(search.awaits).toBe("the metadata quorum was not reached yet");
+  expect(search.awaits).toBe("the metadata quorum has not been reached yet");
   search.silent(second, "refused");
   search.silent(first, "unresolved");
   expect(search.awaits).toBe(
-    "the metadata quorum cannot be reached by this broker: waiting for node 1 at c1:9093 (its name does not resolve), node 2 at c2:9093 (connection refused)",
+    "the metadata quorum cannot be reached by this broker: waiting for node 1 at c1:9093 (host name does not resolve), node 2 at c2:9093 (connection refused)",
   );
   search.notActive(third.id, { kind: "not-active", leader: null, awaits: LEADERLESS });
   expect([search.awaits, search.isLeaderless]).toEqual([LEADERLESS, true]);
@@ -52,10 +52,10 @@ test("a refusal is news once, though others are asked in between", () => {
   expect(refuse("its disk is of another cluster")).toBe(true);
   search.notActive(second.id, { kind: "not-active", leader: first.id });
   expect(refuse("its disk is of another cluster")).toBe(false);
-  expect(search.awaits).toBe("the active controller, node 1, refuses this broker: its disk is of another cluster");
+  expect(search.awaits).toBe("the active controller, node 1, rejected this broker: its disk is of another cluster");
   expect(refuse("its id is taken")).toBe(true);
   search.notActive(second.id, { kind: "not-active", leader: third.id });
-  expect(search.awaits).toBe("the metadata quorum was not reached yet");
+  expect(search.awaits).toBe("the metadata quorum has not been reached yet");
 });
 
 test("what goes on is told soon, then ever more rarely, and no more once it is over", async () => {

@@ -209,7 +209,7 @@ describe("a broker that leaves", () => {
     expect(second.end).toBeNull();
     expect(b.client.shutdown.standing).toMatchObject({
       phase: "asks",
-      waits: ["t-0 would have 1 of 3 replicas in sync, and needs 2"],
+      waits: ["t-0 would have 1 of 3 replicas in sync, but requires 2"],
     });
     const again = await cluster.broker(1);
     await cluster.inSync([again, b, c], 1, 2, 3);
@@ -232,7 +232,7 @@ describe("a broker that leaves", () => {
     await cluster.net.until(() => watched.end !== null, 1_000, "its patience is over");
     expect(watched.end).toMatchObject({
       phase: "safe",
-      broke: ["t-0 would have 1 of 3 replicas in sync, and needs 2"],
+      broke: ["t-0 would have 1 of 3 replicas in sync, but requires 2"],
     });
   });
 
@@ -261,7 +261,9 @@ describe("a broker that leaves", () => {
     await cluster.inSync([again, b, c], 1, 2, 3);
     await cluster.net.run(Math.min(unknownMs, 30_000));
     expect(next.end).toBeNull();
-    expect(b.client.shutdown.standing.waits).toEqual(["node 1 is back, and cannot be reached by others yet"]);
+    expect(b.client.shutdown.standing.waits).toEqual([
+      "node 1 is running again, but not yet reachable from other nodes",
+    ]);
     if (unknownMs < Infinity) cluster.net.refused.clear();
     await cluster.net.until(() => next.end !== null, withinMs, "it may go");
     expect(next.end?.broke).toEqual([]);
@@ -277,7 +279,9 @@ describe("a broker that leaves", () => {
     await cluster.net.until(() => watched.end !== null, 3_000, "it may go");
     expect(watched.end).toMatchObject({
       broke: [],
-      costs: ["topic alone has partitions that cannot do without any of their replicas, this node's neither"],
+      costs: [
+        "topic alone has partitions that cannot tolerate any replica being offline, including the replica on this node",
+      ],
     });
   });
 
@@ -306,7 +310,7 @@ describe("a broker that leaves", () => {
     const second = leaving(b.client.shutdown);
     await cluster.net.run(8_000);
     expect(second.end).toBeNull();
-    expect(b.client.shutdown.standing.waits).toContain("node 1 is stopping, and one at a time may");
+    expect(b.client.shutdown.standing.waits).toContain("node 1 is stopping, and only one node may stop at a time");
   });
 
   test("killed as it leaves, it comes back like any other", async () => {
@@ -435,7 +439,7 @@ test("a new controller lets nobody go before it has heard who was let go, though
   slow.node.frozen = false;
   await cluster.net.run(3_000);
   expect(next.end).toBeNull();
-  expect(a.client.shutdown.standing.waits).toContain("node 102 is stopping, and one at a time may");
+  expect(a.client.shutdown.standing.waits).toContain("node 102 is stopping, and only one node may stop at a time");
 });
 
 /** A session whose heartbeats come without what an older build leaves out. */

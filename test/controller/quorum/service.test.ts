@@ -709,7 +709,7 @@ describe("at rest", () => {
     await cluster.active(a);
     void a.client.close();
     await cluster.net.run(60_000);
-    expect(a.node.lines.map((line) => line.message)).not.toContain("this broker cannot serve yet");
+    expect(a.node.lines.map((line) => line.message)).not.toContain("this broker is not ready to serve clients yet");
   });
 });
 

@@ -168,7 +168,7 @@ describe("a command", () => {
   test("ends in time, and tells what to do", async () => {
     const { said, message, asked } = await play(add(3), ["ok", "not-caught-up"]);
     expect([said, asked.length, asked.at(-1)]).toEqual(["REQUEST_TIMED_OUT", 22, "promote"]);
-    expect(message).toContain("reaches the other controllers, then ask again");
+    expect(message).toContain("can reach the other controllers, then retry");
   });
 
   test("is answered before the change is committed where that was asked for", async () => {

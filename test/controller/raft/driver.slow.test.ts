@@ -199,7 +199,7 @@ describe("a quorum of whole nodes", () => {
     const leader = await nodes.until("a leader", () => nodes!.leader());
     await nodes.until("it is a learner", () => wiped.quorum.status().standing === "learner");
     expect(leader.quorum.status().notes.join()).toContain(
-      `node ${wiped.id} came back on another disk (${wiped.quorum.status().directoryId}, before ${before}): it follows as a learner`,
+      `node ${wiped.id} rejoined with a different disk (${wiped.quorum.status().directoryId}, previously ${before}): it is a non-voting learner`,
     );
     expect(wiped.machine.texts).toEqual(["a", "b"]);
     await nodes.until("it is a voter", () => wiped.quorum.status().standing === "voter");
@@ -259,7 +259,7 @@ describe("a quorum of whole nodes", () => {
     nodes.change(one!, `${FOLDER}/meta.properties`, (bytes) =>
       Buffer.from(bytes.toString().replace("node.id=1", "node.id=7")),
     );
-    await expect(nodes.boot(one!)).rejects.toThrow("belongs to node 7, and this is node 1");
+    await expect(nodes.boot(one!)).rejects.toThrow("belongs to node 7, but this is node 1");
   });
 
   test("a node of another cluster is refused with both ids, and disturbs nobody", async () => {
@@ -276,7 +276,7 @@ describe("a quorum of whole nodes", () => {
       await nodes.boot(stranger);
       const ours = nodes.nodes[1]!.quorum.status().clusterId;
       const line = await nodes.until("it is refused", () =>
-        nodes!.lines.find((one) => one.includes("connection refused: node belongs to another cluster")),
+        nodes!.lines.find((one) => one.includes("connection rejected: node belongs to another cluster")),
       );
       expect(line).toContain(ours);
       expect(line).toContain(theirs);
@@ -304,7 +304,7 @@ describe("a quorum of whole nodes", () => {
       await nodes.until("it says so", () =>
         stranger.quorum
           .status()
-          .awaits?.includes(`it belongs to cluster ${ours}, and the disk of this node to ${theirs}`),
+          .awaits?.includes(`it belongs to cluster ${ours}, but this node's data belongs to cluster ${theirs}`),
       );
     } finally {
       await other.end();
@@ -322,7 +322,7 @@ describe("a quorum of whole nodes", () => {
     await nodes.until("it is whole again", () => nodes!.lines.some((line) => line.includes("metadata log repaired")));
     await nodes.commit("e");
     expect(hurt.machine.texts).toEqual(["a", "b", "c", "d", "e"]);
-    expect(nodes.lines.some((line) => line.includes("is damaged"))).toBe(true);
+    expect(nodes.lines.some((line) => line.includes("is corrupt"))).toBe(true);
     expect(hurt.host.disk.cached(`${file}.damaged`)).not.toBeNull();
     expect(hurt.quorum.status().repairing).toBe(false);
   });

@@ -109,7 +109,7 @@ test("whichever call finds the disk full, a member goes on, or stops, with all t
     await nodes.commit("last");
     const { texts } = life.machine;
     expect([nodes.faults, node.machine.texts.slice(0, texts.length)], life.disk.struck ?? "").toEqual([[], texts]);
-    expect(nodes.lines.filter((line) => /log is damaged|record lost/.test(line))).toEqual([]);
+    expect(nodes.lines.filter((line) => /log is corrupt|record lost/.test(line))).toEqual([]);
     await nodes.end();
     return life.disk.calls;
   };

@@ -49,47 +49,48 @@ function seen(
   });
 }
 
-const NOT_ALL = "there is no cluster yet: it is founded once all 3 voters have met; waiting for ";
+const NOT_ALL = "there is no cluster yet: bootstrapping requires all 3 voters to be connected; waiting for ";
 
 test.each([
-  [away(3, null), "no answer"],
-  [away(3, "timed-out"), "no answer"],
+  [away(3, null), "no response"],
+  [away(3, "timed-out"), "no response"],
   [away(3, "refused"), "connection refused"],
-  [away(3, "unresolved"), "its name does not resolve"],
-  [away(3, "unreachable"), "no route, or the node there is not a controller (yet)"],
+  [away(3, "unresolved"), "host name does not resolve"],
+  [away(3, "unreachable"), "no route to host, or the node is not running as a controller yet"],
   [
     away(3, "hung-up"),
-    "it closes our plaintext connection: if the other nodes use TLS, this one lacks the settings for it, perhaps because of a missing --config",
+    "the peer closed the plaintext connection: if the other nodes use TLS, check this node's TLS settings and its --config option",
   ],
   [
     away(3, "closed", "it belongs to cluster abc, and the disk of this node to def"),
     "it belongs to cluster abc, and the disk of this node to def",
   ],
   [away(3, "closed", "node 7 answers there"), "node 7 answers there"],
-  [away(3, "closed"), "it closes our connections: see its log"],
+  [away(3, "closed"), "the peer closed the connection: see its log"],
 ])("a voter that was never met: %o", (absent, why) => {
   expect(seen(1, [2], [absent])).toBe(`${NOT_ALL}node 3 at n3:9093 (${why})`);
 });
 
 test("all that are missing, in order", () => {
   expect(seen(1, [], [away(3, "refused"), away(2, "unresolved")])).toBe(
-    `${NOT_ALL}node 2 at n2:9093 (its name does not resolve), node 3 at n3:9093 (connection refused)`,
+    `${NOT_ALL}node 2 at n2:9093 (host name does not resolve), node 3 at n3:9093 (connection refused)`,
   );
 });
 
 test("whoever is to found it is awaited though it was met before", () => {
-  expect(seen(2, [1, 3], [])).toBe("there is no cluster yet: node 1 is founding it");
+  expect(seen(2, [1, 3], [])).toBe("there is no cluster yet: node 1 is bootstrapping it");
   expect(seen(2, [1, 3], [away(1, "refused")])).toBe(`${NOT_ALL}node 1 at n1:9093 (connection refused)`);
 });
 
 test("a node that may not found a cluster says whom it would join, or what to do where nobody knows one", () => {
   const may = { mayBootstrap: false };
-  const NOT_HERE = "there is no cluster here yet, and this node may not found one (kontiki.quorum.found is false): ";
+  const NOT_HERE =
+    "there is no cluster on this node yet, and bootstrapping is disabled (kontiki.quorum.found is false): ";
   expect(seen(1, [2], [away(3, "refused")], null, may)).toBe(
-    `${NOT_HERE}it joins the one that is there; waiting for node 3 at n3:9093 (connection refused)`,
+    `${NOT_HERE}the node can only join an existing cluster; waiting for node 3 at n3:9093 (connection refused)`,
   );
   expect(seen(1, [2, 3], [], null, may)).toContain(
-    `${NOT_HERE}no node that it reaches belongs to one. If the cluster is new, start it with kontiki.quorum.found=true`,
+    `${NOT_HERE}no reachable node belongs to a cluster. For a new cluster, start with kontiki.quorum.found=true`,
   );
 });
 

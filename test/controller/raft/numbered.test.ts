@@ -72,10 +72,10 @@ describe("a quorum by number", () => {
   test("nobody founds a cluster where settings say that there is one; whoever comes with it is joined", async () => {
     for (const id of [1, 2, 3]) await nodes.boot(node(id), sized(3, { mayBootstrap: false }));
     await nodes.until("they have met", () =>
-      node(1).quorum.status().awaits?.includes("start it with kontiki.quorum.found=true"),
+      node(1).quorum.status().awaits?.includes("start with kontiki.quorum.found=true"),
     );
     await nodes.until("and no other way", () =>
-      node(2).quorum.status().awaits?.includes("no node that it reaches belongs to one"),
+      node(2).quorum.status().awaits?.includes("no reachable node belongs to a cluster"),
     );
     expect(clusters()).toEqual([""]);
     await nodes.stop(node(1));

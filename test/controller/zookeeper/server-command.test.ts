@@ -13,11 +13,11 @@ test("the quorum's port is the one of the two that is not for clients, in either
 });
 
 test.each([
-  ["1@a:2181", "1@a:2181 is not id@host:clientPort:quorumPort"],
-  ["a:2181:2888", "a:2181:2888 is not id@host"],
-  ["1@a:2181:2888,1@b:2181:2888", "an id is given twice"],
-  ["2@a:2181:2888", "names no server 1"],
-  ["1@a:2182:2888", "one of them has to be --port 2181"],
+  ["1@a:2181", "1@a:2181 must have the form id@host:clientPort:quorumPort"],
+  ["a:2181:2888", "a:2181:2888 must have the form id@host"],
+  ["1@a:2181:2888,1@b:2181:2888", "duplicate server id"],
+  ["2@a:2181:2888", "does not list server 1"],
+  ["1@a:2182:2888", "one of them must match --port 2181"],
 ])("%s is refused", (ensemble, message) => {
   expect(() => ensembleOf({ id: 1, port: 2181, ensemble })).toThrow(message);
 });

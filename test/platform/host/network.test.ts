@@ -27,7 +27,7 @@ testOnUnix("the last descriptors are not for clients, who are refused, and peopl
       (await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 })).onFinish(closed);
       await vi.waitFor(() => expect(closed).toHaveBeenCalled());
     }
-    expect([accepted, making.lines.filter((line) => line.includes("connections refused")).length]).toEqual([0, 1]);
+    expect([accepted, making.lines.filter((line) => line.includes("rejecting connections")).length]).toEqual([0, 1]);
     expect(making.lines.join()).toContain("ulimit -n");
   } finally {
     await making.end();

@@ -82,7 +82,7 @@ test("whoever was refused has a line of his own, and new certificates are told",
   expect(shown).toEqual([
     "03:04:05.678 node 1: access denied       principal=User:alice operation=write resource=topic:orders\n",
     "03:04:05.678 node 1: access denied       principal=User:bob operation=write resource=topic:orders\n",
-    "03:04:05.678 node 1: more denied         requests=7\n",
+    "03:04:05.678 node 1: more access denied  requests=7\n",
     "03:04:05.678 node 1: new certificates    listener=CLIENTS expires=2027-01-01T00:00:00.000Z\n",
   ]);
 });

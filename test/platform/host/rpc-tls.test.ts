@@ -123,8 +123,8 @@ describe("between nodes with certificates", () => {
     [
       "a server's certificate alone",
       () => new Member(ours.issue({ ...NODE, purpose: "server" })),
-      /not for this purpose/,
-      /not for this purpose/,
+      /not valid for this purpose/,
+      /not valid for this purpose/,
     ],
   ])("%s reaches nothing, and both sides are told why", async (_, make, toldThem, toldUs) => {
     const [node, stranger] = [new Member(ours.issue(NODE)), make()];

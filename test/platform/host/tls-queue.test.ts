@@ -117,7 +117,7 @@ describe("handshakes", () => {
     const told: string[] = [];
     for (const one of [...crowd, ask("10.0.0.2")]) one.catch((fault: NetworkFault) => told.push(fault.message));
     await vi.waitFor(() => expect(told).toHaveLength(2));
-    for (const one of told) expect(one).toContain("too many pending TLS handshakes from its address");
+    for (const one of told) expect(one).toContain("too many pending TLS handshakes from this client address");
   });
 
   test("pending handshakes are limited by their memory, which is released when they end", async () => {

@@ -257,7 +257,7 @@ describe("TLS", () => {
   test.each([
     ["a request in plain text", Buffer.from([0, 0, 0, 20, 0, 18, 0, 3]), "set security.protocol=SSL"],
     ["HTTP", Buffer.from("GET /metrics HTTP/1.1\r\n\r\n"), "a plaintext HTTP request"],
-    ["noise", Buffer.from([0x16, 9, 9, 9]), "not a TLS handshake"],
+    ["noise", Buffer.from([0x16, 9, 9, 9]), "non-TLS data"],
   ])("%s ends the connection, and the reason is told", async (_, sent, told) => {
     const { port, refused } = await listen(serving());
     const socket = net.connect(port, "127.0.0.1", () => socket.write(sent)).on("error", () => undefined);

@@ -19,21 +19,21 @@ test("what the copier makes of a compacted log is accepted", () => {
 });
 
 test.each([
-  ["does not follow 0", Buffer.concat([batch({}), batch({ baseOffset: 2 })])],
+  ["does not follow offset 0", Buffer.concat([batch({}), batch({ baseOffset: 2 })])],
   ["has a producer", batch({ producer })],
   ["has a producer", batch({ transactional: true })],
-  ["is no commit marker", marker(false)],
+  ["is not a commit marker", marker(false)],
   ["has offsets out of order", batch({ lastOffsetDelta: 3 }, [1, 1])],
   ["has invalid offsets", batch({ baseOffset: Number.MAX_SAFE_INTEGER })],
-  ["has a wrong checksum", Buffer.from(batch({})).fill(9, 65, 66)],
+  ["has an invalid checksum", Buffer.from(batch({})).fill(9, 65, 66)],
   ["max.message.bytes allows 100", batch({}, [0, 1, 2, 3, 4])],
-  ["not whole batches", batch({}).subarray(0, 62)],
-  ["not whole batches", new Uint8Array(0)],
+  ["not complete batches", batch({}).subarray(0, 62)],
+  ["not complete batches", new Uint8Array(0)],
 ])("refused: %s", (why, bytes) => expect(checkCopied(bytes, 100)?.message).toContain(why));
 
 test("the copier stops at a message of an old format, and at a corrupt batch", () => {
   const at = { from: 0, origin: 1 };
-  expect(() => pieceOf(Buffer.from(batch({})).fill(1, 16, 17), [], at)).toThrow("only MirrorMaker can bring");
+  expect(() => pieceOf(Buffer.from(batch({})).fill(1, 16, 17), [], at)).toThrow("use MirrorMaker to copy");
   expect(() => pieceOf(Buffer.from(batch({})).fill(9, 65, 66), [], at)).toThrow("the batch at offset 0 is corrupt");
   expect(pieceOf(batch({}).subarray(0, 62), [], at)).toBeNull();
 });

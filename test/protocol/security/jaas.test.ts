@@ -30,9 +30,9 @@ test("reads several modules", () => {
 });
 
 test.each([
-  ["", "it names no login module"],
-  [";", "it names no login module"],
-  [`${PLAIN} required username="alice" password="s3cret"`, "a semicolon is missing at its end"],
+  ["", "no login module is specified"],
+  [";", "no login module is specified"],
+  [`${PLAIN} required username="alice" password="s3cret"`, "the final semicolon is missing"],
   [`${PLAIN} required username="alice" password="s3cret;`, "a quote is not closed"],
   [`${PLAIN} username="alice" password="s3cret";`, 'the word "required" is missing after PlainLoginModule'],
   [`${PLAIN} required username="alice" "s3cret";`, 'option 2 of PlainLoginModule is not name="value"'],

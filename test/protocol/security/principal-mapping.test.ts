@@ -33,7 +33,7 @@ describe("ssl.principal.mapping.rules", () => {
   });
 
   test.each([
-    ["", "write DEFAULT"],
+    ["", "use DEFAULT"],
     ["RULE:^CN=(.*)$/$1/X", "is neither RULE:"],
     ["RULE:^CN=(.*)$/$1", "is neither RULE:"],
     ["rule:^CN=(.*)$/$1/", "is neither RULE:"],
@@ -41,7 +41,7 @@ describe("ssl.principal.mapping.rules", () => {
     ["RULE:(a/$1/", "missing )"],
     ["RULE:(a)\\1/$1/", "back references"],
     ["RULE:(?=a)a/x/", "lookahead"],
-    ["RULE:a/${n}/", "no group n"],
+    ["RULE:a/${n}/", "group n does not exist"],
   ])("%j is refused: %s", (rules, told) => {
     expect(() => readPrincipalRules(rules)).toThrow(told);
   });

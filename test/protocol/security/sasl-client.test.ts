@@ -32,14 +32,14 @@ test.each([["v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95H4="], ["v="], [""]])(
   (last) => {
     const exchange = scram("user", "pencil");
     exchange.next(Buffer.from(SERVER_FIRST));
-    expect(() => exchange.next(Buffer.from(last))).toThrow("the server does not know this user's password");
+    expect(() => exchange.next(Buffer.from(last))).toThrow("the server's SCRAM signature is invalid");
   },
 );
 
 test.each([
-  ["r=another,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "belongs to another login"],
-  [`r=${NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096`, "belongs to another login"],
-  ["", "belongs to another login"],
+  ["r=another,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096", "nonce does not match"],
+  [`r=${NONCE},s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096`, "nonce does not match"],
+  ["", "nonce does not match"],
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4095`, "4095 is not safe"],
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=2000000000`, "2000000000 is not safe"],
   [`r=${NONCE}x,s=W22ZaJ0SNY7soEsUEjb6gQ==`, "iteration count missing"],

@@ -136,7 +136,9 @@ test("an initialization that fails, or is interrupted by a failover, is repeated
   sim.persister.fails = ({ topicId, partition }) => topicId === TOPIC_IDS.t && partition === 1;
   await settle(a);
   expect([a.has, sim.persister.calls]).toEqual([["u0", "u1"], 5]);
-  expect(sim.warnings).toEqual(["share partitions could not be initialized: they are not assigned yet: no answer"]);
+  expect(sim.warnings).toEqual([
+    "share partitions could not be initialized, so they cannot be assigned yet: no answer",
+  ]);
 
   sim.persister.fails = () => false;
   const late: (() => void)[] = (sim.persister.held = []);

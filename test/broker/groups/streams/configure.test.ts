@@ -49,7 +49,7 @@ test.each<[string, Partial<Subtopology>[], string]>([
 test.each<[Partial<Subtopology>[], string]>([
   [[{ sourceTopics: ["2", "3"], ...joined([0, 1], []) }], "but 2 has 2, 3 has 3"],
   [[writes("3", "x"), { ...reads(internal("x", 7)), sourceTopics: ["2"], ...joined([0], [0]) }], "but 2 has 2, x has 7"],
-  [[{ sourceTopics: ["3"], stateChangelogTopics: [internal("2")] }], "has 2 partitions, but the topology needs 3"],
+  [[{ sourceTopics: ["3"], stateChangelogTopics: [internal("2")] }], "has 2 partitions, but the topology requires 3"],
   [[{ sourceTopics: [String(TASKS_MAX)] }, { sourceTopics: ["1"] }], "100001 tasks"],
 ])("topics that do not fit are named, and none is created: %#", (parts, detail) => {
   const { problem, missing } = configure(topology(...parts), TOPICS);
@@ -65,10 +65,10 @@ test.each<[Partial<Subtopology>[], string]>([
   [[{ ...source, ...joined([1], []) }], "does not read"],
   [[{ ...source, stateChangelogTopics: [internal("store", 1)] }], "changelog topic store"],
   [[reads(internal("x", -1))], "negative"],
-  [[{ ...reads(x), repartitionSinkTopics: ["x"] }], "No source topic leads to repartition topic x"],
-  [Array(SUBTOPOLOGIES_MAX + 1).fill(source), "subtopologies at most"],
-  [[{ sourceTopics: Array(TOPICS_MAX + 1).fill("1") }], "topics at most"],
-  [[{ ...source, subtopologyId: "0".repeat(256) }], "255 characters at most"],
+  [[{ ...reads(x), repartitionSinkTopics: ["x"] }], "Repartition topic x has no upstream source topic"],
+  [Array(SUBTOPOLOGIES_MAX + 1).fill(source), "at most 1000 subtopologies"],
+  [[{ sourceTopics: Array(TOPICS_MAX + 1).fill("1") }], "at most 10000 topics"],
+  [[{ ...source, subtopologyId: "0".repeat(256) }], "at most 255 characters"],
   [Array(11).fill(source), "is read by more than 10 subtopologies"],
 ])("an invalid topology is explained, and has no tasks: %#", (parts, why) => {
   expect(whyInvalid(topology(...parts))).toContain(why);

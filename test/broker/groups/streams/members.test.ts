@@ -166,7 +166,7 @@ describe("topics", () => {
     const detail = async () => (await a.beat(), a.last?.status?.[0]?.statusDetail);
     sim.deleteTopic("store");
     sim.api.authorizer = denying("create");
-    expect([await detail(), sim.admin]).toEqual([expect.stringContaining("no permission to create store"), []]);
+    expect([await detail(), sim.admin]).toEqual([expect.stringContaining("not authorized to create store"), []]);
     sim.api.authorizer = denying("create cluster");
     sim.adminError = "INVALID_REPLICATION_FACTOR";
     expect(await detail()).toContain("being created");

@@ -286,7 +286,7 @@ describe("a move", () => {
     await sim.sleep(afterMs);
     if (afterMs > 0) fill();
     await only(A);
-    expect(node.moves.failureOf(node.replica)).toMatch(/\/b\/logs has too little room|^full: /);
+    expect(node.moves.failureOf(node.replica)).toMatch(/not enough disk space in \/b\/logs|^full: /);
     expect(node.directories.online).toHaveLength(3);
     await sim.close();
   });

@@ -124,7 +124,9 @@ test("a disk that is not mounted at a start is offline, and its partitions do no
   let mount = (): void => undefined;
   await stage.restart(1, () => (mount = stage.unmount(1, "/b")));
   await stage.until("they are offline", () => stage.withCondition(1, "offline").length === onB.length);
-  expect((await stage.replicas(1).describeDirectories())[1]?.failure).toContain("may not be mounted");
+  expect((await stage.replicas(1).describeDirectories())[1]?.failure).toContain(
+    "check that the disk with directory.id",
+  );
   await stage.restart(1, mount);
   await stage.inSync();
   await stage.expectAllRecords();

@@ -70,7 +70,7 @@ test("when all are full, leaders stay where they are, records can be read, and p
   expect(stage.partitions()).toEqual(settled);
   expect(await refusal()).toMatchObject({
     error: "KAFKA_STORAGE_ERROR",
-    message: expect.stringContaining(`the disk of broker ${settled[0]?.leader} is full`) as string,
+    message: expect.stringContaining(`free disk space on broker ${settled[0]?.leader} is below the reserve`) as string,
   });
   await stage.expectAllRecords();
 
@@ -99,7 +99,7 @@ test("a leader with room refuses records while a follower that it needs has none
   await stage.until("both are full", () => followers.every((id) => stage.withCondition(id, "full").length === 6));
   await stage.sim.sleep(100);
   const needed = stage.partitions()[0]?.isr.find((id) => id !== leader) ?? -1;
-  const message = expect.stringContaining(`the disk of broker ${needed} is full`) as string;
+  const message = expect.stringContaining(`free disk space on broker ${needed} is below the reserve`) as string;
   expect(await refusal()).toMatchObject({ error: "KAFKA_STORAGE_ERROR", message });
 
   // A controller of an older build would never take the mark back.

@@ -120,7 +120,7 @@ describe("the parser's thread", () => {
   test.each([
     ["fault", null, "failed: a fault of the parser"],
     ["deep", null, "nested too deeply"],
-    ["a", "ERR_WORKER_OUT_OF_MEMORY", "needs more than 512 MB"],
+    ["a", "ERR_WORKER_OUT_OF_MEMORY", "requires more than 512 MB"],
   ])("fails with %s %s, and the registry goes on", async (schema, code, words) => {
     const stage = new RegistryStage();
     if (code !== null) stage.beforeJob = () => Promise.reject(Object.assign(new Error("ended"), { code }));

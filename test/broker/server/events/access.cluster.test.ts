@@ -73,5 +73,5 @@ test("the right to the cluster shows nodes, and no topic", async () => {
 test("a user without rights is refused, and so is a filter that makes no sense", async () => {
   await expect(read("stranger")).rejects.toThrow("Cluster authorization failed");
   await expect(read("root", { limit: 2_001 })).rejects.toThrow("the limit must be from 1 to 2000");
-  await expect(read("root", { partition: 1 })).rejects.toThrow("a partition needs its topic");
+  await expect(read("root", { partition: 1 })).rejects.toThrow("a partition filter requires a topic");
 });

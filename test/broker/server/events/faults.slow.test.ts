@@ -37,11 +37,11 @@ scenario("a killed leader, and its return; followers of the quorum remember it t
   await on.pass(100);
   const dead = await ask(on, 2, { topic: "t", node: 1, sinceMs });
   expect(dead.lines).toEqual([
-    "node 1 was fenced: its connection broke and its port refuses, so its process is gone",
-    "node 1 left the in-sync replicas (2 left), because its process was gone",
-    "node 2 was elected, because the process of node 1 was gone",
+    "node 1 was fenced: its process exited (connection lost, then connection refused)",
+    "node 1 left the in-sync replicas (2 left), because its process exited",
+    "node 2 was elected, because the process of node 1 exited",
   ]);
-  expect(missingTexts(dead.sources)).toEqual([line(/^node 1 did not answer: its port refuses/)]);
+  expect(missingTexts(dead.sources)).toEqual([line(/^node 1 did not respond: connection refused/)]);
 
   on.start(1);
   await on.until("it is in sync", () => on.isr().length === 3);
@@ -50,13 +50,13 @@ scenario("a killed leader, and its return; followers of the quorum remember it t
   expect(back.lines.slice(3)).toEqual([
     "node 1 started",
     "node 1 registered after a restart",
-    "node 1 joined: it serves clients and may lead",
+    "node 1 joined: it serves clients and can lead partitions",
     "node 1 joined the in-sync replicas (now 3)",
   ]);
 
   on.kill(3);
   expect((await ask(on, 1)).lines).toContain(
-    "node 2 was elected, because node 1 dropped out (only the active controller of that time knew why)",
+    "node 2 was elected, because node 1 became unavailable (the cause was recorded only by the controller that was active then)",
   );
 });
 
@@ -67,17 +67,19 @@ scenario("a frozen leader is silent, and notes afterwards that it did not run", 
   for (let i = 0; i < 4; i++) expect((await ask(on, 2)).reach(1)).toEqual(["silent", "silent"]); // links time out meanwhile
   expect(frozen.lines).toEqual(
     expect.arrayContaining([
-      line(/^others lead in place of node 1 after \d+ ms without a sign$/),
-      "node 2 was elected, because node 1 gave no sign",
-      line(/^node 1 was fenced after [\d.]+ m?s without a sign$/),
+      line(/^leadership moved off node 1 after \d+ ms without a heartbeat$/),
+      "node 2 was elected, because node 1 stopped sending heartbeats",
+      line(/^node 1 was fenced after [\d.]+ m?s without a heartbeat$/),
     ]),
   );
   on.resume(1);
   await on.until("it is in sync", () => on.isr().length === 3);
   // Its controller has applied only now what was decided meanwhile.
   for (const filter of [{ sinceMs: frozen.nowMs }, { limit: 1, only: "partitions" as const }, { limit: 3 }])
-    expect((await ask(on, 2, filter)).lines).not.toContainEqual(line(/fenced or stopping|^node 1 was fenced$/));
-  expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 did not run for [\d.]+ m?s/));
+    expect((await ask(on, 2, filter)).lines).not.toContainEqual(
+      line(/the cause was recorded only|^node 1 was fenced$/),
+    );
+  expect((await ask(on, 2)).lines).toContainEqual(line(/^node 1 was paused for [\d.]+ m?s/));
 });
 
 scenario(
@@ -94,7 +96,7 @@ scenario(
     on.heal();
     await on.until("it is in sync", () => on.isr().length === 3);
     const { lines } = await ask(on, 2);
-    expect(lines).toContainEqual(line(/^node 1 has a session with the controller again, after/));
+    expect(lines).toContainEqual(line(/^node 1 re-established its session with the controller after/));
     expect(lines).not.toContainEqual(line(/did not run/));
   },
 );
@@ -104,13 +106,13 @@ scenario("without a quorum the last node answers, also after its restart", { ...
   await on.until("it is fenced", () => on.isFenced(1));
   await on.pass(100);
   expect((await ask(on, 2)).lines).toContain(
-    "no leader, because the process of node 1 was gone and no other replica can lead: it waits for node 1",
+    "no leader, because the process of node 1 exited and no other replica is eligible: the partition is waiting for node 1",
   );
   on.kill(3);
   await on.pass(5_000);
   const alone = await ask(on, 2);
   expect(alone.lines).toContainEqual(
-    line(/^node 2 lost the quorum's leader of term \d+, node 3: its process has ended$/),
+    line(/^node 2 lost contact with the quorum leader of term \d+, node 3: the leader's process exited$/),
   );
   expect(alone.events).toContainEqual(expect.objectContaining({ kind: "leader-lost", previous: 1, by: 2 }));
   expect([alone.reach(1), alone.reach(3)].flat()).toEqual(Array(4).fill("refused"));
@@ -143,7 +145,7 @@ scenario("a follower leaves the ISR since its disk took 4 s", SHORT_LAG, async (
     expect.arrayContaining([
       "node 2 fell 1 s behind the leader: its disk took 4 s",
       "node 2 left the in-sync replicas (2 left), because it fell behind",
-      "the disk of node 2 took 4 s for a sync",
+      "the disk of node 2 took 4 s for an fsync",
     ]),
   );
 });
@@ -155,7 +157,7 @@ scenario("a follower that does not reach its leader has not fetched", SHORT_LAG,
   await on.pass(12_000);
   on.heal();
   await on.until("it is in sync", () => on.isr().length === 3);
-  expect((await ask(on, 3)).lines).toContain("node 2 fetches from node 1 again");
+  expect((await ask(on, 3)).lines).toContain("node 2 resumed fetching from node 1");
 });
 
 scenario("the disk of a leader hangs", THREE, async (on) => {
@@ -196,8 +198,8 @@ scenario("a damaged record is named by its offset", THREE, async (on) => {
   await on.until("it is in sync", () => on.isr().length === 3);
   await on.end("it is read", on.readFrom(0, 2));
   const { lines } = await ask(on, 3);
-  expect(lines).toContain("others lead in place of node 2: it is stopping");
-  expect(lines).toContainEqual(line(/^node 2 found a damaged record at offset 1/));
+  expect(lines).toContain("leadership moved off node 2: it is shutting down");
+  expect(lines).toContainEqual(line(/^node 2 found a corrupt record at offset 1/));
 });
 
 scenario(

@@ -120,7 +120,7 @@ test("who proves nothing in time is dropped, however busy", async () => {
   await at.handshake("PLAIN", 1);
   expect(events).toEqual([]);
   clock.pass(1);
-  expect(events).toEqual(["PLAIN null: no authentication within 10000 ms", "dropped"]);
+  expect(events).toEqual(["PLAIN null: the client did not authenticate within 10000 ms", "dropped"]);
   expect(counts.failed).toBe(1);
 });
 
@@ -137,7 +137,7 @@ test("whatever comes in place of a token ends the login, and the log tells why",
   await at.interrupt("Metadata");
   expect(clock.nowMs()).toBe(100);
   expect(counts.failed).toBe(1);
-  expect(events).toEqual(["PLAIN null: Metadata was sent in place of SaslAuthenticate"]);
+  expect(events).toEqual(["PLAIN null: expected SaslAuthenticate, but received Metadata"]);
 });
 
 test("a client that was told of a bad token, and goes on as if nothing were wrong, is logged with what was wrong", async () => {

@@ -39,7 +39,7 @@ test("whoever upgrades is told of users that get in by a way that Kafka does not
 test("a listener without any user is told, and one with some is not", () => {
   const serving = { plainUsers: NONE, administrator: null, mechanisms: ["PLAIN"] as const };
   expect(notesOnUsers(serving, null, cluster({}))).toEqual([
-    expect.stringContaining("no client can log in: there are no users"),
+    expect.stringContaining("no client can authenticate, because no users exist"),
   ]);
   expect(notesOnUsers(serving, null, cluster({ users: ["bob"] }))).toEqual([]);
   expect(notesOnUsers({ ...serving, plainUsers: NOBODY }, null, cluster({ users: ["bob"], mark: "false" }))).toEqual([

@@ -109,7 +109,7 @@ test("an address that somebody else answers at gives none, and the log says so o
   const keys = await keysBy(Authority.create("Another"));
   expect(await keys.judge(token(first))).toMatchObject({ ok: false });
   expect(asked).toBe(0);
-  expect(lines.match(/OAUTHBEARER keys not refreshed/g)).toHaveLength(1);
+  expect(lines.match(/OAUTHBEARER key refresh failed/g)).toHaveLength(1);
 });
 
 test.each<[string, (response: ServerResponse) => void, RegExp]>([

@@ -85,7 +85,7 @@ describe("dead letters", () => {
     await cluster.createTopic("dlq.mails", [2], { "max.message.bytes": "100" });
     await isHeld("needs errors.deadletterqueue.group.enable=true");
     await cluster.configure("topic", "dlq.mails", OPT_IN);
-    await isHeld("dlq.mails-0 refuses them");
+    await isHeld("dlq.mails-0 rejected the dead letters");
     await cluster.configure("topic", "dlq.mails", { "max.message.bytes": "1000" });
     await cluster.archivedUpTo("mailers", 2);
     expect((await cluster.records("dlq.mails")).map(({ value }) => textOf(value))).toEqual(["a", "b"]);

@@ -112,9 +112,9 @@ test("a refused acknowledgement says why", () => {
     partition.acknowledge(2, 2, "renew"),
   ]).toEqual([
     "ok",
-    "INVALID_RECORD_STATE Offset 2 is held by another member.",
-    "INVALID_RECORD_STATE Offset 4 is acknowledged already.",
-    "INVALID_RECORD_STATE Offset 6 is not held: it was released, or its lock has expired.",
+    "INVALID_RECORD_STATE Offset 2 is acquired by another member.",
+    "INVALID_RECORD_STATE Offset 4 is already acknowledged.",
+    "INVALID_RECORD_STATE Offset 6 is no longer acquired: it was released, or its lock has expired.",
     "INVALID_REQUEST Offset 10 has not been acquired.",
     "INVALID_RECORD_STATE Locks cannot be renewed: the group has share.renew.acknowledge.enable=false.",
   ]);

@@ -49,7 +49,7 @@ test("a frozen server is given up after two thirds of the session, and another o
   await sim.until("it gives the server up", () => zk.state === "connecting");
   expect(sim.nowMs - frozenMs).toBeGreaterThan(3_990);
   expect(sim.nowMs - frozenMs).toBeLessThan(4_010);
-  expect(zk.awaits).toBe(`ZooKeeper cannot be reached: ${first}:${PORT} (no answer for 4000 ms)`);
+  expect(zk.awaits).toBe(`ZooKeeper cannot be reached: ${first}:${PORT} (no response for 4000 ms)`);
 
   await sim.until("another one has it", () => zk.state === "connected");
   expect(sim.nowMs - frozenMs).toBeLessThan(6_000);
@@ -229,16 +229,16 @@ test("why there is no connection is told in words", async () => {
     ],
     ...{ chroot: "", sessionMs: 6_000, inFlightMax: 1 },
   });
-  expect(zk.awaits).toBe("ZooKeeper was not reached yet");
+  expect(zk.awaits).toBe("not connected to ZooKeeper yet");
   await sim.until("both were tried", () => zk.awaits?.includes("nowhere") === true && zk.awaits.includes("zk1"));
   expect(zk.awaits).toBe(
-    `ZooKeeper cannot be reached: nowhere:${PORT} (its name does not resolve), zk1:${PORT} (connection refused)`,
+    `ZooKeeper cannot be reached: nowhere:${PORT} (host name does not resolve), zk1:${PORT} (connection refused)`,
   );
   const other = sim.world("zk1", "other");
   await other.network.listen({ host: "", port: PORT }, (connection) => {
     connection.onData(() => connection.write([bytes("HTTP/1.1 400 Bad Request\r\n\r\n")]));
   });
-  await sim.until("it has heard that", () => zk.awaits?.includes("does not speak ZooKeeper's protocol"));
+  await sim.until("it has heard that", () => zk.awaits?.includes("does not use the ZooKeeper protocol"));
   const waiting = zk.get("/a");
   await zk.close();
   expect(await waiting).toEqual({ ok: false, error: "session-expired" });

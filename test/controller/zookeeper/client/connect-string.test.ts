@@ -16,13 +16,13 @@ test.each([
 });
 
 test.each([
-  ["", 'it names no server: write host:port, as in "zk1:2181,zk2:2181,zk3:2181/kontiki"'],
-  ["zookeeper://zk1:2181/a", 'it is not a URL: write "zk1:2181/a"'],
-  ["zk1:2181/a,zk2:2181/a", "the chroot follows the last server, once"],
+  ["", 'no server is specified: write host:port, as in "zk1:2181,zk2:2181,zk3:2181/kontiki"'],
+  ["zookeeper://zk1:2181/a", 'the value must not be a URL: write "zk1:2181/a"'],
+  ["zk1:2181/a,zk2:2181/a", "the chroot must appear once, after the last server"],
   ["zk1:2181//a/b//", 'the chroot "//a/b//" ends with a slash: write "zk1:2181/a/b"'],
   ["zk1:2181//a", 'the chroot "//a" has two slashes in a row: write "zk1:2181/a"'],
   ["zk1:2181//", 'the chroot "//" ends with a slash: write "zk1:2181"'],
-  ["zk1:2181/a/../b", 'the chroot "/a/../b" has a part that is only dots: write "zk1:2181,'],
+  ["zk1:2181/a/../b", 'the chroot "/a/../b" has a path component that consists only of dots: write "zk1:2181,'],
   ["/kontiki", "a server is missing"],
   ["zk1:2181,,zk2:2181", "a server is missing"],
   ["zk1:2181,", "a server is missing"],
@@ -33,8 +33,8 @@ test.each([
   ["zk1:65536", "has no port from 1 to 65535"],
   ["zk1:http", "has no port from 1 to 65535"],
   ["zk1]:2181", "is not a server: write host:port"],
-  ["127.0.0.1;2181", '"127.0.0.1;2181" has a character that no host'],
-  ["zk1\\kafka", "has a character that no host"],
+  ["127.0.0.1;2181", '"127.0.0.1;2181" contains a character that is invalid in a host'],
+  ["zk1\\kafka", "contains a character that is invalid in a host"],
   ["zk1:24181\\kafka", 'write "zk1:24181/kafka"'],
   ["zk1:24181kafka", 'write "zk1:24181/kafka"'],
   ['"zk1:2181/kafka"', 'write only "zk1:2181/kafka"'],

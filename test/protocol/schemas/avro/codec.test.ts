@@ -127,11 +127,11 @@ test.each([
   [A, "{}", 'the field "a" is missing'],
   [A, '{"a":1,"b":2}', 'n.A has no field "b"'],
   [PRICE, "0.001", "at most 4 digits, 2 of them after the point"],
-  [[MONEY, "string"], '"9.99"', "fits bytes and string: name the branch"],
-  [[logical("int", "date"), "long"], "5", "fits int and long"],
-  [[A, { ...A, name: "n.C" }], '{"a":1}', "fits n.A and n.C"],
+  [[MONEY, "string"], '"9.99"', "matches bytes and string: specify the union branch"],
+  [[logical("int", "date"), "long"], "5", "matches int and long"],
+  [[A, { ...A, name: "n.C" }], '{"a":1}', "matches n.A and n.C"],
   ["string", '"\\ud83d"', "unpaired surrogate"],
-  [{ ...MONEY, precision: "4" }, '"9.99"', "no valid precision"],
+  [{ ...MONEY, precision: "4" }, '"9.99"', "not a valid precision"],
   [record("R", [field("a", "bytes", MONEY)]), '{"a":"9.99"}', "logicalType is outside its type"],
   [{ type: "bytes", "connect.name": "org.apache.kafka.connect.data.Decimal" }, '"9.99"', "holds plain bytes"],
   [record("io.debezium.data.VariableScaleDecimal", [field("value", "bytes")]), '{"value":"999"}', "unscaled number"],
@@ -148,8 +148,8 @@ describe("hostile records", () => {
   const LONG_NAME = array(record("R", [field("a".repeat(100_000), "null")]));
 
   test.each([
-    ["a huge string", "string", HUGE, "where 0 are left"],
-    ["a negative length", "string", "01", "a length of -1 bytes"],
+    ["a huge string", "string", HUGE, "with 0 bytes remaining"],
+    ["a negative length", "string", "01", "invalid length of -1 bytes"],
     ["a huge fixed", fixed("F", 2 ** 31 - 1), "00", "bytes expected"],
     ["a huge count of nulls", array("null"), HUGE, "more than 100036 values"],
     ["many blocks of empty records", array(record("R")), "c09a0c".repeat(1_000), "values, the limit"],
@@ -159,9 +159,9 @@ describe("hostile records", () => {
     ["an endless varint", "long", "ff".repeat(11), "longer than ten bytes"],
     ["an int of 33 bits", "int", "8080808010", "2147483648 is not an int"],
     ["a boolean of 2", "boolean", "02", "2 is not a boolean"],
-    ["an unknown branch", ["null"], "02", "1 is not an index of the union's branches"],
-    ["an unknown symbol", enumOf("E", ["A"]), "01", "-1 is not an index of the enum's symbols"],
-    ["bytes after the value", "int", "0000", "before the last 1 bytes"],
+    ["an unknown branch", ["null"], "02", "index 1 is out of range for 1 union branches"],
+    ["an unknown symbol", enumOf("E", ["A"]), "01", "index -1 is out of range for 1 enum symbols"],
+    ["bytes after the value", "int", "0000", "1 unexpected bytes after the end"],
   ])("%s is refused", (_, schema, hex, message) => expect(() => decode(schema, hex)).toThrow(message));
 
   test("nesting is taken up to the limit, both ways", () => {

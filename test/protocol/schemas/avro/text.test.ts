@@ -106,11 +106,11 @@ test.each([
   [record("R", [field("a b", "int")]), 'In record R: "a b" is not a valid name'],
   [enumOf("E", ["A-1"]), 'In enum E: "A-1" is not a valid name'],
   [enumOf("E", ["A"], { default: "B" }), 'the default "B" is not one of its symbols'],
-  [withField("string", { default: null }), "In field R.a: the default is null, which is no valid string"],
-  [withField("int", { default: 2 ** 31 }), "no valid int"],
-  [withField(["null", "int"], { default: "null" }), "no valid null or int"],
-  [withField(record("S", [field("b", "int")]), { default: {} }), "no valid record S"],
-  [withField("R", { default: {} }), "no valid record R"],
+  [withField("string", { default: null }), "In field R.a: the default is null, which is not a valid string"],
+  [withField("int", { default: 2 ** 31 }), "not a valid int"],
+  [withField(["null", "int"], { default: "null" }), "not a valid null or int"],
+  [withField(record("S", [field("b", "int")]), { default: {} }), "not a valid record S"],
+  [withField("R", { default: {} }), "not a valid record R"],
 ])("a bad name or default is taken only from what is stored: %#", (schema, message) => {
   expect(() => parse(schema)).toThrow(message);
   expect(JSON.parse(AVRO.print(parse(schema, "lenient"), "stored"))).toEqual(schema);
@@ -122,7 +122,7 @@ test("a fault in a reference names it", () => {
 });
 
 test("defaults that contain each other are checked once", () => {
-  expect(() => parse(doubling(60, "int", { default: {} }))).toThrow("no valid record L0");
+  expect(() => parse(doubling(60, "int", { default: {} }))).toThrow("not a valid record L0");
   const valid = textOf(doubling(60, "null", { default: {} }));
   expect(print(valid)).toBe(valid);
 });

@@ -44,11 +44,11 @@ test.each([
   [{ $schema: DRAFT_6, required: true }, "draft 6: #/required must be array"],
   [{ $schema: DRAFT_2019, $defs: { a: 1 } }, "draft 2019: #/$defs/a"],
   [{ $schema: DRAFT_2020, items: [STRING] }, "draft 2020: #/items"],
-  [{ items: { $ref: "#/definitions/a" } }, 'The $ref "#/definitions/a" leads to no schema'],
-  [{ title: "t", items: { $ref: "#/title" } }, "leads to no schema"],
-  [{ $ref: "https://example.com/a.json" }, "Nothing is fetched"],
-  [{ $ref: "#" }, "leads only back to itself"],
-  [{ items: { $ref: "#/$defs/a" }, $defs: { a: { $ref: "#/$defs/b" }, b: { $ref: "#/$defs/a" } } }, "back to itself"],
+  [{ items: { $ref: "#/definitions/a" } }, 'The $ref "#/definitions/a" does not resolve to a schema'],
+  [{ title: "t", items: { $ref: "#/title" } }, "does not resolve to a schema"],
+  [{ $ref: "https://example.com/a.json" }, "Remote schemas are not fetched"],
+  [{ $ref: "#" }, "resolves only to itself"],
+  [{ items: { $ref: "#/$defs/a" }, $defs: { a: { $ref: "#/$defs/b" }, b: { $ref: "#/$defs/a" } } }, "only to itself"],
 ])("%j is refused", (schema, reason) => {
   expect(() => parse(schema)).toThrow(SchemaError);
   expect(() => parse(schema)).toThrow(reason);

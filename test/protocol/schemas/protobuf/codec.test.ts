@@ -65,7 +65,7 @@ describe("JSON and bytes", () => {
   test("the base64 of Confluent's decimal never passes for its digits, and is not rounded", () => {
     const codec = PROTOBUF.codec(parse('import public "confluent/type/decimal.proto";'));
     const json = '{"value":"1230","scale":2}';
-    expect(() => codec.encode(json)).toThrow("stands for the decimal -26588.28");
+    expect(() => codec.encode(json)).toThrow("encodes the decimal -26588.28");
     expect(codec.decode(codec.encode(json, { rawValues: true }))).toBe('{"value":"/9dt9A==","scale":2}');
     expect(() => codec.encode('{"value":"BM4=","precision":3}')).toThrow("readers round");
   });
@@ -104,18 +104,18 @@ describe("decoding", () => {
   ])("%s", (_, fields, hex, json) => expect(codecOf(fields).decode(bytes(`00 ${hex}`))).toBe(json));
 
   test.each([
-    ["00 0a05 00", "the bytes end inside a field"],
-    ["00 08", "the bytes end inside a field"],
+    ["00 0a05 00", "unexpected end of data inside a field"],
+    ["00 08", "unexpected end of data inside a field"],
     ["00 08 ffffffffffffffffffff01", "a varint is longer than 10 bytes"],
     ["00 00", "0 is not a field number"],
-    ["00 0c", "group 1 ends, but has not begun"],
+    ["00 0c", "group 1 has an end tag without a start tag"],
     ["00 0f", "unknown wire type 7"],
-    ["02 0a", "index path names no message"],
+    ["02 0a", "message index does not match any message"],
   ])("refuses %s", (hex, message) => expect(() => codecOf("M m = 1;").decode(bytes(hex))).toThrow(message));
 
   test.each([
-    ["M a = 1;", "0a02 1005", "field 2 is left out"],
-    ["int32 a = 1;", "0d 00000000", "another type"],
+    ["M a = 1;", "0a02 1005", "field 2 is omitted"],
+    ["int32 a = 1;", "0d 00000000", "its type does not match"],
     ["int32 a = 1;", "08 8180808010", "truncated"],
     ["string a = 1;", "0a01 ff", "not valid UTF-8"],
   ])("reports what the JSON of %s %s lacks", (fields, hex, reason) => {
@@ -166,12 +166,12 @@ describe("encoding", () => {
     ["bytes a = 1;", '{"a":"no base64"}', "is not a valid bytes"],
     ["E a = 1;", '{"a":"C"}', "is not a valid google.protobuf.E"],
     ["repeated E a = 1;", '{"a":"A"}', "is not an array"],
-    ["oneof o { E a = 1; E b = 2; }", '{"a":0,"b":0}', "b: a is set already"],
+    ["oneof o { E a = 1; E b = 2; }", '{"a":0,"b":0}', "b: a is already set"],
     ["Timestamp a = 1;", '{"a":"2026-02-30T00:00:00Z"}', "is not a google.protobuf.Timestamp"],
     ["Any a = 1;", '{"a":{"@type":"/X"}}', 'does not declare the type "/X"'],
     ["Any a = 1;", '{"a":{"@type":"/google.protobuf.Duration","value":"1s","nanos":1}}', "exactly the keys"],
     ["map<int32, E> a = 1;", '{"a":{"1":0,"01":1}}', 'duplicate key "01"'],
-    ["int32 a_b = 1;", '{"a_b":1,"aB":null}', "a_b is set already"],
+    ["int32 a_b = 1;", '{"a_b":1,"aB":null}', "a_b is already set"],
     ["string a = 1;", '{"a":"\\ud83d"}', "unpaired surrogate"],
     ["bytes a = 1;", '{"a":"secret"}', "is not a valid bytes"],
     ["", "[]", "an array is not a google.protobuf.M"],
@@ -216,7 +216,7 @@ describe("the index path", () => {
     expect(hexOf(codec.encode('{"b":1}'))).toBe("02020801");
     expect(codec.decode(bytes("02020801"))).toBe('{"b":1}');
     expect(() => PROTOBUF.codec(parse('import public "a"; import public "c";', imports))).toThrow(
-      "which of its public",
+      "which of the schema's public",
     );
   });
 

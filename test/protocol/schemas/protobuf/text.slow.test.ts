@@ -101,7 +101,7 @@ describe("imports", () => {
   test("a type is seen through a public import only, which may be a descriptor", () => {
     const through = (kind: string) => ({ "c.proto": serialized(inner), "a.proto": `import ${kind} "c.proto";` });
     expect(stored(user, through("public"))).toContain(".c.C c = 1;");
-    expect(() => parse(user, through(""))).toThrow("c.C is declared in a file that this one does not import");
+    expect(() => parse(user, through(""))).toThrow("c.C is declared in a file that is not imported");
   });
 
   test("a missing reference, a broken one and a cycle are named", () => {
@@ -126,7 +126,7 @@ describe("a schema is refused", () => {
   test.each([
     ["", "the schema is empty"],
     ['edition = "2022";', "the edition must be"],
-    ['edition = "2023"; message M { optional int32 a = 1; }', "editions have features"],
+    ['edition = "2023"; message M { optional int32 a = 1; }', "editions use features"],
     [Buffer.from("\x62\x08editions").toString("base64"), "the edition must be"],
     ['syntax = "proto4";', 'must be "proto2" or "proto3"'],
     ["nonsense", "Invalid Protobuf descriptor"],
@@ -137,10 +137,10 @@ describe("a schema is refused", () => {
     ['import "open;', "a string is not closed"],
     ['import "\\q";', "unknown escape"],
     ["message M { map<float, M> m = 1; }", "as the key of a map"],
-    ["message M { repeated map<bool, M> m = 1; }", "a map has no label"],
-    ["message M { oneof o { repeated M m = 1; } }", "a field in a oneof has no label"],
-    ["enum E { A = 2147483648; }", "expected an integer of 32 bits"],
-    [Buffer.from("\x22\x06\x0a\x04M {}").toString("base64"), '"M {}" is not a name'],
+    ["message M { repeated map<bool, M> m = 1; }", "a map field cannot have a label"],
+    ["message M { oneof o { repeated M m = 1; } }", "a field in a oneof cannot have a label"],
+    ["enum E { A = 2147483648; }", "expected a 32-bit integer"],
+    [Buffer.from("\x22\x06\x0a\x04M {}").toString("base64"), '"M {}" is not a valid name'],
   ])("always: %s", (text, message) => {
     for (const how of ["strict", "lenient"] as const) expect(() => parse(text, {}, how)).toThrow(message);
   });
@@ -148,28 +148,28 @@ describe("a schema is refused", () => {
   test.each([
     [proto3("message M { Gone g = 1; }"), "M.g: the type Gone is not declared"],
     [proto3("package a; message M { message a {} a.M m = 1; }"), "the type a.M is not declared"],
-    [proto3("message M { int32 a = 1; int32 b = 1; }"), "M.b: the number 1 is that of a too"],
+    [proto3("message M { int32 a = 1; int32 b = 1; }"), "M.b: field number 1 is already used by a"],
     [proto3("message M { int32 a = 1; int32 a = 2; }"), "M.a: the name is declared twice"],
     [proto3("message M {} enum M { A = 0; }"), "M: the name is declared twice"],
     [proto3('package google.type; import "google/type/date.proto"; message Date {}'), "an import declares this name"],
-    [proto3("message M { int32 a = 0; }"), "a field's number is from 1"],
-    [proto3("message M { int32 a = 19000; }"), "a field's number is from 1"],
-    [proto3("message M { int32 a = 536870912; }"), "a field's number is from 1"],
+    [proto3("message M { int32 a = 0; }"), "a field number must be from 1"],
+    [proto3("message M { int32 a = 19000; }"), "a field number must be from 1"],
+    [proto3("message M { int32 a = 536870912; }"), "a field number must be from 1"],
     [proto3("message M { reserved 9, 2 to 4; int32 a = 1; int32 b = 4; }"), "M.b: the number 4 is reserved"],
     [proto3('message M { reserved "a"; int32 a = 1; }'), "M.a: the name is reserved"],
     [proto3("message M { reserved 4 to 2; }"), "4 to 2 is not a range"],
-    [proto3("message M { required int32 a = 1; }"), "proto3 has no required fields"],
-    [proto3("message M { int32 a = 1 [default = 1]; }"), "proto3 has no defaults"],
-    [proto3("message M { optional group G = 1 {} }"), "proto3 has no groups"],
-    [proto3("message M { oneof o {} }"), "a oneof needs at least one field"],
-    ['edition = "2023"; message M { repeated int32 a = 1 [packed = false]; }', "in place of packed"],
-    ['edition = "2023"; message M { option features.field_presence = IMPLICIT; }', "belongs on a file"],
-    [proto3("enum E {}"), "an enum needs at least one value"],
+    [proto3("message M { required int32 a = 1; }"), "proto3 does not allow required fields"],
+    [proto3("message M { int32 a = 1 [default = 1]; }"), "proto3 does not allow default values"],
+    [proto3("message M { optional group G = 1 {} }"), "proto3 does not allow groups"],
+    [proto3("message M { oneof o {} }"), "a oneof must have at least one field"],
+    ['edition = "2023"; message M { repeated int32 a = 1 [packed = false]; }', "instead of packed"],
+    ['edition = "2023"; message M { option features.field_presence = IMPLICIT; }', "can be set only on a file"],
+    [proto3("enum E {}"), "an enum must have at least one value"],
     [proto3("enum E { A = 0; } service S { rpc R(E) returns (E); }"), "S.R: E is not a message"],
     [proto3("option java_package = 5;"), "option java_package: 5 is not a valid string"],
     [proto2("message M { optional uint32 a = 1 [default = -1]; }"), "invalid default: -1 is not a valid uint32"],
     [proto2("enum E { A = 0; } message M { optional E e = 1 [default = B]; }"), "B is not a value of E"],
-    [proto2("message M {} extend M { optional M a = 1; optional M b = 1; }"), "the number 1 is that of a too"],
+    [proto2("message M {} extend M { optional M a = 1; optional M b = 1; }"), "field number 1 is already used by a"],
   ])("unless it is stored already: %s", (text, message) => {
     expect(() => parse(text)).toThrow(message);
     const printed = PROTOBUF.print(parse(text, {}, "lenient"), "stored");

@@ -120,9 +120,9 @@ describe("SCRAM", () => {
 
   test("the whole nonce has to come back, with the binding that was asked for", () => {
     const refused = (change: (final: string) => string) => told(exchanged(FIRST, change));
-    expect(refused((final) => `${final}x`)).toBe("refuse user: nonce of another login");
-    expect(refused(() => "c=biws,r=rOprNGfwEbeRWgbNEkqO")).toBe("refuse user: nonce of another login");
-    expect(refused(() => "c=biws,r=")).toBe("refuse user: nonce of another login");
+    expect(refused((final) => `${final}x`)).toBe("refuse user: nonce mismatch");
+    expect(refused(() => "c=biws,r=rOprNGfwEbeRWgbNEkqO")).toBe("refuse user: nonce mismatch");
+    expect(refused(() => "c=biws,r=")).toBe("refuse user: nonce mismatch");
     expect(refused((final) => final.replace("biws", "eSws"))).toBe("refuse user: malformed client-final message");
   });
 

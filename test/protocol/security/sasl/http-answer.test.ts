@@ -16,7 +16,7 @@ test.each(WHOLE)("an answer with %s is whole with its last byte, and not before"
   expect(read(text)).toEqual([200, "hello"]);
   const least = text.indexOf("0\r\n\r\n") > 0 ? text.indexOf("0\r\n\r\n") + 3 : text.length; // what follows the last chunk says nothing
   for (let end = 0; end < least; end++) expect(read(text.slice(0, end)), text.slice(0, end)).toBeNull();
-  expect(read(text.slice(0, text.indexOf("\r\n\r\n") + 5), true)).toEqual({ wrong: "its response is incomplete" });
+  expect(read(text.slice(0, text.indexOf("\r\n\r\n") + 5), true)).toEqual({ wrong: "the response is incomplete" });
 });
 
 test("without either it lasts until the connection ends", () => {
@@ -25,9 +25,9 @@ test("without either it lasts until the connection ends", () => {
 });
 
 test("what is no HTTP is refused, and so is a head without an end", () => {
-  const wrong = { wrong: "it does not answer in HTTP" };
+  const wrong = { wrong: "the response is not valid HTTP" };
   expect(read("SSH-2.0-OpenSSH\r\n\r\n")).toEqual(wrong);
   expect(read("", true)).toEqual(wrong);
   expect(read(`HTTP/1.1 200 OK\r\n${"x".repeat(70_000)}`)).toEqual(wrong);
-  expect(read("HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nx", true)).toEqual({ wrong: "its response is incomplete" });
+  expect(read("HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\nx", true)).toEqual({ wrong: "the response is incomplete" });
 });

@@ -66,7 +66,7 @@ test("a token that anybody can make is refused, whatever its header says", () =>
 
 test("a key signs with its own algorithm alone, and under its own name", () => {
   const rs256 = signedToken(signer("RS256"), CLAIMS);
-  const missing = "the token's key is not among those of sasl.oauthbearer.jwks.endpoint.url";
+  const missing = "the token's signing key was not found at sasl.oauthbearer.jwks.endpoint.url";
   expect(judge(rs256, { keys: keySet({ ...publicJwk(signer("RS256")), alg: "PS256" }) })).toBe(missing);
   expect(judge(rs256, { keys: keySet({ ...publicJwk(signer("RS256")), kid: "other" }) })).toBe(missing);
   expect(judge(signedToken({ ...signer("RS256"), id: null }, CLAIMS))).toBe("alice");
@@ -92,7 +92,7 @@ test.each<[string, object, Partial<ClaimRules>, string]>([
   ["over before it was issued", { ...CLAIMS, iat: NOW + 61 }, {}, "the token expires before it is valid"],
   ["not before later", { ...CLAIMS, nbf: NOW + 31 }, {}, "the token is not valid yet"],
   ["the right issuer", { ...CLAIMS, iss: "https://id" }, { issuer: "https://id" }, "alice"],
-  ["no issuer", CLAIMS, { issuer: "https://id" }, "the token has another issuer"],
+  ["no issuer", CLAIMS, { issuer: "https://id" }, "the token's issuer does not match the expected issuer"],
   ["for us", { ...CLAIMS, aud: ["web", "kafka"] }, { audience: ["kafka"] }, "alice"],
   [
     "for another",
