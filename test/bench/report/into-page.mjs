@@ -1,4 +1,4 @@
-/** Puts a table into its place in a page. `npm run bench -- limits | node test/bench/report/into-page.mjs docs/internals/benchmarks.md limits`; `npm run format` lays it out. */
+/** Puts a table into its place in a page. `npm run bench -- limits | node test/bench/report/into-page.mjs docs/reference/measurements.md limits`; `npm run format` lays it out. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { replaceBlock } from "./pages.mjs";
 
