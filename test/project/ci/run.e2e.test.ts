@@ -149,7 +149,10 @@ test("--full runs every step without a filter, and so all that the gate leaves o
   );
   const steps = runWith(["--help"]).last?.split(" ").slice(1) ?? [];
   const missing = (reports: readonly unknown[]) => steps.filter((step) => !reports.includes(`${step}.step`));
-  expect([missing(kept), missing(run().kept)]).toEqual([[], ["simulator-seeds", "bench", "image", "kubernetes"]]);
+  expect([missing(kept), missing(run().kept)]).toEqual([
+    [],
+    ["simulator-seeds", "site", "bench", "image", "kubernetes"],
+  ]);
 });
 
 test("every test file is in exactly one of the projects that --full runs", () => {
