@@ -1,11 +1,13 @@
 // Types operators' questions into the search box of the built site, and expects the right page in the first three results.
-// Requires Chromium, and Node 22.18 or later for the TypeScript import. `.ci/run site` provides both.
+// Requires Chromium and the output of `npm run site`.
 //
 //   node test/project/docs/site.mjs [QUESTION...]     with questions, only prints their results
 import { appendFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { runnerImport } from "vite";
 import { serve } from "../../../.ci/site/generator.mjs";
-import { launchBrowser } from "../../e2e/console/browser.ts";
+
+const { launchBrowser } = (await runnerImport(resolve(import.meta.dirname, "../../e2e/console/browser.ts"))).module;
 
 const EXPECTED = {
   "disk full": "operate/disks",
