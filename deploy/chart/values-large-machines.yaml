@@ -1,4 +1,4 @@
-# Several brokers on each of three machines, with the machine as their rack. See "Large machines" in deploy/README.md.
+# Several brokers on each of three machines, with the machine as their rack. See "Large machines" in docs/operate/kubernetes-scaling.md.
 # This file must come after the production values:
 #
 #   helm install kontiki deploy/chart -n kontiki -f deploy/chart/values-production.yaml -f deploy/chart/values-large-machines.yaml --set image.repository=REGISTRY/kontiki

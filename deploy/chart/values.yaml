@@ -31,7 +31,7 @@ controller:
     size: 10Gi
     className: "" # the cluster's default if empty
     # Additional data volumes for each node (JBOD): [{name: b, size: 1Ti, className: hdd}]. Size and class default to the values above. The main volume holds the metadata.
-    additional: [] # to change this list in a running release see "Several disks" in deploy/README.md
+    additional: [] # to change this list in a running release see "Several disks" in docs/operate/kubernetes-disks.md
 
 # Nodes 100, 101, 102, ...: brokers only. At least one is needed if controllers are not combined.
 broker:
@@ -62,7 +62,7 @@ console:
 schemas:
   enabled: false
 
-# Takes over the PersistentVolumeClaims of Bitnami's Kafka chart, see docs/start/takeover.md. Listeners, authentication, ACLs and `config` are then derived from Kafka's settings.
+# Takes over the PersistentVolumeClaims of Bitnami's Kafka chart, see docs/start/takeover-kubernetes.md. Listeners, authentication, ACLs and `config` are then derived from Kafka's settings.
 takeover:
   settings: "" # the text of the controllers' server.properties: --set-file takeover.settings=FILE
   brokerSettings: "" # the brokers' server.properties, if Kafka has dedicated brokers
@@ -98,7 +98,7 @@ listeners:
 
 # Certificates. You or cert-manager create the Secrets, never the chart. Changes to them are loaded without a restart.
 tls:
-  existingSecret: "" # with tls.crt, tls.key and ca.crt; deploy/README.md lists the required DNS names
+  existingSecret: "" # with tls.crt, tls.key and ca.crt; docs/operate/kubernetes-security.md lists the required DNS names
   caSecret: "" # trust the ca.crt of this Secret instead, which can have two CA certificates while you replace the CA
   # mTLS between nodes: plain (none), both (during the migration), only. If empty, an upgrade keeps the running
   # mode, and an install uses `only` if clients authenticate, else `plain`. With authentication, `helm template` requires an explicit value.

@@ -70,7 +70,7 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- $advice := printf "Set %s=SASL_SSL to require authentication, or %s=PLAINTEXT to leave it open. If this listener already runs, it uses PLAINTEXT" $value $value -}}
 {{- if $now }}{{ $advice = printf "It uses %s now. Set %s=%s to keep its clients connected" $now $value $now }}{{ end -}}
 {{- $reuse := ternary " Use --reset-then-reuse-values: with --reuse-values the previous chart's default cannot be distinguished from your own value." "" $mayBeOldDefault -}}
-{{- fail (printf "%s: another listener authenticates its clients, but port %d would accept unauthenticated connections.%s %s; see \"Close open ports\" in deploy/README.md" $value (int $listener.port) $reuse $advice) -}}
+{{- fail (printf "%s: another listener authenticates its clients, but port %d would accept unauthenticated connections.%s %s; see \"Close open ports\" in docs/operate/kubernetes-security.md" $value (int $listener.port) $reuse $advice) -}}
 {{- end -}}
 {{- end -}}
 {{- $_ := set $listener "protocol" ($listener.protocol | default "PLAINTEXT") -}}
@@ -101,7 +101,7 @@ every upgrade too. They cannot look anything up, not even the ConfigMap that eve
 {{- /* The Jobs that undo a takeover open no port. */ -}}
 {{- if and $tls.isUndecided (not (hasPrefix "undo" ((.Values.takeover | default dict).run | default ""))) -}}
 {{- if $tls.existingSecret -}}
-{{- fail "tls.nodes: clients authenticate, so nodes should too, but Helm cannot determine whether this cluster is already running. For a new cluster set tls.nodes=only. For a running cluster set the mode that it uses (plain if its node.properties has CONTROLLER:PLAINTEXT), then see \"Close open ports\" in deploy/README.md" -}}
+{{- fail "tls.nodes: clients authenticate, so nodes should too, but Helm cannot determine whether this cluster is already running. For a new cluster set tls.nodes=only. For a running cluster set the mode that it uses (plain if its node.properties has CONTROLLER:PLAINTEXT), then see \"Close open ports\" in docs/operate/kubernetes-security.md" -}}
 {{- end -}}
 {{- fail "tls.nodes: clients authenticate, but ports 9091 and 9093 would accept unauthenticated connections, because nodes authenticate with certificates. For a new cluster set tls.existingSecret and tls.nodes=only; clients can still use SASL_PLAINTEXT. For a running cluster, or to rely on the network policy alone, set tls.nodes=plain" -}}
 {{- end -}}

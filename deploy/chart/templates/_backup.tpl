@@ -96,7 +96,7 @@ volumes:
 {{- $names := list -}}
 {{- range $backup.extraEnv }}{{ $names = append $names .name }}{{ end -}}
 {{- if not (or $s3.secret $s3.roleArn (has "AWS_ACCESS_KEY_ID" $names)) -}}
-{{- fail "backup.s3.secret: specify a Secret with an AWS credentials file, or set backup.s3.roleArn; deploy/README.md shows both" -}}
+{{- fail "backup.s3.secret: specify a Secret with an AWS credentials file, or set backup.s3.roleArn; docs/operate/kubernetes-backup.md shows both" -}}
 {{- end -}}
 {{- if and $s3.roleArn (not $s3.stsEndpoint) -}}
 {{- fail "backup.s3.stsEndpoint: set the URL of the service that exchanges the pod's token for credentials, which on AWS is https://sts.REGION.amazonaws.com" -}}

@@ -48,7 +48,7 @@
 {{- fail "rack: brokers that share a machine must use the machine or its zone as their rack: set rack: {from: value, value: \"{hostIP}\"}" -}}
 {{- end -}}
 {{- if gt (int .Values.pdb.maxUnavailable) 1 -}}
-{{- fail "pdb.maxUnavailable: more than 1 allows evictions on two machines at the same time: set it to 1, and see \"Large machines\" in deploy/README.md for how to drain a machine" -}}
+{{- fail "pdb.maxUnavailable: more than 1 allows evictions on two machines at the same time: set it to 1, and see \"Large machines\" in docs/operate/kubernetes-scaling.md for how to drain a machine" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -133,7 +133,7 @@
 {{- $listeners := .Values.listeners -}}
 {{- $encrypted := or (contains "SSL" (include "kontiki.clientProtocols" .)) (ne .Values.tls.nodes "plain") -}}
 {{- if and $encrypted (not .Values.tls.existingSecret) -}}
-{{- fail "tls.existingSecret: specify a Secret with tls.crt, tls.key and ca.crt; deploy/README.md shows how to create one" -}}
+{{- fail "tls.existingSecret: specify a Secret with tls.crt, tls.key and ca.crt; docs/operate/kubernetes-security.md shows how to create one" -}}
 {{- end -}}
 {{- if and (or .Values.tls.caSecret (ne .Values.tls.clientAuth "none")) (not .Values.tls.existingSecret) -}}
 {{- fail "tls: caSecret and clientAuth require TLS: specify the nodes' own certificate in tls.existingSecret" -}}

@@ -23,7 +23,7 @@
 {{/* Refuses nodes that this chart cannot stand in for. Takes (dict "root" $ "controller" SETTINGS "broker" SETTINGS). */}}
 {{- define "kontiki.checkKafkaNodes" -}}
 {{- $values := .root.Values -}}
-{{- $other := "See \"Other layouts\" in docs/start/takeover.md" -}}
+{{- $other := "See \"Other layouts\" in docs/start/takeover-kubernetes.md" -}}
 {{- range $value, $settings := dict "settings" .controller "brokerSettings" .broker -}}
 {{- if hasKey $settings "zookeeper.connect" }}{{ fail (printf "takeover.%s: this Kafka uses ZooKeeper. %s" $value $other) }}{{ end -}}
 {{- $folders := get $settings "log.dirs" | default (get $settings "log.dir") -}}

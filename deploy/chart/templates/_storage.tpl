@@ -71,7 +71,7 @@ to enlarge its volumes. If Helm only renders templates, lookups are empty, and t
 {{- /* Kubernetes rolls the pods that it adopts, unless they lack a volume: then it stops at the first of them. */ -}}
 {{- $then := "upgrade again, and do not delete any pods: Kubernetes replaces them automatically, one at a time" -}}
 {{- range $wanted }}{{ if not (has . $has) }}{{ $then = printf "upgrade again without --wait, then delete its pods one at a time, beginning with %s-0" $name }}{{ end }}{{ end -}}
-{{- fail (printf "%s.storage.additional: StatefulSet %s has the volumes %s, and Kubernetes cannot change them to %s. Nothing has been changed.%s Delete the StatefulSet without its pods, %s (deploy/README.md, \"Several disks\"):\n\n  kubectl -n %s delete statefulset %s --cascade=orphan\n" $pool $name (join ", " $has) (join ", " $wanted) $lost $then $.Release.Namespace $name) -}}
+{{- fail (printf "%s.storage.additional: StatefulSet %s has the volumes %s, and Kubernetes cannot change them to %s. Nothing has been changed.%s Delete the StatefulSet without its pods, %s (docs/operate/kubernetes-disks.md, \"Several disks\"):\n\n  kubectl -n %s delete statefulset %s --cascade=orphan\n" $pool $name (join ", " $has) (join ", " $wanted) $lost $then $.Release.Namespace $name) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

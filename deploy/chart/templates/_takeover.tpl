@@ -1,5 +1,5 @@
 {{/*
-Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settings are not on its volumes, so `takeover.settings` has them. They stand for ordinary values
+Takes over the claims of Bitnami's chart: docs/start/takeover-kubernetes.md. Kafka's settings are not on its volumes, so `takeover.settings` has them. They stand for ordinary values
 (_kafka.tpl), which are put into .Values before any other template is rendered. Their passwords go into a Secret, the only one that this chart makes.
 */}}
 
@@ -78,7 +78,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- if and $live ($.Values.takeover | default dict).run -}}
 {{- fail (printf "takeover.run: this value requires a separate release: use a different name from the release of StatefulSet %s, and no fullnameOverride" $name) -}}
 {{- else if or $isKafkas (ne (dig "spec" "serviceName" $service $live) $service) -}}
-{{- fail (printf "StatefulSet %s %s, which Kubernetes cannot change. Nothing has been changed. Uninstall its release, which keeps the PersistentVolumeClaims unless their retention policy is Delete, and then install this release; see docs/start/takeover.md" $name (ternary "has the selector of Bitnami's chart" (printf "has the Service %s, but these values require %s (takeover.settings, service.headlessPerPool)" $live.spec.serviceName $service) $isKafkas)) -}}
+{{- fail (printf "StatefulSet %s %s, which Kubernetes cannot change. Nothing has been changed. Uninstall its release, which keeps the PersistentVolumeClaims unless their retention policy is Delete, and then install this release; see docs/start/takeover-kubernetes.md" $name (ternary "has the selector of Bitnami's chart" (printf "has the Service %s, but these values require %s (takeover.settings, service.headlessPerPool)" $live.spec.serviceName $service) $isKafkas)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -112,7 +112,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover.md. Kafka's settin
 {{- $signed := genSignedCert "kontiki" nil $names 3650 $authority -}}
 {{- $found = dict "tls.crt" $signed.Cert "tls.key" $signed.Key "ca.crt" $authority.Cert -}}
 {{- else -}}
-{{- fail "tls.existingSecret: Kafka's nodes authenticated to each other, so Kontiki's nodes require a certificate for mTLS. The chart generates a certificate only if Helm can read the namespace, because it would otherwise generate a new one on every run: check the namespace, use --dry-run=server, or specify your own Secret (deploy/README.md, \"Secure\")" -}}
+{{- fail "tls.existingSecret: Kafka's nodes authenticated to each other, so Kontiki's nodes require a certificate for mTLS. The chart generates a certificate only if Helm can read the namespace, because it would otherwise generate a new one on every run: check the namespace, use --dry-run=server, or specify your own Secret (docs/operate/kubernetes-security.md)" -}}
 {{- end -}}
 {{- toJson $found -}}
 {{- end -}}
