@@ -6,7 +6,7 @@ import { type Invariant } from "./invariant.js";
 export const compaction: Invariant = {
   name: "compaction",
   source: "Kafka's log compaction; KAFKA-13194; KAFKA-14055",
-  says: "Compaction removes a value only if a later one of its key is committed, and nothing of an open transaction. Remaining records keep their offset and content. Tombstones and transaction markers are removed only when no replica can still have the records that they end.",
+  says: "Compaction removes a record only if a later record with the same key is committed, and never removes records of an open transaction. Remaining records keep their offsets and content. Tombstones and transaction markers are removed only when no replica can still contain the records that they apply to.",
   watch(run, { logs, metadata, uncommitted }, violate) {
     const isExcused = ({ node, facts }: LogReplica) => facts.unclean || run.isDamaged(node);
     const recordsOf = (replica: LogReplica | null): readonly LoggedRecord[] =>

@@ -9,7 +9,7 @@ import type { Invariant } from "./invariant.js";
 export const answersCommitted: Invariant = {
   name: "answers-committed",
   source: "Raft §5.3",
-  says: "Before a controller responds to a broker, the decision is on the disks of a majority of voters.",
+  says: "A controller responds to a broker only after a majority of voters has flushed the resulting metadata change to disk.",
   only: "raft",
   watch(_, { raft, controllers }, violate) {
     controllers.onAnswered.on(({ from, to, position }) => {
@@ -33,7 +33,7 @@ export const answersCommitted: Invariant = {
 export const leaseConfirmed: Invariant = {
   name: "lease-confirmed",
   source: "Ongaro's thesis §6.4",
-  says: "A controller confirms a broker's lease only if its registration was not fenced when the broker asked.",
+  says: "A controller confirms a broker's lease only if the broker was not fenced when it sent the request.",
   watch(_, { controllers, metadata, uncommitted }, violate) {
     /** Broker, controller and call → the epoch of its registration, if that was already fenced. */
     const over = new Map<string, bigint>();
@@ -66,7 +66,7 @@ const SLACK_MS = 100;
 export const readsLeased: Invariant = {
   name: "reads-leased",
   source: "Ongaro's thesis §6.4",
-  says: "A group coordinator returns committed offsets only while its broker's lease is valid, so that no other broker can have replaced it, or after a controller has confirmed the lease.",
+  says: "A group coordinator returns committed offsets only while its broker's lease guarantees that it has not been replaced, or after a controller has confirmed the lease.",
   watch(run, { clients, controllers }, violate) {
     const leaseMs = leaseOf(run.cluster.nodes[0]?.config) * LATE + SLACK_MS;
     const stoodMs = new Map<number, number>();
@@ -88,7 +88,7 @@ export const readsLeased: Invariant = {
 export const leasesExclusive: Invariant = {
   name: "leases-exclusive",
   source: "Ongaro's thesis §6.4.1",
-  says: "Once the groups of a silent broker have other coordinators, it returns no committed offsets, whichever controller has renewed its lease.",
+  says: "After the groups of an unresponsive broker have moved to other coordinators, that broker never returns their committed offsets, regardless of which controller renewed its lease.",
   only: "raft",
   watch(run, { clients, controllers, metadata }, violate) {
     const isReplaced = (node: number): boolean => {
@@ -151,7 +151,7 @@ interface Written {
 export const slowKeepsLeaders: Invariant = {
   name: "slow-keeps-leaders",
   source: "Kafka's broker sessions, which end only without heartbeats",
-  says: "Leadership moves away from a running broker only if its node is silent, or sends nothing but pre-votes to a leader that it has had time to answer. A slow broker remains leader until its lease expires.",
+  says: "Partition leadership moves away from a running broker only if its node is unresponsive, or sends only pre-vote requests despite having had time to respond to the Raft leader. A broker that is merely slow retains leadership until its lease expires.",
   only: "raft",
   watch(run, { controllers, metadata, raft }, violate) {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
@@ -212,7 +212,7 @@ export const slowKeepsLeaders: Invariant = {
 export const brokerEpoch: Invariant = {
   name: "broker-epoch",
   source: "KIP-631; KIP-841",
-  says: "Each registration of a broker has a higher epoch than the previous one, which is fenced by then. A broker is unfenced only once it has applied the metadata up to its own registration.",
+  says: "Each registration of a broker has a higher epoch than the previous registration, which must already be fenced. A broker is unfenced only after it has applied the metadata up to its own registration.",
   watch(_, { metadata, controllers }, violate) {
     const epochs = new Map<number, number>();
     const places = new Map<number, number>();

@@ -15,7 +15,7 @@ import type { Invariant } from "./invariant.js";
 export const fsyncFailureIsFinal: Invariant = {
   name: "fsync-failure-is-final",
   source: "Rebello et al., Can Applications Recover from fsync Failures?, USENIX ATC 2020",
-  says: "After a failed sync a process sends nothing more, and ends. A broker with several folders may go on, and appends nothing more in that folder.",
+  says: "After a failed fsync, a process sends no further messages and exits. A broker with several log directories may continue to run, but must not append to the failed directory.",
   watch(run, probes, violate) {
     const failed: (FailedSync & { readonly atCount: number })[] = [];
     const processOf = (name: string) => name.slice(0, name.lastIndexOf("/"));
@@ -76,7 +76,7 @@ const RETURN_MS = 1_000;
 export const writesReturn: Invariant = {
   name: "writes-return",
   source: "the reserve of a disk, `kontiki.disk.reserve.percent`",
-  says: "No record is refused for want of room once the disks of its replicas have had room for a second, and there is a controller.",
+  says: "If a controller is active, writes are no longer rejected for lack of disk space once the partition's replicas have had enough free space for one second.",
   watch(run, { clients, room, metadata }, violate) {
     if (!room.isActive) return;
     const askedMs = new WeakMap<object, number>();
@@ -111,7 +111,7 @@ interface Watch {
 export const servedElsewhere: Invariant = {
   name: "served-elsewhere",
   source: "KIP-112; KIP-858",
-  says: "A replica on a full or failed disk does not keep its partition from taking records, if `min.insync.replicas` others have room and all committed records.",
+  says: "A replica on a full or failed disk does not block writes to its partition if `min.insync.replicas` other replicas have free disk space and all committed records.",
   watch(run, { clients, room, metadata, logs }, violate) {
     if (!room.isActive) return;
     const setting = (name: string) => run.cluster.nodes[0]?.config.settings.number(name) ?? 0;
@@ -188,7 +188,7 @@ export const servedElsewhere: Invariant = {
 export const leadersSettle: Invariant = {
   name: "leaders-settle",
   source: "Kafka's preferred leaders, which are elected only when they can serve",
-  says: "While the room on the disks does not change, a partition changes its leader at most once more than it has replicas.",
+  says: "While free disk space is unchanged, a partition with N replicas changes its leader at most N + 1 times.",
   watch(run, { room, metadata }, violate) {
     if (!room.isActive) return;
     const changes = new Map<string, readonly { readonly atMs: number; readonly leader: number }[]>();
@@ -222,7 +222,7 @@ const DECIDED_MS = 5_000;
 export const pressureSpares: Invariant = {
   name: "pressure-spares",
   source: "`kontiki.retention.under.pressure`",
-  says: "Records are deleted before their time only on a disk that is near its reserve, only if they are committed, and never of internal or compacted topics, or of those that say `keep`.",
+  says: "Records are deleted before their retention expires only if they are committed and free disk space is near the reserve. Early deletion never applies to internal topics, compacted topics, or topics configured with `keep`.",
   watch(run, { room, brokers }, violate) {
     const { topics, settings } = run.plan;
     if (BROKER_RETENTION.some((name) => name in settings)) return;
@@ -256,7 +256,7 @@ export const pressureSpares: Invariant = {
 export const emptyDiskFollows: Invariant = {
   name: "empty-disk-follows",
   source: "KIP-858; KIP-966",
-  says: "A replica whose disk was replaced by an empty one does not lead before it has all committed records again.",
+  says: "After a disk is replaced with an empty disk, a replica on that disk cannot become leader until it has replicated all committed records.",
   watch(_, { logs, brokers }, violate) {
     /** Node → partitions → what was committed when its copy was lost. */
     const lost = new Map<number, Map<PartitionFacts, number>>();

@@ -46,7 +46,7 @@ const HANDOVER_MS = 3_000;
 export const stalledDiskYields: Invariant = {
   name: "stalled-disk-yields",
   source: "Kontiki's handling of hanging disks",
-  says: "A leader whose log directory hangs is replaced within seconds of the first record that waits for it, even if its other disks work.",
+  says: "A leader whose log directory hangs is replaced within seconds of the first blocked write, even if the broker's other disks are healthy.",
   only: "raft",
   watch(run, { metadata, logs }, violate) {
     const faults = new SingleFaults(run, "directory-stalled");
@@ -84,7 +84,7 @@ const SESSION_MARGIN_MS = 250;
 export const lateResponseTolerated: Invariant = {
   name: "late-response-tolerated",
   source: "KIP-631",
-  says: "A healthy broker is not fenced because of one heartbeat response that is late, but arrives within its session.",
+  says: "A healthy broker is not fenced because of one delayed heartbeat response that arrives within the session timeout.",
   only: "raft",
   watch(run, { metadata }, violate) {
     const faults = new SingleFaults(run, "late-heartbeat");
@@ -103,7 +103,7 @@ export const lateResponseTolerated: Invariant = {
 export const leaderUndisturbed: Invariant = {
   name: "leader-undisturbed",
   source: "Ongaro's thesis §9.6; KIP-996",
-  says: "A voter that receives nothing does not depose the leader of the others with its pre-votes.",
+  says: "Pre-vote requests from a voter that cannot receive messages do not depose the current leader.",
   only: "raft",
   watch(run, { raft }, violate) {
     const faults = new SingleFaults(run, "one-way");

@@ -8,7 +8,7 @@ import type { Invariant } from "./invariant.js";
 export const isrByCompareAndSet: Invariant = {
   name: "isr-by-compare-and-set",
   source: "KIP-497; KIP-841; KIP-903; KAFKA-7128",
-  says: "The ISR grows only at the request of a leader that knows the partition's newest state. A joining replica is neither fenced nor shutting down, and has all committed records on its disk.",
+  says: "The ISR expands only at the request of a leader that has the latest partition state. A joining replica is neither fenced nor shutting down, and has all committed records on disk.",
   watch(run, { metadata, controllers, logs }, violate) {
     /** Registered incarnation → its process. */
     const processes = new Map<Uuid, object | null>();

@@ -28,7 +28,7 @@ export const partitionEpochs: Invariant = {
 export const oneLeaderPerEpoch: Invariant = {
   name: "one-leader-per-epoch",
   source: "KIP-101",
-  says: "In each leader epoch, only one broker appends to a partition, and only one process of it.",
+  says: "In each leader epoch, only one process of one broker appends to a partition as its leader.",
   watch(run, { metadata, logs }, violate) {
     const leaders = new Map<string, number>();
     const writers = new Map<string, string>();
@@ -119,7 +119,7 @@ export const leaderInIsrOrElr: Invariant = {
 export const replicasLeaveLast: Invariant = {
   name: "replicas-leave-last",
   source: "KIP-455",
-  says: "In a reassignment, no old replica is removed before all new ones are in sync.",
+  says: "A reassignment removes old replicas only after all new replicas are in sync.",
   watch(_, { metadata }, violate) {
     metadata.onRow.on(({ topic, before, change, members: { replicas }, position }) => {
       if (replicas === before.replicas) return;
@@ -141,7 +141,7 @@ export const replicasLeaveLast: Invariant = {
 export const placeLost: Invariant = {
   name: "place-lost",
   source: "KIP-966",
-  says: "A broker that registers with a new disk is removed from every ISR and ELR. One that reports lost records is removed from those of the affected partitions.",
+  says: "A broker that registers with a new disk is removed from every ISR and ELR. A broker that reports lost records is removed from the ISR and ELR of the affected partitions.",
   watch(_, { controllers, metadata }, violate) {
     /**
      * Incarnation → partitions that were in all of its reports of lost records. It registers again when it discovers

@@ -19,7 +19,7 @@ function runningControllers({ cluster, sim }: Run): readonly { readonly id: numb
 export const renewalCovered: Invariant = {
   name: "renewal-covered",
   source: "Ongaro's thesis §6.4.1",
-  says: "While a controller may renew leases, a majority of its voters and every later leader assume that it may.",
+  says: "A controller stops renewing leases no later than the deadline that a majority of voters and every later leader have recorded.",
   only: "raft",
   watch(run, _, violate) {
     let nextMs = 0;

@@ -221,7 +221,7 @@ export const committedKept: Invariant = {
 export const deletedStaysDeleted: Invariant = {
   name: "deleted-stays-deleted",
   source: "KIP-107",
-  says: "Records whose deletion was acknowledged do not reappear with the next leader.",
+  says: "Records whose deletion was acknowledged do not reappear after a leader change.",
   watch(run, { clients, logs, metadata, uncommitted }, violate) {
     /** Partition → highest acknowledged log start offset. */
     const deleted = new Map<PartitionFacts, number>();
@@ -273,7 +273,7 @@ function checkpointedStart({ machine }: SimNode, { folder }: LogReplica): number
 export const followerBehindHw: Invariant = {
   name: "follower-behind-hw",
   source: "KIP-392",
-  says: "A follower shows consumers no high watermark beyond one that a leader has established.",
+  says: "The high watermark that a follower reports to consumers never exceeds the high watermark established by a leader.",
   watch(run, { clients, logs, metadata }, violate) {
     return checkAfterEvent(clients.onStable, (shown) => {
       const { node, partition, highWatermark } = shown;

@@ -103,7 +103,7 @@ interface Leading {
 export const checkQuorum: Invariant = {
   name: "check-quorum",
   source: "KIP-996; KAFKA-15489; Ongaro's thesis (Consensus: Bridging Theory and Practice) §6.2",
-  says: "A leader that does not hear from a majority of voters steps down.",
+  says: "A leader steps down if a majority of voters stops responding.",
   only: "raft",
   watch(run, { raft }, violate) {
     const timeoutMs = Number(run.plan.settings["controller.quorum.election.timeout.ms"] ?? TIMEOUT_MS);
@@ -135,7 +135,7 @@ export const checkQuorum: Invariant = {
 export const leaderCompleteness: Invariant = {
   name: "leader-completeness",
   source: "Raft §5.4.3",
-  says: "A leader has every entry that was committed in an earlier term. A voter with a damaged log takes no part in elections until it is repaired.",
+  says: "A leader has every entry that was committed in an earlier term. A voter with a corrupt log does not participate in elections until the log is repaired.",
   only: "raft",
   watch(run, { raft }, violate) {
     /** Index → term in which the entry was announced as committed. */
@@ -173,7 +173,7 @@ export const leaderCompleteness: Invariant = {
 export const voterChange: Invariant = {
   name: "voter-change",
   source: "Ongaro's thesis §4.1; Ongaro's correction of single-server changes, raft-dev 2015",
-  says: "The quorum changes by one voter at a time. The next change starts only after the previous one, and an entry of the leader's own term, are committed.",
+  says: "Quorum membership changes by one voter at a time. A change starts only after the previous change and an entry of the leader's own term have been committed.",
   only: "raft",
   watch(_, { raft }, violate) {
     const seen = new Set<EntryFact>();
@@ -210,7 +210,7 @@ export const voterChange: Invariant = {
 export const removedLeaderLeaves: Invariant = {
   name: "removed-leader-leaves",
   source: "KIP-853; Ongaro's thesis §4.2.2",
-  says: "A leader that was removed from the quorum announces that this is committed, and then steps down.",
+  says: "A leader that is removed from the quorum announces that its removal is committed, and then steps down.",
   only: "raft",
   watch(run, { raft }, violate) {
     /** Term → when its leader announced its own removal. */

@@ -27,7 +27,7 @@ const HEAD_BYTES = 28;
 export const stateMachineSafety: Invariant = {
   name: "state-machine-safety",
   source: "Raft figure 3",
-  says: "The metadata at a position is the same on every node, and is the result of applying the committed entries.",
+  says: "At any log position, every node has the same metadata, which is the result of applying the committed entries.",
   only: "raft",
   watch(run, { raft, metadata, controllers }, violate) {
     const images = new AppliedMetadata(metadata, violate);
@@ -86,7 +86,7 @@ function blocksOf(bytes: Buffer): readonly Uint8Array[] | null {
 export const commitRule: Invariant = {
   name: "commit-rule",
   source: "Raft §5.4.2",
-  says: "A leader commits an entry of its own term, and with it all older ones, once it is on the disks of a majority of voters.",
+  says: "A leader commits an entry of its own term, and thereby all earlier entries, only after a majority of voters has flushed the entry to disk.",
   only: "raft",
   watch(run, { raft }, violate) {
     /** Term → follower → highest index that it has reported to the leader of that term. */
@@ -169,7 +169,7 @@ export const committedDurable: Invariant = {
 export const noTruncationBelowCommit: Invariant = {
   name: "no-truncation-below-commit",
   source: "Raft §5.3; KAFKA-12460",
-  says: "No node removes a committed entry from its log before a snapshot on its disk includes it. A leader removes no entry of its own term.",
+  says: "A node deletes a committed entry only after the entry is included in a snapshot on its disk. A leader never truncates entries of its own term.",
   only: "raft",
   watch(run, { raft, failedSyncs }, violate) {
     raft.onCut.on(({ node, facts }) => {
@@ -193,7 +193,7 @@ export const noTruncationBelowCommit: Invariant = {
 export const snapshots: Invariant = {
   name: "snapshots",
   source: "Raft §7",
-  says: "A snapshot is completely on disk before it gets its name, covers committed entries only, has no gap to the log after it, and is never replaced by an older one.",
+  says: "A snapshot is flushed to disk before it is renamed to its final name. It contains only committed entries, is contiguous with the remaining log, and is never replaced by an older snapshot.",
   only: "raft",
   watch(run, { raft }, violate) {
     const newest = new Map<string, number>();

@@ -38,7 +38,7 @@ const SLACK_MS = 50;
 export const shareLock: Invariant = {
   name: "share-lock",
   source: "KIP-932; KIP-1222",
-  says: "While a member of a share group holds a record, within its lock and its renewals and under one leader, the record is not delivered again, and no other member can acknowledge it.",
+  says: "While a share group member holds an unexpired lock on a record and the partition leader is unchanged, the record is not redelivered and no other member can acknowledge it.",
   watch(run, { shares, brokers, metadata, logs }, violate) {
     const lockMs = new Map(
       run.plan.clients.flatMap((client) => (client.kind === "share-group" ? [[client.group, client.lockMs]] : [])),
@@ -141,7 +141,7 @@ const ACKNOWLEDGED = 2; // and the states above it: archiving, archived
 export const shareSettled: Invariant = {
   name: "share-settled",
   source: "KIP-932",
-  says: "The stored state of a share group is done with a record only if a member has accepted or rejected it, its deliveries are used up, it is deleted, or the group must not get it.",
+  says: "A share group persists a record as completed only if the record was accepted, rejected or deleted, has reached the delivery limit, or must not be delivered to the group.",
   watch(run, { shares, logs, brokers }, violate) {
     const plans = new Map(
       run.plan.clients.flatMap((client) => (client.kind === "share-group" ? [[client.group, client]] : [])),

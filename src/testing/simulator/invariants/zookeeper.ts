@@ -6,7 +6,7 @@ import type { Invariant } from "./invariant.js";
 export const successorReadsAll: Invariant = {
   name: "successor-reads-all",
   source: "Kafka's /controller_epoch; KAFKA-6082",
-  says: "A controller that was elected through ZooKeeper starts with everything that its predecessors have committed, and these commit nothing afterwards.",
+  says: "A controller elected through ZooKeeper loads all metadata that earlier controllers committed, and earlier controllers cannot commit further changes.",
   only: "zookeeper",
   watch(_, { decisions }, violate) {
     decisions.onMisread.on(({ node, text }) => violate(`broker ${node} is elected and reads ${text}`));
@@ -19,7 +19,7 @@ export const successorReadsAll: Invariant = {
 export const oneControllerFollowed: Invariant = {
   name: "one-controller-followed",
   source: "Kafka's controller epoch",
-  says: "With ZooKeeper, the metadata at a position is the same on every broker, and is what the controller of that epoch has committed. A broker never returns to an earlier controller epoch.",
+  says: "With ZooKeeper, brokers at the same metadata position have identical metadata, as committed by the controller of that epoch. A broker never reverts to an earlier controller epoch.",
   only: "zookeeper",
   watch(run, { metadata }, violate) {
     const images = new AppliedMetadata(metadata, violate);

@@ -92,7 +92,7 @@ export const generationBack: Rule = {
 export const oldGenerationCommit: Rule = {
   name: "old-generation-commit",
   source: "Kafka's OffsetCommit: ILLEGAL_GENERATION",
-  says: "Offset commits of an older generation are rejected once a newer one has started, also by a new coordinator.",
+  says: "After a new group generation has started, offset commits from older generations are rejected, even if the coordinator changes.",
   watch({ allowances, cover }, violate) {
     const generations = new Generations(allowances);
     return (entry) => {
@@ -132,7 +132,7 @@ const none = (fromMs: number): Candidate => ({ offset: -1, commit: null, fromMs,
 export const committedOffset: Rule = {
   name: "committed-offset",
   source: "KIP-211; Jepsen's report on Bufstream",
-  says: "OffsetFetch returns the last acknowledged commit, or a later one that got no response.",
+  says: "OffsetFetch returns the last acknowledged commit, or a later commit for which the client received no response.",
   watch({ allowances, cover }, violate) {
     /** Group → partition number → possible commits. */
     const registers = new Map<string, Map<number, Candidate[]>>();

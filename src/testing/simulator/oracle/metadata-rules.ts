@@ -17,7 +17,7 @@ interface Topic {
 export const topicGone: Rule = {
   name: "topic-gone",
   source: "Kafka's CreateTopics, CreatePartitions and DeleteTopics",
-  says: "A created topic exists, with all its partitions, until it is deleted, and a deleted one disappears.",
+  says: "A topic and all its partitions exist from creation until deletion, and a deleted topic disappears from the metadata.",
   watch(_, violate) {
     const topics = new Map<string, Topic>();
     /** Name → number of deletions by name that may still be pending. */
@@ -115,7 +115,7 @@ interface Known {
 export const metadataBack: Rule = {
   name: "metadata-back",
   source: "KIP-631",
-  says: "The metadata that a broker returns does not go back while its process runs.",
+  says: "A broker process never returns metadata that is older than metadata it has already returned.",
   watch(_, violate) {
     const brokers = new Map<string, Map<string, Known>>();
     const names = new Map<string, string>(); // by id

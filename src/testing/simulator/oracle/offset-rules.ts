@@ -12,7 +12,7 @@ import type { Rule, RuleContext } from "./rule.js";
 export const followerInRange: Rule = {
   name: "follower-in-range",
   source: "KIP-392",
-  says: "A follower never returns OFFSET_OUT_OF_RANGE for an offset that the leader has, however far it lags.",
+  says: "Even a lagging follower never returns OFFSET_OUT_OF_RANGE for an offset that exists on the leader.",
   watch({ allowances }, violate) {
     const starts = new Map<Partition, number>();
     const note = (partition: Partition, start: number) => {
@@ -74,7 +74,7 @@ export const logStart: Rule = {
 export const endGoesBack: Rule = {
   name: "end-goes-back",
   source: "KIP-207",
-  says: "The high watermark that clients see does not decrease, not even with a new leader.",
+  says: "The high watermark reported to clients never decreases, even after a leader change.",
   watch({ allowances }, violate) {
     const reported = new ReportedEnds();
     return (entry) => {

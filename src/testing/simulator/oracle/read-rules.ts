@@ -8,7 +8,7 @@ import type { Rule } from "./rule.js";
 export const badBytes: Rule = {
   name: "bad-bytes",
   source: "Kafka's record format: each batch has a checksum",
-  says: "Consumers get only records that producers sent to that partition, complete, and in batches with valid checksums.",
+  says: "Consumers receive only intact records that producers sent to that partition, in batches with valid checksums.",
   watch({ observed }, violate) {
     return (entry) => {
       if (entry.f !== "poll") return;
@@ -30,7 +30,7 @@ export const badBytes: Rule = {
 export const deletedData: Rule = {
   name: "deleted-data",
   source: "KIP-516",
-  says: "A topic that is created with the name of a deleted one is empty.",
+  says: "A topic that is deleted and recreated with the same name starts empty.",
   watch({ observed }, violate) {
     return (entry) => {
       if (entry.f !== "poll") return;
@@ -53,7 +53,7 @@ export const deletedData: Rule = {
 export const inconsistentOffsets: Rule = {
   name: "inconsistent-offsets",
   source: "Jepsen's Kafka workload: inconsistent-offsets",
-  says: "An offset always has the same record for all consumers, and a record is at the offset of its acknowledgement.",
+  says: "All consumers read the same record at a given offset, and each record is stored at the offset that was acknowledged to its producer.",
   watch({ allowances, observed }, violate) {
     const elsewhere = (write: Write) => {
       if (write.outcome !== "ok" || write.offset < 0 || write.places.length === 0) return;
@@ -87,7 +87,7 @@ export const inconsistentOffsets: Rule = {
 export const pollSkip: Rule = {
   name: "poll-skip",
   source: "Jepsen's Kafka workload: int-poll-skip",
-  says: "A consumer gets the record at the requested offset and all after it, without gaps.",
+  says: "A consumer receives records starting at the requested offset, and no record is skipped.",
   watch({ allowances }, violate) {
     return (entry) => {
       if (entry.f !== "poll") return;
@@ -109,7 +109,7 @@ export const pollSkip: Rule = {
 export const nonmonotonicPoll: Rule = {
   name: "nonmonotonic-poll",
   source: "Jepsen's Kafka workload: int-nonmonotonic-poll; KIP-74",
-  says: "A consumer gets records in ascending order of offsets, and none before its position.",
+  says: "A consumer receives records in ascending offset order, and never receives records before its position.",
   watch(_, violate) {
     return (entry) => {
       if (entry.f !== "poll") return;
@@ -182,7 +182,7 @@ interface Newest {
 export const lastValue: Rule = {
   name: "last-value",
   source: "Kafka's log compaction; KAFKA-14055",
-  says: "A compacted log keeps the last value of each key at its offset, and no value of a deleted key.",
+  says: "A compacted log retains the latest value of each key at its original offset, and deleted keys do not reappear.",
   watch({ allowances, observed }, violate) {
     /** The newest of the records that were acknowledged or read. */
     const newest = new Map<Partition, Map<string, Newest>>();

@@ -4,7 +4,7 @@ import type { Rule } from "./rule.js";
 export const schemaIdOnce: Rule = {
   name: "schema-id-once",
   source: "Confluent's schema registry",
-  says: "An id is never given to two schemas, also after the first was deleted.",
+  says: "A schema id is never assigned to a second schema, even after the first schema is deleted.",
   watch(_, violate) {
     const schemas = new Map<number, string>();
     return (entry) => {
@@ -20,7 +20,7 @@ export const schemaIdOnce: Rule = {
 export const schemaKept: Rule = {
   name: "schema-kept",
   source: "Confluent's schema registry",
-  says: "A schema whose registration was acknowledged is found at every broker from then on, until it is deleted.",
+  says: "After a schema's registration is acknowledged, every broker returns the schema until it is deleted.",
   watch(_, violate) {
     const registeredMs = new Map<number, number>();
     return (entry) => {

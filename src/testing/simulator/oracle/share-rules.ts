@@ -8,7 +8,7 @@ import { type Delivery, type SharePartition, shareText, type DeadLetter, type Fi
 export const shareRecords: Rule = {
   name: "share-records",
   source: "KIP-932",
-  says: "Members of a share group get the records that the log has at the offsets that they acquire, complete. With read_committed they get none of a transaction that is open or aborted.",
+  says: "Share group members receive exactly the records stored at the offsets that they acquire. With read_committed, members never receive records from open or aborted transactions.",
   watch({ allowances, observed, shares }, violate) {
     function delivered(delivery: Delivery): void {
       const { group, partition, member, records, damage } = delivery;
@@ -78,7 +78,7 @@ export const shareAcknowledged: Rule = {
 export const shareDeliveryCount: Rule = {
   name: "share-delivery-count",
   source: "KIP-932",
-  says: "Each delivery of a record has a higher count than the one before it, also with a new leader, and none is beyond `share.delivery.count.limit`.",
+  says: "A record's delivery count increases with each delivery, even after a leader change, and never exceeds `share.delivery.count.limit`.",
   watch({ allowances, shares, cover }, violate) {
     return (entry) => {
       if (entry.f !== "delivery") return;
@@ -110,7 +110,7 @@ function dueFrom(share: FinalShare, allowances: Allowances): number {
 export const shareLost: Rule = {
   name: "share-lost",
   source: "KIP-932",
-  says: "When a share group has no lag left, each record was accepted, rejected, or delivered as often as its limit allows.",
+  says: "When a share group's lag is zero, every record has been accepted or rejected, or has reached the delivery limit.",
   watch({ allowances, observed, shares }, violate) {
     return (entry) => {
       if (entry.f !== "final-share") return;
@@ -137,7 +137,7 @@ export const shareLost: Rule = {
 export const shareDeadLetters: Rule = {
   name: "share-dead-letters",
   source: "KIP-1191",
-  says: "In a share group with a dead-letter topic, each record that was not accepted is in that topic in the end, with its value if that is copied. It has only records that were rejected or have reached their limit.",
+  says: "If a share group has a dead-letter topic, every record that is not accepted eventually appears in that topic, including its value if copying is enabled. The dead-letter topic contains only records that were rejected or reached the delivery limit.",
   watch({ allowances, observed, shares, cover }, violate) {
     function faultOf(share: FinalShare, due: number | null, { offset, count, value }: DeadLetter): string | null {
       const { deliveryLimit, deadLetters } = share.group;

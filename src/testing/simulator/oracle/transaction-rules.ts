@@ -18,7 +18,7 @@ import type { Rule } from "./rule.js";
 export const abortedRead: Rule = {
   name: "aborted-read",
   source: "KIP-98; Jepsen's Kafka workload: G1a, precommitted-read",
-  says: "With isolation level read_committed, consumers get no record of a transaction that was aborted, or whose commit was not requested yet.",
+  says: "Consumers with isolation level read_committed never receive records from an aborted transaction, or from a transaction whose commit has not been requested.",
   watch({ allowances, observed }, violate) {
     const seen = new Map<Transaction, string>();
     const cannotBe = ({ asked, outcome }: Transaction) => asked !== "commit" || outcome === "fail";
@@ -134,7 +134,7 @@ export const booksBalance: Rule = {
 export const fencedProducer: Rule = {
   name: "fenced-producer",
   source: "KIP-98; KIP-360; KIP-890",
-  says: "Once a newer producer has initialized a transactional id, records and commits of the previous one are rejected.",
+  says: "After a new producer has initialized a transactional id, writes and commits from the previous producer are rejected.",
   watch({ allowances }, violate) {
     const known = new Map<string, Identity[]>();
     const newer = (than: Identity, sinceMs: number) =>
@@ -173,7 +173,7 @@ function text({ transactionalId, epoch, givenMs }: Identity): string {
 export const lastStable: Rule = {
   name: "last-stable",
   source: "KIP-98; KAFKA-9807",
-  says: "The last stable offset is never above the high watermark and does not decrease within a leader epoch, and read_committed consumers get no record beyond it. After recovery it reaches the end of the log.",
+  says: "The last stable offset never exceeds the high watermark or decreases within a leader epoch, and read_committed consumers receive no records beyond it. After recovery, the last stable offset reaches the end of the log.",
   watch({ allowances }, violate) {
     const reported = new ReportedEnds();
     return (entry) => {
@@ -205,7 +205,7 @@ export const lastStable: Rule = {
 export const copiedOnce: Rule = {
   name: "copied-once",
   source: "KIP-98; KIP-447",
-  says: "A job that copies records in transactions produces exactly one committed copy of each, whatever failures happen.",
+  says: "A job that copies records in transactions produces exactly one committed copy of each record, regardless of failures.",
   watch({ allowances, observed }, violate) {
     /** Source partition → offset → position of the copy. */
     const copies = new Map<Partition, Map<number, string>>();

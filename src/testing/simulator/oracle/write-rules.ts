@@ -9,7 +9,7 @@ import { copiesMax, type Rule } from "./rule.js";
 export const duplicate: Rule = {
   name: "duplicate",
   source: "KIP-98; Jepsen's Kafka workload: duplicate",
-  says: "A record of an idempotent producer is in the log only once, any other at most as often as it was sent and not refused.",
+  says: "A record from an idempotent producer appears in the log only once. Any other record appears at most once for each send attempt that was not rejected.",
   watch({ allowances, observed, cover }, violate) {
     return (entry) => {
       if (entry.f !== "poll" || allowances.mayLose(entry.poll.partition)) return;
@@ -31,7 +31,7 @@ export const duplicate: Rule = {
 export const reordered: Rule = {
   name: "reordered",
   source: "KIP-98",
-  says: "Batches of an idempotent producer are in the log in the order in which it sent them, without gaps.",
+  says: "Batches from an idempotent producer appear in the log in the order in which they were sent, without gaps.",
   watch({ allowances, observed }, violate) {
     return (entry) => {
       if (entry.f === "poll") {
@@ -97,7 +97,7 @@ function lastBelow(write: Write, place: number): Write | null {
 export const refusedWritePresent: Rule = {
   name: "refused-write-present",
   source: "Kafka's error codes: outcomes.ts lists the definite ones",
-  says: "A batch that was definitely refused never appears in the log.",
+  says: "A batch that was definitively rejected never appears in the log.",
   watch({ observed }, violate) {
     return (entry) => {
       if (entry.f === "write" && entry.type === "fail" && entry.write.places.length > 0)
@@ -120,7 +120,7 @@ export const refusedWritePresent: Rule = {
 export const lostWrite: Rule = {
   name: "lost-write",
   source: "Jepsen's Kafka workload: lost-write",
-  says: "At the end of the run an acknowledged record is in the log, at the offset of its acknowledgement.",
+  says: "At the end of the run, every acknowledged record is in the log at its acknowledged offset.",
   watch({ allowances, cover }, violate) {
     const acknowledged = new Map<Partition, Write[]>();
 
@@ -171,7 +171,7 @@ const REMEMBERED = 5;
 export const sequenceForgotten: Rule = {
   name: "sequence-forgotten",
   source: "KIP-98",
-  says: "After an acknowledged batch of an idempotent producer, the next one is never rejected as out of order.",
+  says: "After a batch from an idempotent producer is acknowledged, the producer's next batch is never rejected as out of order.",
   watch({ allowances }, violate) {
     return (entry) => {
       if (entry.f !== "sequence-broken") return;
