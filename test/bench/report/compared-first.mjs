@@ -37,15 +37,18 @@ const gaps = (fault) => (arm) => gapsMs(faults, fault, arm);
 const times = (metric, isWanted) => (arm) =>
   measurements.filter((one) => one.arm === arm && one.metric === metric && isWanted(one)).map(({ value }) => value);
 const ROWS = [
-  ["No writes: the controller\u2019s machine is cut off", gaps("controller\u2019s machine cut off from all servers")],
   [
-    "No writes: the controller loses its coordination",
+    "Write pause: the controller\u2019s machine is isolated",
+    gaps("controller\u2019s machine cut off from all servers"),
+  ],
+  [
+    "Write pause: the controller cannot reach the quorum or ZooKeeper",
     gaps("controller cut off from the coordination service, both ways"),
   ],
-  ["No writes: the controller is frozen", gaps("controller frozen")],
+  ["Write pause: the controller is frozen", gaps("controller frozen")],
   ["Failover: the controller is killed, 100 partitions", times("controller-failover", (one) => one.partitions === 100)],
-  ["A commit reaches all brokers: one change", times("propagation", (one) => one.case === "one change")],
-  ["A commit reaches all brokers: 5,000 partitions", times("propagation", (one) => one.case.startsWith("burst"))],
+  ["Metadata propagation: one change", times("propagation", (one) => one.case === "one change")],
+  ["Metadata propagation: 5,000 partitions", times("propagation", (one) => one.case.startsWith("burst"))],
 ];
 const arms = FAULT_ARMS.filter((arm) => ROWS.some(([, of]) => of(arm).length > 0));
 const rows = ROWS.map(([title, of]) => {
@@ -110,11 +113,11 @@ const days = distinct(({ startedAt }) => new Date(startedAt).toLocaleDateString(
 const software = distinct(({ versions }) => Object.entries(versions).map((one) => one.join(" ")));
 const leases = distinct((one) => one.leases.map(({ negotiatedMs }) => durationText(negotiatedMs)));
 const others = digits(Math.max(...conditions.map(({ othersCores }) => othersCores)));
-const about = `Medians; less is better. In the picture the scale is logarithmic, and a stroke leads to the worst. "No writes" is the longest time in which a partition acknowledged no record. Measured on ${days}, on ${distinct(({ machine }) => String(machine.cores))} cores of which other programs used ${others}: ${software}. The lease is ${leases}.`;
+const about = `Values are medians, and lower is better. The chart uses a logarithmic scale, and each line extends from the median to the worst result. "Write pause" is the longest time that a partition went without acknowledging a record. Measured on ${days} with ${software}, and a session timeout of ${leases}. The machine had ${distinct(({ machine }) => String(machine.cores))} cores, of which other programs used ${others}.`;
 
 writeFileSync(image, picture());
 const parts = [
-  `![The times of the table below, for each design](../images/${basename(image)})`,
+  `![Chart of the following table](../images/${basename(image)})`,
   table([
     ["", ...arms.map((arm) => ARM_NAMES[arm])],
     ...rows.map(({ title, figures }) => [title, ...arms.map((arm) => cell(figures, arm))]),

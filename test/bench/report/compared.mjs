@@ -68,13 +68,13 @@ const day = new Date(conditions.startedAt).toLocaleDateString("en-GB", {
 const software = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
 const waits = [...new Set(leases.map(({ negotiatedMs }) => durationText(negotiatedMs)))];
 const paragraphs = [
-  `Measured on ${day} with \`kontiki compare --full\`, on a machine of ${machine.cores} cores whose disk takes ${durationText(disk.p50Ms)} for a synced write, while other programs used ${digits(othersCores)} cores: ${listed(software)}. The lease is ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is the same coordinator on our own ZooKeeper server.` : ""}`,
-  `Medians of up to ${rounds} rounds, with the least and the most in parentheses. An experiment is repeated until its medians are steady. Ranges that overlap can be a tie; those that do not decide from ${DECIDING_ROUNDS} rounds on.`,
+  `Measured on ${day} with \`kontiki compare --full\`, using ${listed(software)}. The machine had ${machine.cores} cores, of which other programs used ${digits(othersCores)}. A write with fsync took ${durationText(disk.p50Ms)}, and the session timeout was ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is ZooKeeper mode with Kontiki's built-in ZooKeeper server.` : ""}`,
+  `Values are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses. Each experiment is repeated until its medians are stable. A tie is reported only if the ranges overlap. Ranges that do not overlap count as a difference after at least ${DECIDING_ROUNDS} rounds.`,
   metrics,
   verdictOf(results, summary).join(" "),
-  "The longest time without an acknowledged record, under each fault, and what else went wrong:",
+  "The next table shows the longest write pause during each fault, as the median and the worst result of all rounds. Counts of lost records are totals over all rounds.",
   table(outcomes, false),
-  '"Ends with the fault" means that some partition took no records again before the fault was over.',
+  '"Cut off" means isolated by a network partition. "Ends with the fault" means that at least one partition remained unavailable for writes until the fault ended. "Administration stops" means that admin requests did not succeed during the fault.',
 ];
 const WIDTH = 115;
 const laidOut = paragraphs.map((one) => (one.startsWith("|") ? one : wrapped(one, WIDTH).join("\n")));
