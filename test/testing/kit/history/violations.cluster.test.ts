@@ -199,7 +199,7 @@ test("the error names the rule, what it says, the partition, the offset and the 
       name: "HistoryViolation",
       violations: [expect.objectContaining({ rule: "lost-write" })],
       message: expect.stringMatching(
-        /lost-write: At the end of the run an acknowledged record is in the log.*\n {2}partition 0 of topic "unread": offset 3 holds nothing.*1 record of client "shop", acks=all, acknowledged at offset 3/,
+        /lost-write: At the end of the run, every acknowledged record is in the log.*\n {2}partition 0 of topic "unread": offset 3 holds nothing.*1 record of client "shop", acks=all, acknowledged at offset 3/,
       ),
     }),
   );
