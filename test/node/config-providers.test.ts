@@ -156,5 +156,5 @@ const ignoresFileModes = process.platform === "win32" || process.getuid?.() === 
 
 test.skipIf(ignoresFileModes)("a file that this user may not read is named", () => {
   chmodSync(save("locked", "s3cret"), 0);
-  expect(refusal(() => found(`\${dir:${folder}:locked}`))).toContain("is not readable for this user");
+  expect(refusal(() => found(`\${dir:${folder}:locked}`))).toContain("is not readable by this user");
 });

@@ -206,7 +206,7 @@ describe("what is wrong is told", () => {
   const p12 = file(pkcs12(rsa, "secret"));
   test.each([
     ["no file", { "ssl.keystore.location": "/nowhere/at.all" }, "file /nowhere/at.all does not exist"],
-    ["a folder without keys", { "ssl.keystore.location": folder }, "a directory without tls.key and tls.crt"],
+    ["a folder without keys", { "ssl.keystore.location": folder }, "does not contain tls.key and tls.crt"],
     ["no key", { "ssl.keystore.location": file(one.chain) }, "no private key found"],
     ["no certificate", { "ssl.keystore.location": file(one.key) }, "no certificate found"],
     ["another key", { "ssl.keystore.location": file(root.issue().key + one.chain) }, "does not match any certificate"],

@@ -207,7 +207,7 @@ test("the error names the rule, what it says, the partition, the offset and the 
 
 test("a flipped bit in a response is reported", () => {
   const flipped = fetched("orders", (_, records) => void (records[70] = (records[70] ?? 0) ^ 1));
-  expect(violationsOf(flipped)["bad-bytes"]).toMatch(/first: the batch at offset 0 has a wrong checksum/);
+  expect(violationsOf(flipped)["bad-bytes"]).toMatch(/first: the batch at offset 0 has an invalid checksum/);
 });
 
 test("an error that a fault made up is not the broker's word", () => {
