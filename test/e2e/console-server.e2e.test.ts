@@ -79,7 +79,7 @@ test("that of kontiki dev takes another port if its own is in use, and outlives 
   let said = "";
   for (const stream of [dev.stdout, dev.stderr]) stream.on("data", (more: Buffer) => (said += String(more)));
   await until(60_000, "it is ready", () => said.includes("Ctrl-C stops it"));
-  expect(said).toContain(`port ${taken} is not free`);
+  expect(said).toContain(`port ${taken} is in use, so the console is at`);
 
   const [, pid = "", url = ""] = /^processes: (\d+)\nconsole: (.+)$/m.exec(said) ?? expect.fail(said);
   const browser = new Browser(url);
@@ -87,5 +87,5 @@ test("that of kontiki dev takes another port if its own is in use, and outlives 
   expect((await browser.get("/api/topics")).status).toBe(200);
   process.kill(Number(pid), "SIGKILL");
   await until(10_000, "the node is gone", () => said.includes("node 1 exited"));
-  expect(await browser.get("/api/topics")).toMatchObject(refused(503, "no broker answers"));
+  expect(await browser.get("/api/topics")).toMatchObject(refused(503, "no broker is responding"));
 });

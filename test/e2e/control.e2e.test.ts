@@ -61,7 +61,7 @@ test("SIGTERM names the faults that never struck, with exit code 1", async () =>
   expect(await ask("GET", "/cluster")).toMatchObject({ bootstrap: [`127.0.0.1:${port}`] });
   await ask("POST", "/faults", { api: "Fetch", drop: true });
   child.kill("SIGTERM");
-  expect(await ended).toMatchObject({ code: 1, error: expect.stringMatching(/a fault never struck.*"Fetch"/s) });
+  expect(await ended).toMatchObject({ code: 1, error: expect.stringMatching(/a fault never triggered.*"Fetch"/s) });
 });
 
 test("with --idle no cluster runs before a start, and kontiki control has exit codes", async () => {
@@ -69,7 +69,7 @@ test("with --idle no cluster runs before a start, and kontiki control has exit c
   expect(await control("GET", "/now")).toEqual({
     code: 1,
     out: "",
-    error: "kontiki: no cluster runs: POST /start starts one\n",
+    error: "kontiki: no cluster is running: start one with POST /start\n",
   });
   expect(JSON.parse((await control("POST", "/start", '{"nodes": 2}')).out).bootstrap).toHaveLength(2);
   expect(await control("POST", "/advance", "7d")).toMatchObject({
@@ -85,7 +85,7 @@ test("with --idle no cluster runs before a start, and kontiki control has exit c
 
 test.each([
   ["--control 0 --data ./data", "disks are in memory"],
-  ["--control 0 --coordination zookeeper", "which no ZooKeeper shares"],
+  ["--control 0 --coordination zookeeper", "which ZooKeeper cannot join"],
   ["--control 0 --nodes 10", "--nodes: 10 is not a whole number from 1 to 9"],
   ["--clock manual", "add --control"],
   ["--idle", "add --control"],

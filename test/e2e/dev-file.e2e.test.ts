@@ -29,7 +29,7 @@ async function dev(text: string, mode: string) {
 test.each(["--ephemeral", "--control 0"])("dev %s starts with the file applied", async (mode) => {
   const { port, said } = await dev(SAMPLE, `${mode} -f more.yaml`);
   await until(60_000, "it is ready", () => said().includes("kontiki is ready"));
-  expect(said()).toContain("users and ACLs of cluster.yaml with 1 other are left out");
+  expect(said()).toContain("skipping the users and ACLs in cluster.yaml with 1 other");
   const { stdout } = spawnSync(process.execPath, [MAIN, "export", "--bootstrap", `127.0.0.1:${port}`], {
     encoding: "utf8",
   });

@@ -36,12 +36,12 @@ async function fillAllAtOnce(layout: Layout): Promise<void> {
   const kept = await cluster.topic("kept", all);
   const refusal = await kept.fill();
   expect(refusal.error).toBe("KAFKA_STORAGE_ERROR");
-  expect(refusal.message).toMatch(/reserve|room/);
+  expect(refusal.message).toMatch(/reserve|disk space/);
 
   const { text, exitCode } = await cluster.status();
   expect(exitCode).toBe(2);
   expect(text).toMatch(/at its reserve .* kept [\d.]+ MiB/);
-  expect(text).toContain("1 of 1 partition cannot be written until there is room");
+  expect(text).toContain("1 of 1 partition cannot be written until disk space is freed");
   expect(text).toContain("kontiki topics alter kept");
   const sizes = await cluster.ask((client) => listTopics(client, { internal: false, size: true }));
   expect(sizes.text).toMatch(/^kept .* MiB .* MiB$/m);
@@ -95,7 +95,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
         const others = ALL.filter((id) => id !== full);
         await until(10_000, "it is out", async () => (await cluster.partition(role)).isr.join() === others.join());
         const { text } = await cluster.status();
-        expect(text).toContain(`broker ${full} is out of room`);
+        expect(text).toContain(`broker ${full} is out of disk space`);
         await (await cluster.topic(`${role}-meanwhile`, others)).insist();
         await writer.expectKept();
 
@@ -119,7 +119,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
     const giveBacks = await Promise.all(ALL.map((id) => cluster.disk(id).fill()));
     expect((await logs.fill()).error).toBe("KAFKA_STORAGE_ERROR");
     const { text } = await cluster.status();
-    expect(text).toContain("are not its logs: remove other files there");
+    expect(text).toContain("are used by files other than partition logs: remove those files");
 
     const { leader } = await cluster.partition("logs");
     await cluster.processes.kill(leader);

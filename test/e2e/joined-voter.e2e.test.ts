@@ -24,7 +24,7 @@ test("brokers find a controller that their settings do not name", async () => {
     /^directory\.id=(.*)$/m.exec(
       readFileSync(join(cluster.folder, "node-4", "quorum", "meta.properties"), "utf8"),
     )?.[1] ?? "";
-  expect(await say("voters", "add", "4")).toContain("node 4 does not follow the quorum yet");
+  expect(await say("voters", "add", "4")).toContain("node 4 is not replicating the metadata log yet");
   expect(await say("voters", "add", "4", "--at", at, "--directory", directory)).toContain(
     "node 4 is now a voter: 4 voters",
   );

@@ -34,9 +34,11 @@ test("four members, eight partitions: a row an event, and two sentences", () => 
   for (const line of lines.slice(2, 7)) expect(line).toMatch(/( +\d+){4} +[\d.]+ m?s( +\d+){4} +[\d.]+ m?s$/);
   const words = stdout.replaceAll("\n", " ");
   expect(words).toMatch(
-    /When one member joined, the old consumers sent \d+ requests, .* and those with a coordinator \d+\./,
+    /When one member joined, the old consumers sent \d+ requests, .*; consumers with a coordinator sent \d+\./,
   );
-  expect(words).toMatch(/When each member committed once, .* made 8 writes to ZooKeeper's quorum, and the others 0 to/);
+  expect(words).toMatch(
+    /When each member committed once, .* made 8 writes to ZooKeeper's quorum, and consumers with a coordinator made 0 to/,
+  );
   expect(readdirSync(folder)).toEqual([]);
   rmSync(folder, { recursive: true });
 });
@@ -49,6 +51,7 @@ test("what cannot be run is refused in one line", () => {
   expect(lab("--members", "8", "--partitions", "8")).toEqual({
     status: 2,
     stdout: "",
-    stderr: "kontiki: --partitions: must be more than --members, so that the one that joins gets something too\n",
+    stderr:
+      "kontiki: --partitions: must be more than --members, so that the member that joins later is assigned a partition\n",
   });
 });

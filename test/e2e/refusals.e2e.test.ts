@@ -68,7 +68,7 @@ test("a folder of Apache Kafka, in which Kafka can start again", async () => {
   const before = everythingIn(folder);
   const settings = settingsOf(await freePorts(2)).set("log.dirs", folder);
   expect(refusal(settings)).toMatch(
-    /^kontiki: [^\n]*belongs to Apache Kafka \(node 1 of cluster [^\n]*this is node 1 of Kontiki[^\n]*\n$/,
+    /^kontiki: [^\n]*belongs to Apache Kafka \(node 1 of cluster [^\n]*this is Kontiki node 1[^\n]*\n$/,
   );
   expect(everythingIn(folder)).toEqual(before);
 });
@@ -106,7 +106,7 @@ test("a cluster on folders that another one uses is refused with the reason, tho
         resolve(status);
       });
     });
-    expect(said).toMatch(/is in use by a cluster that runs: stop it, or choose another folder/);
+    expect(said).toMatch(/is in use by a running cluster: stop it, or choose another directory/);
     expect(code).toBe(1);
   } finally {
     await cluster.close();
@@ -139,7 +139,7 @@ test("rules of access that whoever reaches the controllers could change begin no
   };
   const refused = await run();
   expect(refused).toMatch(
-    /no cluster begins with these settings: .*CONTROLLER:SSL.*kontiki\.controller\.accepts=PLAINTEXT/,
+    /cannot bootstrap a cluster with these settings: .*CONTROLLER:SSL.*kontiki\.controller\.accepts=PLAINTEXT/,
   );
   expect(refused).toContain("exit code 1");
   expect(await run({ "kontiki.controller.accepts": "PLAINTEXT" })).toContain('"event":"node-ready"');

@@ -38,9 +38,10 @@ test("dev and status name the command that brings a killed node back, and it doe
   const command = `revive --bootstrap 127.0.0.1:${port}`;
   expect((await register(registry, "a-value")).json).toMatchObject({ id: 1 });
   kill(1);
-  await says(`${command}" brings it back`);
+  await says('restart it with "');
+  await says(`${command}"\n`);
   expect((await register(registry, "b-value")).json).toMatchObject({ id: 2 });
-  const advice = `"kontiki ${command}" brings broker 1 back now`;
+  const advice = `"kontiki ${command}" restarts broker 1 now`;
   await until(30_000, "status knows", () => kontiki("status").stdout.includes(advice));
   expect(kontiki("revive 4")).toMatchObject({ status: 1, stderr: expect.stringContaining("has nodes 1 to 3") });
 

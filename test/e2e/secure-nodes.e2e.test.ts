@@ -154,7 +154,9 @@ async function roll(all: ProcessCluster, where: Places, settings: Settings, ids 
 
 /** What a node has logged about certificates. */
 const complaints = (all: ProcessCluster, id: number): string =>
-  (all.nodes.get(id)?.lines ?? []).filter((line) => /not accept|not a node of this cluster/.test(line)).join("\n");
+  (all.nodes.get(id)?.lines ?? [])
+    .filter((line) => /rejected the other's certificate|certificate was rejected|a node of this cluster/.test(line))
+    .join("\n");
 
 test("a producer notices nothing while a cluster goes from plain text to TLS, and from one authority to the next", async () => {
   const where = await places();
@@ -227,7 +229,7 @@ test("nobody without a node's certificate reaches the quorum or replication", as
     Object.assign(all.more, secure, { "ssl.client.auth": "none" }, settings, own);
     all.launch(4);
     const ready = async () => (await fetch(`http://127.0.0.1:${where.first}/ready`)).text();
-    const told = name === "plain" ? /the metadata quorum cannot be reached/ : /its certificate or ours is not accepted/;
+    const told = name === "plain" ? /the metadata quorum cannot be reached/ : /a certificate was rejected/;
     await until(30_000, `${name} is refused`, async () => told.test(await ready().catch(() => "")));
     if (name !== "plain") expect(complaints(all, 4)).toMatch(says);
     expect(IDS.map((id) => complaints(all, id)).join("\n")).toMatch(says);

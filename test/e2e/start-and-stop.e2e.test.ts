@@ -90,7 +90,7 @@ test("a node that may open few files says so, holds many logs all the same, and 
     environment,
   });
   await until(30_000, "the node is ready", () => said().includes('"event":"node-ready"'));
-  expect(said()).toMatch(/may have 80 files and connections open, and needs about 500 .*ulimit -n/);
+  expect(said()).toMatch(/open file limit of this process is 80, .* require about 500: .*ulimit -n/);
   const [port] = (environment["KAFKA_LISTENERS"] ?? "").match(/\d+(?=,)/) ?? [];
   const kontiki = (input: string, ...words: readonly string[]) =>
     spawnSync(process.execPath, [MAIN, ...words, "--bootstrap", `127.0.0.1:${port}`], {

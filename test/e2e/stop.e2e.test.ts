@@ -33,9 +33,9 @@ const led = async (id: number): Promise<number> =>
 
 test("a node is prepared and then ends at once; the next one waits until it is back, and goes when its time is over", async () => {
   expect(await led(2)).toBeGreaterThan(0);
-  await until(10_000, "node 2 could stop", async () => (await get(2, "/can-stop")) === "200 it can stop");
+  await until(10_000, "node 2 could stop", async () => (await get(2, "/can-stop")) === "200 the node can stop");
   const prepared = await cluster.command("stop", "--prepare", "--at", at(2), "--wait", "60s");
-  expect(prepared, cluster.tail()).toMatchObject({ code: 0, stdout: "node 2 can be ended\n" });
+  expect(prepared, cluster.tail()).toMatchObject({ code: 0, stdout: "node 2 can be terminated\n" });
   expect(lives(2)).toBe(true);
   expect(await get(2, "/live")).toBe("200 live");
   await until(
@@ -48,11 +48,11 @@ test("a node is prepared and then ends at once; the next one waits until it is b
   await cluster.stop(2);
   expect(second?.exitCode).toBe(0);
 
-  expect(await get(3, "/can-stop")).toMatch(/^503 .*(replicas in sync|voters in step|is stopping)/s);
+  expect(await get(3, "/can-stop")).toMatch(/^503 .*(replicas in sync|voters caught up|is stopping)/s);
   const forced = await cluster.command("stop", "--at", at(3), "--wait", "2s");
   expect(forced.code, forced.stderr).toBe(3);
   expect(forced.stdout).toBe("node 3 has stopped\n");
-  expect(forced.stderr).toMatch(/^waiting: .*^broken: .*replicas in sync/ms);
+  expect(forced.stderr).toMatch(/^waiting: .*^unsafe shutdown: .*replicas in sync/ms);
   await until(5_000, "its process has ended", () => !lives(3));
 
   cluster.launch(2);
@@ -80,13 +80,13 @@ test("a stop that is broken off is taken back", async () => {
 
 test("only this machine may say so, and nobody who speaks for others", async () => {
   expect(await get(1, "/stop")).toBe("404 not found");
-  expect(await get(1, "/stop?end=true", { method: "POST" })).toBe("403 only from this machine");
+  expect(await get(1, "/stop?end=true", { method: "POST" })).toBe("403 only requests from localhost are allowed");
   expect(
     await get(1, "/stop?end=true", {
       method: "POST",
       headers: { "x-kontiki-command": "1", "x-forwarded-for": "10.0.0.1" },
     }),
-  ).toBe("403 only from this machine");
+  ).toBe("403 only requests from localhost are allowed");
   expect(lives(1)).toBe(true);
 });
 

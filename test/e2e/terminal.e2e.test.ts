@@ -90,7 +90,10 @@ test("a folder is no input, though Node reads it as an empty one", () => {
     { stdio: [folder, "ignore", "pipe"], encoding: "utf8", timeout: 30_000 },
   );
   closeSync(folder);
-  expect([status, stderr]).toEqual([2, "kontiki: the input is a folder: redirect a file or the output of a command\n"]);
+  expect([status, stderr]).toEqual([
+    2,
+    "kontiki: the input is a directory: redirect a file or the output of a command\n",
+  ]);
 });
 
 test("once the quorum is lost, status promises nothing that clients cannot do", async () => {
@@ -106,7 +109,7 @@ test("once the quorum is lost, status promises nothing that clients cannot do", 
   );
   const checked = await cluster.command("check"); // which nobody has told that node 2 is dead
   expect(checked.code).toBe(2);
-  expect(checked.stdout).toMatch(/\n1 of 2 brokers is down\nbroker 2: it is down: start it again; /);
+  expect(checked.stdout).toMatch(/\n1 of 2 brokers is down\nbroker 2: the broker is down: restart it; /);
 });
 
 test("nobody there: one line an address, and code 1", async () => {
@@ -114,6 +117,6 @@ test("nobody there: one line an address, and code 1", async () => {
   const { code, stderr } = await cluster.command("status");
   expect(code).toBe(1);
   expect(stderr).toMatch(
-    /^kontiki: no broker answers; is the cluster running, and is --bootstrap right\?\n( {2}127\.0\.0\.1:\d+: refused: .*\n){3}$/,
+    /^kontiki: no broker is responding; check that the cluster is running and that --bootstrap is correct\n( {2}127\.0\.0\.1:\d+: refused: .*\n){3}$/,
   );
 });

@@ -92,22 +92,24 @@ test("a bundle has every section and every node, and no secret", async () => {
   expect((await kontiki("groups", "reset", group, "--topic", "orders", "--to", "earliest", "--yes")).code).toBe(0);
   const file = join(folder, "bundle.txt");
   writeFileSync(file, "mine", { mode: 0o644 });
-  expect((await kontiki("bundle", "--out", file)).stderr).toContain("it exists; --force replaces it");
+  expect((await kontiki("bundle", "--out", file)).stderr).toContain(
+    "the file already exists; use --force to replace it",
+  );
   expect(readFileSync(file, "utf8")).toBe("mine");
   const [written, json] = await Promise.all([
     kontiki("bundle", "--out", file, "--force"),
     kontiki("bundle", "--out", "-", "--json"),
   ]);
-  expect(written.stdout).toMatch(/^wrote .*read it before you send it\nthe cluster is healthy\n/);
+  expect(written.stdout).toMatch(/^wrote .*review the file before sharing it\nthe cluster is healthy\n/);
   expect(statSync(file).mode & 0o777).toBe(0o600);
   const text = readFileSync(file, "utf8");
   expect(text + json.stdout).not.toContain("PLANTED");
   const lines = text.split("\n");
-  const contents = [...text.matchAll(/^ *(\d+) {2}(\w+) +(whole|in part|missing) /gm)];
+  const contents = [...text.matchAll(/^ *(\d+) {2}(\w+) +(complete|partial|missing) /gm)];
   expect(contents.map(([, line]) => lines[Number(line) - 1]?.split(" ")[1])).toEqual(
     contents.map(([, , name]) => name),
   );
-  expect(contents.filter(([, , , state]) => state !== "whole").map(([, , name]) => name)).toEqual(["settings"]);
+  expect(contents.filter(([, , , state]) => state !== "complete").map(([, , name]) => name)).toEqual(["settings"]);
   expect(Object.keys((JSON.parse(json.stdout) as { sections: object }).sections)).toEqual(
     contents.map(([, , name]) => name),
   );
@@ -128,5 +130,5 @@ test("with its only controller killed, the broker's part is there", async () => 
   await cluster.kill(1);
   const { code, stdout } = await kontiki("bundle", "--out", "-");
   expect(code).toBe(0);
-  expect(stdout).toMatch(/== metrics =+\n\nmissing: node 1: it is down.*\n\n# node 2\n/);
+  expect(stdout).toMatch(/== metrics =+\n\nmissing: node 1: the controller is down.*\n\n# node 2\n/);
 });

@@ -121,7 +121,7 @@ test("a new cluster names the voter that is missing, and so does one that has lo
   launch(2);
   const third = `waiting for node 3 at 127.0.0.1:${controllerPorts[2]} (connection refused)`;
   for (const id of [1, 2])
-    await tellsOf(id, `there is no cluster yet: it is founded once all 3 voters have met; ${third}`);
+    await tellsOf(id, `there is no cluster yet: bootstrapping requires all 3 voters to be connected; ${third}`);
   for (const { lines } of running.values()) expect(lines.filter((line) => line.includes(third)).length).toBeLessThan(5);
 
   for (const words of [["status"], ["topics", "create", "orders"]])
@@ -136,7 +136,7 @@ test("a new cluster names the voter that is missing, and so does one that has lo
   await kill(3);
   await tellsOf(
     1,
-    `the metadata quorum has no leader: 2 of 3 voters are needed, and 1 can be reached; waiting for node 2 at 127.0.0.1:${controllerPorts[1]} (connection refused), node 3 at`,
+    `the metadata quorum has no leader: 2 of 3 voters are required, but only 1 can be reached; waiting for node 2 at 127.0.0.1:${controllerPorts[1]} (connection refused), node 3 at`,
   );
   launch(2);
   await until(30_000, "two are enough", async () => (await get(1, "/ready")).status === 200);

@@ -129,7 +129,7 @@ test("a node whose disk was wiped follows as a learner, refetches its partitions
       [now, "learner"],
     ]);
     expect(learning.notes.join("\n")).toContain(
-      `node ${WIPED} came back on another disk (${now}, before ${before}): it is a learner and does not vote`,
+      `node ${WIPED} rejoined with a different disk (${now}, previously ${before}): it is a learner and does not vote`,
     );
 
     await until(40_000, "it is in every ISR again", async () =>

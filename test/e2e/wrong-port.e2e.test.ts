@@ -91,15 +91,15 @@ test.each(WRONG)("a client with %s at a listener that is %s", async (client, lis
 });
 
 test.each([
-  ["PLAINTEXT", "a request of a Kafka client", "controllers", () => controllerPort],
+  ["PLAINTEXT", "a Kafka client request", "controllers", () => controllerPort],
   ["SSL", "a TLS handshake", "controllers", () => controllerPort],
-  ["PLAINTEXT", "a request of a Kafka client", "metrics", () => httpPort],
+  ["PLAINTEXT", "a Kafka client request", "metrics", () => httpPort],
 ])(
   "a client with %s sends %s to the port of the %s: the log says where clients connect",
   async (client, sent, what, port) => {
     await expect(connect(port(), client)).rejects.toThrow();
     const said = await logged("wrong port", what, sent, `"client":"${HOST}"`);
-    const [, protocol = "", told] = /clients connect to (\w+):\/\/127\.0\.0\.1:(\d+)/.exec(said) ?? [];
+    const [, protocol = "", told] = /clients must connect to (\w+):\/\/127\.0\.0\.1:(\d+)/.exec(said) ?? [];
     const right = await connect(Number(told), protocol);
     await listTopics(right, { internal: false });
     right.close();

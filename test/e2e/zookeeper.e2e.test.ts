@@ -54,5 +54,5 @@ test("an ensemble without its cluster is not taken for its own", async () => {
   rmSync(join(cluster.folder, "zookeeper"), { recursive: true });
   cluster.launchZooKeeper();
   cluster.launch(1);
-  await says(/the disk belongs to cluster \S+, and ZooKeeper has .*: check zookeeper\.connect and its chroot/);
+  await says(/the log directory belongs to cluster \S+, but ZooKeeper has .*: check zookeeper\.connect and its chroot/);
 });

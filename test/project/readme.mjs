@@ -454,7 +454,7 @@ async function main() {
     );
   await check("a killed node comes back with kontiki revive", async () => {
     process.kill(Number(/^processes: \d+, (\d+)/m.exec(cluster.output)[1]), "SIGKILL");
-    await ready(cluster, 'starts again in 20 s, or now with "node dist/main.js revive');
+    await ready(cluster, 'restarting in 20 s, or immediately with "node dist/main.js revive');
     sameShape(["node 2 is back as process 4714"], run("node dist/main.js revive"));
     await until("all is healthy", () => run("node dist/main.js status"));
   });

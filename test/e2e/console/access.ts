@@ -35,7 +35,7 @@ export function accessTests(stage: Stage): void {
     const hers = await stage.visit("#/access/acls");
     await logIn(hers, "carol");
     await textOf(hers.locator(".empty")).toMatch(
-      /carol may not see ACLs[^]*DESCRIBE[^]*kontiki acls add --allow carol/,
+      /carol is not authorized to view ACLs[^]*DESCRIBE[^]*kontiki acls add --allow carol/,
     );
 
     const allow = async (operation: string) => {
@@ -49,7 +49,9 @@ export function accessTests(stage: Stage): void {
     await link(page, "ACLs of carol").click();
     await allow("describe");
     await rowsOf(hers, "ACLs").toContainEqual(["User:carol", "allow describe", "cluster"]);
-    await textOf(hers.locator(".card")).toContain("carol may not change ACLs. That needs the permission ALTER");
+    await textOf(hers.locator(".card")).toContain(
+      "carol is not authorized to change ACLs. This requires the permission ALTER",
+    );
     expect(await hers.locator("main button").count()).toBe(0);
 
     await allow("alter");
@@ -62,7 +64,7 @@ export function accessTests(stage: Stage): void {
     await field(hers, /Type carol/).fill("carol");
     await stage.checkAccess(hers);
     await confirm(hers, "Remove", "kontiki acls delete --allow User:carol --operation alter,describe --cluster");
-    await textOf(hers.locator(".empty")).toContain("carol may not see ACLs");
+    await textOf(hers.locator(".empty")).toContain("carol is not authorized to view ACLs");
 
     await link(page, "Users").click();
     await button(page, "Delete carol").click();
@@ -94,7 +96,7 @@ export function accessTests(stage: Stage): void {
     await confirm(page, "Change", "kontiki brokers alter --broker 2 --config 'log.roll.ms=3d'");
     await page.getByLabel("Find a setting").fill("");
     await rowsOf(page, "Settings").toContainEqual(row("log.roll.ms", "259200000 3 d", "this broker"));
-    await rowsOf(page, "Settings").toContainEqual(["node.id", "2", "node's file", "needs a restart"]);
+    await rowsOf(page, "Settings").toContainEqual(["node.id", "2", "node's file", "requires a restart"]);
     await stage.checkAccess(page);
 
     const server = await startConsole(stage.cluster.brokers, { changes: false });

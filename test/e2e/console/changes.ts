@@ -80,14 +80,14 @@ export function changeTests(stage: Stage): void {
     await stage.checkAccess(page);
 
     await button(page, "Add partitions").click();
-    await dialog.getByLabel("Partitions in all").fill("2");
+    await dialog.getByLabel("Total partitions").fill("2");
     await preview(page, /1 new partition/);
     await confirm(page, "Add");
     await textOf(page.locator(".lead")).toMatch(/^2 partitions/);
 
     await button(page, "Empty topic").click();
     await dialog.getByLabel("Only records before").fill("2");
-    await preview(page, /2 records of scratch are going to be deleted/);
+    await preview(page, /2 records of scratch will be deleted/);
     expect(await button(dialog, "Delete records").isDisabled()).toBe(true);
     await dialog.getByLabel("Type scratch to confirm").fill("scratch");
     await stage.checkAccess(page);
@@ -99,7 +99,7 @@ export function changeTests(stage: Stage): void {
       for (const key of keys) await page.keyboard.press(key);
     };
     await press("Tab", "Enter");
-    await focusOf(page).toMatch(/^Topic scratch is going to be deleted, with 1 record\./);
+    await focusOf(page).toMatch(/^Topic scratch will be deleted, with 1 record\./);
     await press("Enter", "Tab", "Tab", "Tab");
     await page.keyboard.type("scratc\n");
     expect(await button(dialog, "Delete").isDisabled()).toBe(true);
@@ -161,17 +161,17 @@ export function changeTests(stage: Stage): void {
     await link(page, "Dead letters").click();
     await rowsOf(page, "Dead letters").toEqual([row("parcels-0 at 0", "<b>no address</b>")]);
     await stage.checkAccess(page);
-    await button(page, "Put back").click();
-    await preview(page, /1 record is going to be put back into parcels/);
+    await button(page, "Redrive").click();
+    await preview(page, /1 record will be redriven into parcels/);
     const command = await dialogOf(page).locator(".command code").innerText();
-    await confirm(page, "Put back");
+    await confirm(page, "Redrive");
 
     // It fails again, and now the command puts it back, at the listener that needs no login.
     await expect.poll(() => offsetsOf("dlq.parcels"), SOON).toEqual(["0-2"]);
     await paste(command.replace(/(?<=--bootstrap )\S+/, stage.cluster.brokers.join()));
     await expect.poll(() => done, SOON).toEqual([2]);
     await button(page, "Refresh").click();
-    await textOf(page.locator(".empty")).toMatch(/No dead letters wait/);
+    await textOf(page.locator(".empty")).toMatch(/No pending dead letters/);
     await queue.close();
     await work;
   });
@@ -304,7 +304,7 @@ export function changeTests(stage: Stage): void {
     const { url, close } = await startConsole(stage.cluster.brokers, { changes: false });
     stage.atEnd(close);
     const page = await stage.visit(`${url}/#/topics/guarded/records`);
-    const changes = page.getByRole("button", { name: /^(Add|Change|Delete|Empty|Produce|Put)/ });
+    const changes = page.getByRole("button", { name: /^(Add|Change|Delete|Empty|Produce|Redrive)/ });
     await page.locator(".records summary").first().click();
     await page.locator(".record-details").waitFor();
     expect(await changes.count()).toBe(0);
@@ -322,7 +322,7 @@ export function changeTests(stage: Stage): void {
       "delete-offsets",
     ]) {
       const refused = await page.request.post(`${url}/api/${name}`, { data: {} });
-      expect([refused.status(), await refused.text()]).toEqual([403, expect.stringContaining("switched off")]);
+      expect([refused.status(), await refused.text()]).toEqual([403, expect.stringContaining("changes are disabled")]);
     }
   });
 }

@@ -14,7 +14,7 @@ export function faultTests(stage: Stage): void {
     await rowsOf(served, "Partitions").toHaveLength(4);
 
     await stage.cluster.kill(2);
-    await textOf(served.getByRole("alert")).toMatch(/does not answer. What you see is from \d\d:\d\d/);
+    await textOf(served.getByRole("alert")).toMatch(/does not respond. What you see is from \d\d:\d\d/);
     await rowsOf(served, "Partitions").toHaveLength(4);
     await stage.checkAccess(served);
 

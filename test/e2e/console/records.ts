@@ -189,7 +189,7 @@ export function recordsTests(stage: Stage): void {
     await stage.admin.createAcls({ acl: [rule] });
     const page = await stage.visit("#/topics/sealed/records");
     await logIn(page, "alice");
-    await page.getByText("you may see topic sealed, but not read its records").waitFor();
+    await page.getByText("you are authorized to describe topic sealed, but not to read its records").waitFor();
     const whole = await page.evaluate(
       `fetch("api/record?topic=sealed&partition=0&offset=0").then(({ status }) => status)`,
     );
@@ -221,7 +221,7 @@ export function recordsTests(stage: Stage): void {
     await page.goto(`${stage.url()}/#/groups/makers`);
     await button(page, "Reset offsets").click();
     await previewed("kontiki groups reset makers --to earliest");
-    expect(await dialog.textContent()).toContain("goes back 2 offsets");
+    expect(await dialog.textContent()).toContain("rewinds by 2 offsets");
     expect(await offset()).toBe("2");
     await button(dialog, "Reset").click();
     await button(dialog, "Close").waitFor();

@@ -74,7 +74,7 @@ export function schemaTests(stage: Stage): void {
     await page.goto(`${stage.url()}/#/topics/crates/records`);
     await values().toHaveLength(3);
     for (const at of [0, 2]) await page.locator(".records summary").nth(at).click();
-    await textOf(page.locator(".record-details .notice")).toMatch(/^Shown as bytes: it does not fit schema/);
+    await textOf(page.locator(".record-details .notice")).toMatch(/^Shown as bytes: the data does not match schema/);
     const value = page.getByRole("group", { name: "Value" }).last();
     await textOf(value).toMatch(new RegExp(`Avro, schema ${id}\\s+crates-value, version 1[^]*"serial": ${LONG},`));
     await stage.checkAccess(page);
@@ -105,7 +105,9 @@ export function schemaTests(stage: Stage): void {
     };
     for (const type of ["int", "long"]) await register("wide-value", wide(type));
     const page = await stage.open("#/schemas/wide-value?against=1");
-    await textOf(page.locator("main [role=status]")).toMatch(/10,000 lines added[^]*Too much differs[^]*too long/);
+    await textOf(page.locator("main [role=status]")).toMatch(
+      /10,000 lines added[^]*The versions differ too much[^]*too long/,
+    );
     expect(await page.locator(".listing li").count()).toBe(2_000);
   });
 }

@@ -50,7 +50,7 @@ export function shellTests(stage: Stage): void {
     // As from a frozen node: no request is answered, and none fails.
     await page.route("**/api/**", () => undefined);
     const alertLater = async () => (await page.clock.runFor(3_000), page.getByRole("alert").innerText());
-    await expect.poll(alertLater, SOON).toMatch(/does not answer/);
+    await expect.poll(alertLater, SOON).toMatch(/does not respond/);
   });
 
   test("a login that may see one topic sees no other, and nothing after logging out", async () => {

@@ -39,12 +39,12 @@ async function record(plan: Plan, recorders: readonly Recorder[], parts: Parts) 
 const LESSONS = {
   raft: [
     /^A fault begins.*killed/,
-    /whether it could win/,
+    /requests pre-votes/,
     /begins term/,
     /votes for node \d in term/,
     /wins term/,
     /starts as a follower/,
-    /^A fault begins.*cut off/,
+    /^A fault begins.*isolated/,
     /appends/,
     /wins term/,
     /drops entr/,
@@ -55,7 +55,7 @@ const LESSONS = {
     /raises the epoch to 2/,
     /reads all metadata/,
     /active controller, in epoch 2/,
-    /^A fault begins.*cut off/,
+    /^A fault begins.*isolated/,
     /active controller, in epoch 3/,
     /follows the controller of epoch 3/,
   ],

@@ -155,7 +155,9 @@ scenario("records of another writer are read, and hold off registrations for a m
 
   await registry.writeForeign("fresh", 30);
   on.kill(1);
-  expect(await registry.register(2, "c")).toMatchObject(refusal("Another program has just written"));
+  expect(await registry.register(2, "c")).toMatchObject(
+    refusal("Another program (a registry, a copy or a restore) recently wrote"),
+  );
   await on.pass(QUIET_MS);
   expect(await registry.register(2, "c")).toMatchObject({ id: 31 });
 });
