@@ -96,7 +96,7 @@ async function flipBit(scene: Scene, { nodes: [id = 0], with: drawn }: Fault): P
   node.launch();
   const mended = await within(NOTICE_MS, () => (node.isReady && byteAt(flipped) !== flipped.byte ? true : null), 200);
   if (mended !== null) return `${what}: noticed, and replaced from the others`;
-  const noticed = node.line(from, /damag|corrupt|repaired|recovery lost|checksum/i) !== null || !node.isReady;
+  const noticed = node.line(from, /damag|corrupt|repaired|recovery found lost|checksum/i) !== null || !node.isReady;
   // Nobody may ever read that place again, or the node refuses the disk: an operator who knows of the damage replaces it.
   await node.kill();
   await node.disk.wipe();
