@@ -23,7 +23,9 @@ const OF_CONTROLLERS = new Set(["controller-elected", "controller-resigned", "qu
 
 /** Log lines that give a cause, for changes whose events have none. Most are Apache Kafka's. */
 const CAUSES = {
-  controller: /handing the quorum over|Did not receive fetch request from the majority|due to fetch timeout/,
+  // Released builds log a leadership transfer as "handing the quorum over".
+  controller:
+    /transferring quorum leadership to that voter|handing the quorum over|Did not receive fetch request from the majority|due to fetch timeout/,
   leader: /Fencing broker|session has timed out/,
   fence: /Fencing broker|session has timed out/,
   "isr-shrink": /Fencing broker|session has timed out|Shrinking ISR/,

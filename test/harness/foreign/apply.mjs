@@ -134,7 +134,7 @@ try {
     await writer.disconnect();
     apply(FILE.replace("12", "6"), [], 1, /cluster\.yaml:2: .*would lose/);
     apply(FILE.replace("7d", "3h"), [], 0, /1 change made/);
-    apply(FILE.replace("7d", "1h"), [], 1, /cluster\.yaml:2: .*up to 1; --delete-records/);
+    apply(FILE.replace("7d", "1h"), [], 1, /cluster\.yaml:2: .*up to 1; use --delete-records/);
     apply(FILE.replace("7d", "1h"), ["--delete-records"], 0, /1 change made/);
   });
   await check("more partitions and replicas", async () => {

@@ -131,7 +131,7 @@ const CHECKS = {
   async "Show offsets, size and retention"(text) {
     const ends = (await offsets()).sort((a, b) => a.partition - b.partition).map(({ high }) => high);
     assert.deepEqual([column(text, "START"), column(text, "END")], [["0", "0", "0"], ends]);
-    assert.match(text, /[1-9]\d* bytes without replicas; keeps records for 3d/);
+    assert.match(text, /[1-9]\d* bytes before replication; keeps records for 3d/);
   },
   "Add partitions": () => soon(async () => assert.deepEqual(await replicasByPartition(), [3, 3, 3, 3, 3, 3])),
   "Save records, and load them again": async () =>

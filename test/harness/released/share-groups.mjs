@@ -105,13 +105,13 @@ export async function refusedBesideOlder(port) {
         groupId,
         topics: [{ topicName: topic, partitions: [{ partitionIndex: 0 }] }],
       }),
-    isRefused(/^Share groups need a newer feature level: .*upgrade (node 3|all nodes)/),
+    isRefused(/^Share groups require a newer feature level: .*upgrade (node 3|all nodes)/),
   );
 }
 
 /** Node 3 has stopped, and may come back with the released build. */
 export async function refusedWithoutOlder(port) {
-  const advice = /^Share groups need a newer feature level: .*upgrade node 3;/;
+  const advice = /^Share groups require a newer feature level: .*upgrade node 3;/;
   await until("a share consumer is not told of the older node", () => join(port), isRefused(advice));
   if ((await shareVersion(port)) !== 0) throw new Error("share.version is on while an older node is registered");
 }

@@ -53,7 +53,7 @@ test("kontiki dev keeps its records when one node is killed, and then all", LIMI
 
   const second = await startDev(context);
   assert.equal(await kontiki("consume orders --max 3"), "a\nb\nc\n");
-  await assert.rejects(kontiki(`dev --port ${PORT + 5} --no-console --no-schemas`), /is in use by a cluster/);
+  await assert.rejects(kontiki(`dev --port ${PORT + 5} --no-console --no-schemas`), /is in use by a running cluster/);
   await kontiki("topics delete orders --yes");
   second.child.send({ "kontiki-stop": "SIGINT" }); // Node cannot send Ctrl-C on Windows
   assert.deepEqual(await second.exited, [0, null]);

@@ -25,7 +25,7 @@ export async function checkDefaultCommand(engine, check) {
       engine.run({ command: ["check", "--bootstrap", "kafka:9092"] }).then((one) => finished(one.process)),
       run(BESIDE, KONTIKI, "check", "--bootstrap", `${HOST_ADDRESS}:9092`),
     ]);
-    assert.match(host.output, /localhost:9092 +reached[^]*its own connection/);
+    assert.match(host.output, /localhost:9092 +reached[^]*depends on how the client connects/);
     assert.match(other.output, new RegExp(`${first.address}:9092 +reached`));
     assert.match(beside.output, new RegExp(`KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://${HOST_ADDRESS}:9092`));
     assert.deepEqual([host.code, other.code, beside.code], [0, 0, 2]);

@@ -47,5 +47,9 @@ await run("copy from Apache Kafka", async () => {
     check(`copy: the group has its offsets in ${topic}, ${wanted}`, wanted[0] > 0 && `${wanted}` === `${got}`, got);
   }
   const refusal = await copy(ours, old, "--topic", "orders").result.then(String, ({ stderr }) => stderr);
-  check("copy: Apache Kafka is refused as a target", refusal.includes("target: only Kontiki takes"), refusal);
+  check(
+    "copy: Apache Kafka is refused as a target",
+    refusal.includes("target: only a recent version of Kontiki can store"),
+    refusal,
+  );
 });

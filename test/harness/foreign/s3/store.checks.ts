@@ -94,7 +94,7 @@ describe("errors", () => {
   test("an unknown key id is named as the cause", () =>
     expectRefused(
       open(undefined, { AWS_ACCESS_KEY_ID: "other" }),
-      /does not know the access key id of the AWS_\* variables$/,
+      /does not recognise the access key id of the AWS_\* variables$/,
     ));
 
   test("a wrong secret key is named as the cause", () =>
@@ -119,11 +119,11 @@ describe("errors", () => {
     const role = { AWS_ACCESS_KEY_ID: "", AWS_SECRET_ACCESS_KEY: "", AWS_ROLE_ARN: await server.readersRole() };
     const reader = open(location, { ...role, AWS_WEB_IDENTITY_TOKEN_FILE: file });
     writeFileSync(file, server.token("another audience"));
-    await expect(reader.get("a")).rejects.toThrow("no keys for role arn:minio");
+    await expect(reader.get("a")).rejects.toThrow("cannot obtain credentials for role arn:minio");
     writeFileSync(file, server.token("sts"));
     expect(await reader.get("a")).toEqual(bytesOf(9));
     await expect(reader.put("a", bytesOf(8 * MIB))).rejects.toThrow(
-      /access denied.* role arn:\S+ must be allowed s3:PutObject/,
+      /access denied.* role arn:\S+ must be granted s3:PutObject/,
     );
   });
 });
@@ -193,7 +193,7 @@ describe("a bad network", () => {
       let replaced: Promise<void> | null = null;
       for await (const _ of store.stream("a")) await (replaced ??= direct.put("a", bytesOf(SMALL.length, 1)));
     };
-    await expect(read()).rejects.toThrow("replaced or removed meanwhile");
+    await expect(read()).rejects.toThrow("replaced or removed during the download");
   });
 
   if (IS_ALL)

@@ -62,7 +62,7 @@ try {
   );
   await check(
     "it is told what is wrong with a pattern",
-    says(/Illegal client matching pattern: client=x: write NAME=PATTERN/),
+    says(/Illegal client matching pattern: client=x: use NAME=PATTERN/),
     1,
   );
   const librdkafka = run(python, "pushes.py");

@@ -60,7 +60,7 @@ await check("faults, a long text that is not ASCII, and time", async () => {
   await kafka.advance("8d");
   assert.deepEqual(await values(), []);
   await assert.rejects(kafka.records("order"), {
-    message: /^records: there is no topic order; did you mean orders\?$/,
+    message: /^records: unknown topic order; did you mean orders\?$/,
   });
 });
 
@@ -72,7 +72,7 @@ await check("a restart brings a new cluster on the new ports", async () => {
 
 await check("stop removes the container, and names a fault that never struck", async () => {
   await kafka.fail({ api: "Fetch", drop: true });
-  await assert.rejects(kafka.stop(), /a fault never struck/);
+  await assert.rejects(kafka.stop(), /a fault never triggered/);
   assert.equal(engine.containers.size, 0);
   await kafka.close();
 });
