@@ -227,7 +227,9 @@ export function changeTests(stage: Stage): void {
     const [page, admin] = [await stage.visit("#/topics/guarded"), await stage.open()];
     await logIn(page, "alice");
     await button(page, "Delete topic").click();
-    await textOf(dialogOf(page).getByRole("alert")).toMatch(/may not delete topic guarded.*--operation delete/);
+    await textOf(dialogOf(page).getByRole("alert")).toMatch(
+      /not authorized to delete topic guarded.*--operation delete/,
+    );
     const post = (who: Page, route: string, data: object) => who.request.post(`${stage.url()}/api/${route}`, { data });
     for (const [name, form] of Object.entries(formsOf("guarded"))) {
       const { plan } = (await (await post(admin, `preview-${name}`, form)).json()) as Preview;
