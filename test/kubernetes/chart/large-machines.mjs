@@ -21,9 +21,9 @@ export async function checkLargeMachines({ check, objectsWith }) {
 
   await check("large machines reject values that would not survive the loss of one", async () => {
     for (const [pair, why] of [
-      ["controller.combined=true", /separate controllers/],
-      ["controller.replicas=1", /separate controllers/],
-      ["scheduling.antiAffinity=soft", /separate controllers/],
+      ["controller.combined=true", /dedicated controllers/],
+      ["controller.replicas=1", /dedicated controllers/],
+      ["scheduling.antiAffinity=soft", /dedicated controllers/],
       ["broker.replicas=6", /do not fill/],
       ["broker.replicas=10", /do not fill/],
       ["rack.from=none", /as their rack/],

@@ -393,11 +393,11 @@ const STEPS = [
   [[...OPENED, "tls.nodes=only"], CLOSED, null],
   [CLOSED, CLOSED, null],
   [CLOSED, [], /Upgrade with tls\.nodes=both first/],
-  [OPENED, [...SECRETS, "listeners.internal.protocol=SASL_SSL"], /port 9092 speaks PLAINTEXT now/],
+  [OPENED, [...SECRETS, "listeners.internal.protocol=SASL_SSL"], /port 9092 uses PLAINTEXT now/],
   [
     SECRETS,
     [...SECRETS, "listeners.internal.protocol=SASL_SSL", "listeners.internal.port=9095"],
-    /no port speaks SASL_SSL yet/,
+    /no port uses SASL_SSL yet/,
   ],
   [[...APART, ...OPENED], [...APART, ...OPENED, "tls.nodes=both"], null],
   [[...APART, ...OPENED], [...APART, ...OPENED, "tls.nodes=only"], /Upgrade with tls\.nodes=both first/],

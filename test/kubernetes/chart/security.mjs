@@ -47,7 +47,7 @@ const CHANGES = [
   ["install", `${NO_TLS},tls.nodes=plain`, /WARNING[^]*port 9091[^]*port 9093[^]*=SECRET\n.*=both\n.*=only/],
   ["install", `${OPEN_INSIDE},service.type=LoadBalancer`, /would also expose listeners\.internal/],
   ["install", `${SASL},image.tag=0.3.0`, /WARNING[^]*port 9091: image 0\.3\.0 accepts any certificate/],
-  ["template", SASL, /cannot see whether this cluster is already running/],
+  ["template", SASL, /cannot determine whether this cluster is already running/],
   ["template", `${ONLY},${EXTERNAL}`, /port 9094 would accept unauthenticated connections/],
   [PLAIN, SASL, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],
   [PLAIN, `${PLAIN},${REUSED}`, /CONTROLLER:PLAINTEXT,REPLICATION:PLAINTEXT/],

@@ -162,7 +162,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       [{ settings: ofPod({ roles: "controller" }) }, /controller.combined=false,broker.replicas=NUMBER/],
       [
         { settings: ofPod({ voters: 5 }), set: ["controller.replicas=5"] },
-        /no claim data-kafka-controller-3.*without=\{3\}/,
+        /PersistentVolumeClaim data-kafka-controller-3 was not found.*without=\{3\}/,
       ],
       [{ ...plus(), set: ["broker.replicas=1"] }, /takeover.brokerSettings: give/],
       [
@@ -178,7 +178,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       [{ settings: kafka() }, /has placeholders/],
       [changed(`"${PASSWORDS.user1}"`, '"${env:PASSWORD}"'), /reference that the chart cannot resolve/],
       [changed("CLIENT:SASL_PLAINTEXT", "CLIENT:SASL_SSL"), /tls.existingSecret: specify a Secret/],
-      [changed("listeners=CLIENT", "listeners=PLAINTEXT://:9096,CLIENT"), /no place for Kafka's listener/],
+      [changed("listeners=CLIENT", "listeners=PLAINTEXT://:9096,CLIENT"), /no equivalent of Kafka's listener/],
       [
         { settings: ofPod().replace("listeners=", "listeners=EXTERNAL://:9095,").replace("map=", "map=EXTERNAL:SSL,") },
         /listeners.external: Kafka has/,
@@ -186,9 +186,9 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
       [{ ...plus(), set: ["listeners.internal.port=9096"] }, /clients use SASL_PLAINTEXT on port 9092/],
       [plus("authorizer.class.name=com.example.Authorizer"), /is Java code/],
       [plus("sasl.enabled.mechanisms=GSSAPI"), /GSSAPI is not supported/],
-      [{ ...plus(), there: null }, /would make another each time/],
+      [{ ...plus(), there: null }, /generate a new one on every run/],
       [{ ...plus(), there: [bitnamis] }, /has the selector of Bitnami's chart/],
-      [{ set: ["takeover.run=undo"] }, /needs takeover.settings/],
+      [{ set: ["takeover.run=undo"] }, /requires takeover.settings/],
     ];
     const said = await Promise.all(cases.map(([options]) => render(options)));
     return cases.flatMap(([, why], i) =>

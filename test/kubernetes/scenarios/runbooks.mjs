@@ -119,7 +119,7 @@ async function backup(cluster, terminal) {
   const install = `${INSTALL} -f topics.yaml`;
   const notes = await terminal.run(install);
   await write(1, 1_000);
-  says(await terminal.run(commandsAfter(notes, "Make one now")), /backup \S+ in \/backup\/kontiki: 2 topics/);
+  says(await terminal.run(commandsAfter(notes, "Run a backup now")), /backup \S+ in \/backup\/kontiki: 2 topics/);
   says(await k("logs", "job/kontiki-backup-now-1"), /users/);
   await k("wait", "job/kontiki-backup-now-1", "--for=condition=complete", "--timeout=120s");
   await write(1_001, 2_000);
