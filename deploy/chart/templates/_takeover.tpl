@@ -112,7 +112,7 @@ Takes over the claims of Bitnami's chart: docs/start/takeover-kubernetes.md. Kaf
 {{- $signed := genSignedCert "kontiki" nil $names 3650 $authority -}}
 {{- $found = dict "tls.crt" $signed.Cert "tls.key" $signed.Key "ca.crt" $authority.Cert -}}
 {{- else -}}
-{{- fail "tls.existingSecret: Kafka's nodes authenticated to each other, so Kontiki's nodes require a certificate for mTLS. The chart generates a certificate only if Helm can read the namespace, because it would otherwise generate a new one on every run: check the namespace, use --dry-run=server, or specify your own Secret (docs/operate/kubernetes-security.md)" -}}
+{{- fail "tls.existingSecret: Kafka's nodes authenticated to each other, so Kontiki's nodes require a certificate for mTLS. The chart generates a certificate only if Helm can read the namespace, because it would otherwise generate a new one on every run: check the namespace, use --dry-run=server, or specify your own Secret (see docs/operate/kubernetes-security.md)" -}}
 {{- end -}}
 {{- toJson $found -}}
 {{- end -}}
