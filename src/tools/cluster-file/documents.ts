@@ -49,7 +49,7 @@ export function readSources(sources: readonly Source[]): Reading {
   const documents = all("wanted").map(({ file }) => file);
   const merged = mergeDocuments(documents, agree);
   const clusters = [...groupBy(all("cluster"), ({ value }) => value).values()].flatMap((same) => same.slice(0, 1));
-  agree("all resources must belong to one cluster, but the label strimzi.io/cluster", clusters);
+  agree("all resources must belong to one cluster; the label strimzi.io/cluster", clusters);
   const secrets = groupBy(all("secret"), ({ name }) => name);
   const users = merged.users.map((user) =>
     withSecret(user, secrets.get(user.secret?.name ?? "") ?? [], agree, collect),

@@ -79,7 +79,7 @@ describe("with logins and ACLs", () => {
     await apply(file());
     expect((await apply(file("second"))).changes).toMatchObject([{ kind: "set-password", status: "done" }]);
     await connected((client) => client.metadata([]), ["shop", "second"]);
-    await expect(connected((client) => client.metadata([]), ["shop", "first"])).rejects.toThrow(/refuses user shop/);
+    await expect(connected((client) => client.metadata([]), ["shop", "first"])).rejects.toThrow(/rejected user shop/);
   });
 
   test("users from Kafka's metadata log in with their old passwords, by copy and by export", async () => {
@@ -108,11 +108,11 @@ describe("with logins and ACLs", () => {
     expect((await copied(stored, true)).text).toBe(
       "would add 1 user: bob/ops@example.com; the target has 1 user already",
     );
-    await expect(logIn("bob/ops@example.com")).rejects.toThrow("rejected the credentials");
+    await expect(logIn("bob/ops@example.com")).rejects.toThrow("rejected user");
     const result = await copied(stored);
     expect(result.data).toEqual({ users: { added: ["bob/ops@example.com"], kept: ["alice"] } });
     expect(notes.at(-1)).toMatch(/^user alice keeps its existing password in the target/);
-    await expect(logIn("alice")).rejects.toThrow("rejected the credentials");
+    await expect(logIn("alice")).rejects.toThrow("rejected user");
 
     const { text } = await asSource((client) => exportCluster(client, note, null, stored));
     const report = await apply(text);

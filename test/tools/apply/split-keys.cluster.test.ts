@@ -10,7 +10,7 @@ test("adding partitions warns about keys, unless the topic is empty", async () =
   const kafka = await cluster({ nodes: 1, topics: { used: { partitions: 1 }, fresh: { partitions: 1 } } });
   const { producer } = await producerOf(client(kafka));
   await producer.send({ topic: "used", messages: [{ key: "k", value: "v" }] });
-  const expected = [expect.stringContaining("keys of used may move")];
+  const expected = [expect.stringContaining("keys of used may map to a different partition")];
   await withClient(kafka, async (admin) => {
     const bytes = Buffer.from("topics: {used: {partitions: 2}, fresh: {partitions: 2}}");
     expect((await applyFile(admin, loadClusterFile("cluster.yaml", { bytes }), { dryRun: true })).notes).toEqual(

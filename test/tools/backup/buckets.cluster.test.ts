@@ -97,7 +97,7 @@ test("archived files are named, and the next backup sends them again", async () 
   });
 
   await send(["b"]);
-  expect((await backedUp(source, bucket.open())).warnings).toEqual([expect.stringContaining("1 data file")]);
+  expect((await backedUp(source, bucket.open())).warnings).toEqual([expect.stringContaining("1 archived data file")]);
   expect((await prune(bucket.open(), world, { keep: 1 })).data).toMatchObject({ backups: [id], files: 1 });
   const target = await emptyCluster();
   await restored(target, bucket.open());

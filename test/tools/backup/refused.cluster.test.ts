@@ -54,7 +54,7 @@ test("without a login the records are saved and pruned, and the last backup with
   const refused = await typed(nightly, source);
   expect(refused).toEqual({ code: 1, said: expect.not.stringContaining("acls add") });
   const advised = await typed(`${nightly} ${/--if-allowed \w+/.exec(refused.said)?.[0]}`, source);
-  expect(advised).toEqual({ code: 0, said: expect.stringContaining("but: without users: cannot read the users") });
+  expect(advised).toEqual({ code: 0, said: expect.stringContaining("warning: without users: cannot read the users") });
   await send(["b"]);
   const again = await typed(nightly, source, { KONTIKI_IF_ALLOWED: "users" });
   expect(again).toEqual({ code: 0, said: expect.stringContaining("removed 1 backup") });
@@ -81,7 +81,7 @@ test("the group of another team does not end the backup of a topic, and is named
   expect((await restored(target, store)).warnings).toContainEqual(expect.stringContaining("describe: payroll"));
   expect(await offsetsIn(target)).toEqual({ "billing orders-0": 1 });
 
-  await expect(backedUp(source, store)).rejects.toThrow(/--group payroll .*; --if-allowed groups/);
+  await expect(backedUp(source, store)).rejects.toThrow(/--group payroll .*; use --if-allowed groups/);
   expect((await backedUp(source, store, { ifAllowed: ["groups"] })).data.groups).toBe(1);
   await reserve(source, { topic: ["__consumer_offsets"] });
   await expect(backedUp(source, store, { topics: ["orders"] })).rejects.toThrow("--without groups");

@@ -20,7 +20,7 @@ test("an empty cluster with fewer brokers gets the same records, offsets, settin
   expect((await restored(target, store, { dryRun: true })).text).toContain("nothing was changed");
   expect(await target.topics()).toEqual([]);
   const { text } = await restored(target, store);
-  expect(text).toContain("orders: 1 replica only");
+  expect(text).toContain("orders: only 1 replica");
   expect(await expectEqual({ source, target })).toHaveLength(3);
   expect(await target.settings("orders")).toMatchObject({ "segment.ms": "60000", "retention.ms": "604800000" });
   expect(await offsetsIn(target)).toEqual({ "billing orders-0": 1, "ahead orders-0": 2 });

@@ -82,7 +82,9 @@ test("--until names records that were deleted since, and refuses if none is left
   await partly.remove();
   await cutAt(source, [2]);
   const wholly = await next();
-  await expect(restored(source, store, wanted)).rejects.toThrow(`0 to 1 of orders-0 were deleted\n  --backup ${id}`);
+  await expect(restored(source, store, wanted)).rejects.toThrow(
+    `0 to 1 of orders-0 were deleted\n  use --backup ${id}`,
+  );
   expect((await restored(source, store, { ...wanted, backup: wholly.made, dryRun: true })).text).toContain("0 to 1");
   expect(await valuesOf(source)).toEqual(["living"]);
   await wholly.remove();

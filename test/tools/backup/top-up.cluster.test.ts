@@ -80,7 +80,7 @@ test("without --standby nothing is deleted; a transaction that was left out and 
   const open = await producer.transaction();
   await open.send({ topic: "orders", messages: [{ value: "open" }] });
   await backedUp(source, store);
-  expect((await restored(target, store)).text).toContain("stay here: orders-0 (offsets 0 to 1)");
+  expect((await restored(target, store)).text).toContain("remain in this cluster: orders-0 (offsets 0 to 1)");
   expect(await valuesOf(target)).toEqual(["a", "b"]);
   await open.commit();
   await backedUp(source, store);
@@ -109,7 +109,7 @@ test("retention takes neither the records that only the older backup had, nor an
   await cutAt(source, 1);
   await put(large, 0);
   await backedUp(source, store);
-  expect((await restored(target, store)).text).toContain("stay here: orders-0 (offsets 0 to 0)");
+  expect((await restored(target, store)).text).toContain("remain in this cluster: orders-0 (offsets 0 to 0)");
   const raised = { "retention.ms": "7200000", "retention.bytes": String(2 * 2 ** 20) };
   await until(async () => expect(await target.settings("orders")).toMatchObject(raised));
   expect((await restored(standby, store, { standby: true })).text).toMatch(

@@ -43,12 +43,12 @@ test("a document said twice means the same", () =>
 
 test.each([
   [A, "\n\ntopics: {a: {partitions: 4}}", "b:3: topic a: partitions is 4 here, but 3 in a:2"],
-  [A, "topics: {a: {config: {retention.ms: default}}}", "b:1: topic a: retention.ms is default here, and 7d in a:2"],
+  [A, "topics: {a: {config: {retention.ms: default}}}", "b:1: topic a: retention.ms is default here, but 7d in a:2"],
   [A, kafkaTopic("a", "{partitions: 1}"), "b:3: topic a: partitions is 1 here, but 3 in a:2"],
   [
     "settings: {log.retention.hours: 1}",
     "settings: {log.retention.ms: 2h}",
-    "b:1: settings: log.retention.ms is 2h here, and 1h in a:1",
+    "b:1: settings: log.retention.ms is 2h here, but 1h in a:1",
   ],
   [
     "users: {u: {password: x}}",
@@ -180,12 +180,12 @@ const labelled = (name: string) => kafkaTopic(`${name}, labels: {strimzi.io/clus
 const rule = (text: string) => kafkaUser("u", `{authorization: {type: simple, acls: [${text}]}}`);
 
 test.each([
-  [kafkaTopic("a", "{partition: 3}"), /^a:4: KafkaTopic a: unknown name partition; did you mean partitions/],
+  [kafkaTopic("a", "{partition: 3}"), /^a:4: KafkaTopic a: unknown key partition; did you mean partitions/],
   [kafkaTopic("a", "{}").replace("KafkaTopic", "KafkaTopics"), /did you mean KafkaTopic/],
   [kafkaTopic("a", "{}").replace("kafka.strimzi.io", "platform.confluent.io"), /only Strimzi's/],
   [secret("data: {}") + A, /^a:5: topics is not a field of a Secret: separate the two documents with a ---/],
   [secret("data: {}"), /nothing to apply/],
-  [labelled("x") + labelled("y"), /^a:7: .*strimzi.io\/cluster is y here, and x in a:3/],
+  [labelled("x") + labelled("y"), /^a:7: .*strimzi.io\/cluster is y here, but x in a:3/],
   [rule("{resource: {type: topic}, operation: Read}"), /name is missing/],
   [rule("{resource: {type: topic, name: a, patternType: match}, operation: Read}"), /literal or prefix/],
   [rule("{resource: {type: cluster}, operation: All, type: deny, host: 10.0.0.0/8}"), /would match no client/],

@@ -94,7 +94,7 @@ test("names and passwords that look like numbers stay as they are, and anchors c
 
 test.each<[string, RegExp]>([
   ["", /^1: the file is empty/],
-  ["topic:\n  a: {}", /^1: unknown name topic; did you mean topics/],
+  ["topic:\n  a: {}", /^1: unknown key topic; did you mean topics/],
   ["topics:\n  a: {}\n  a: {}", /^3: a is already defined on line 2/],
   ["topics:\n  a: {partitions:3}", /^2: topic a: expected a colon and a space after partitions/],
   ["topics:\n  a: {retention.ms: 1d}", /^2: .*settings belong under config/],

@@ -42,7 +42,7 @@ test("added partitions and new topics that match are copied with their groups, a
   await withClient(both.source, (one) => deleteTopics(one, ["gone"]));
   await says("gone was deleted in the source");
   await grow(both.source, "g1", 3);
-  await says("g1 has 3 partitions");
+  await says("g1 now has 3 partitions");
   await send(both.source, "g1", 2);
   const offsets = [{ topic: "g1", partition: 2, offset: 1 }];
   await withClient(both.source, (one) =>
@@ -62,7 +62,7 @@ test("a target's topic with other records is neither filled nor widened, and the
   await send(both.target, "g2", 0, "foreign");
   await grow(both.source, "g1", 2);
   const { says, stop } = following(both, { topics: ["g.*"], final: true });
-  await says("g1 has 2 partitions");
+  await says("g1 now has 2 partitions");
   await both.source.createTopics({ g2: { partitions: 2 } });
   await send(both.source, "g2");
   await says("g2 is new in the source, and is skipped for now: g2-0: the target's offset 0 was not copied");

@@ -15,7 +15,7 @@ import { typed } from "../backup/shell.js";
 import { backedUp, commitAt, emptyCluster, offsetsIn, silentLine, stage } from "../backup/stage.js";
 import { copied, disguise, refusalOf } from "./stage.js";
 
-const CAUSE = "offsets.topic.replication.factor is 3, and 1 broker is alive";
+const CAUSE = "offsets.topic.replication.factor is 3, but only 1 broker is alive";
 const oneNode = () => emptyCluster({ nodes: 1, settings: { "offsets.topic.replication.factor": 3 } });
 
 async function withGroup() {

@@ -32,7 +32,7 @@ const REWIND = { groups: ["audit", "billing"], rewind: true };
 
 test.each([
   { dryRun: true, after: 3, verdict: "1 offset would be rewound" },
-  { dryRun: false, after: 1, verdict: "1 offset set back" },
+  { dryRun: false, after: 1, verdict: "1 offset rewound" },
 ])("old and new offsets are shown, with dryRun $dryRun", async ({ dryRun, after, verdict }) => {
   const both = await stage();
   const { text, data } = await copied(both, { ...REWIND, dryRun });
@@ -72,7 +72,7 @@ test.each([
   );
   const warnings: string[] = [];
   expect({ outcome: await copied(both, REWIND, warnings).catch(() => "failed") }).toMatchObject({ outcome });
-  expect(warnings).toEqual(["setting group audit back: orders-0 from 3 to 1"]);
+  expect(warnings).toEqual(["rewinding group audit: orders-0 from 3 to 1"]);
 });
 
 test("--rewind is not advised for a group that has read in the target and is stopped", async () => {

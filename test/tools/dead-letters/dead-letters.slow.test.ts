@@ -138,7 +138,7 @@ describe("kontiki dead-letters", () => {
     await cluster.produce("payments", 0, ["pay"]);
     await forge("payments", "0");
     const ask = () => Promise.resolve(true);
-    await expect(putBack({ ask })).rejects.toThrow("name payments, where group mailers has no offsets");
+    await expect(putBack({ ask })).rejects.toThrow("refer to payments, for which group mailers has no offsets");
     expect((await putBack({ ask, topics: ["mails"] })).data).toMatchObject({ putBack: 4, passedOver: 1 });
     expect(await valuesIn("payments")).toEqual(["pay"]);
   });

@@ -261,7 +261,7 @@ test("the output of kcat -J keeps binary data, nulls and repeated headers", asyn
 
 test("a line without the key separator among others is counted, or rejected on request", async () => {
   const [topic, options] = [await newTopic(1), { format: "lines", keySeparator: ":" } as const];
-  expect(await send(topic, "a:1\nb\n", options)).toEqual([expect.stringContaining("1 line without")]);
+  expect(await send(topic, "a:1\nb\n", options)).toEqual([expect.stringContaining("1 line did not contain")]);
   await expect(send(topic, "a:1\nb\n", { ...options, requireKey: true })).rejects.toThrow(
     "line 2 has no key separator",
   );

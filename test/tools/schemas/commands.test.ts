@@ -155,7 +155,9 @@ test("a deletion asks, spares what is imported or new, and is for good only if t
   await expect(remove({}, "orders")).rejects.toThrow("did you mean orders-value?");
   await expect(remove({}, "shop.Money")).rejects.toThrow("is imported by orders-value version 1");
   await expect(remove({ ask: () => Promise.resolve(false) })).rejects.toThrow("not confirmed");
-  await expect(remove({ ask: () => registry.register("orders-value", avro('"int"')) })).rejects.toThrow("meanwhile");
+  await expect(remove({ ask: () => registry.register("orders-value", avro('"int"')) })).rejects.toThrow(
+    "in the meantime",
+  );
   await remove({ dryRun: true, permanent: true });
   expect(await registry.versions("orders-value")).toEqual([1, 2]);
   await remove({ version: 2, permanent: true });
@@ -251,7 +253,7 @@ describe("schemas in a cluster's file", () => {
     const { subjects } = loadClusterFile(path("f.yaml"));
     const problemsAt = async (at: RegistryClient) =>
       (await planSchemaChanges(at, subjects)).problems.map(({ line, message }) => `${line} ${message}`).join("\n");
-    expect(await problemsAt(registry)).toMatch(/^2 subject a: .*breaks BACKWARD.*\n3 subject b: .*READONLY$/);
+    expect(await problemsAt(registry)).toMatch(/^2 subject a: .*breaks BACKWARD.*\n3 subject b: .*READONLY mode$/);
     const none = new RegistryClient({ name: "none", call: () => Promise.resolve(null) });
     expect(await problemsAt(none)).toMatch(/^2 schemas: .*kontiki.schemas.listener/);
   });

@@ -198,7 +198,7 @@ test("a saved record is not encoded again with less data, as another message or 
     { key: true, value: true },
     { show, note: (text) => notes.push(text) },
   )([record, record]);
-  expect(notes).toEqual([expect.stringContaining("B: field 1 is left out")]);
+  expect(notes).toEqual([expect.stringContaining("B: field 1 is omitted")]);
   const load = async (choice: object, line: string | Uint8Array = lines[0] ?? "") => {
     const value = await partEncoder(registry, { subject: "s", version: null, ...choice });
     return String(recordEncoder({ key: null, value }).withJsonTexts(Buffer.from(line)));
