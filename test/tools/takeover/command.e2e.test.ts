@@ -79,7 +79,7 @@ test("a start takes over without loading any of it, and an undo says what was wr
   expect(readFileSync(join(data, "kontiki/DO-NOT-DELETE.txt"), "utf8")).toContain("kontiki takeover undo");
   const shown = await said(0, ["takeover", "undo", ...config, "--yes"]);
   expect(shown).not.toContain("any other node");
-  expect(shown).toMatch(/\n {2}orders: 2 records\n {2}topics that were created: fresh\n {2}passwords .*: alice\n/);
+  expect(shown).toMatch(/\n {2}orders: 2 records\n {2}topics that were created: fresh\n {2}user passwords .*: alice\n/);
   expect(existsSync(join(data, "kontiki"))).toBe(false);
   expect(await said(0, ["takeover", ...config])).toMatch(
     /Start the node: kontiki node --config .*one\.properties'?\n$/,

@@ -58,7 +58,7 @@ test("too few inodes are rejected, and less free space than Kafka's records take
   const check = (freeBytes: number, freeFiles: number) =>
     checkSpace(OURS, needs, { freeBytes, freeFiles, totalBytes: 100 * GIB });
   expect(check(50 * GIB, 100)).toEqual({ refusals: [], notes: [] });
-  expect(check(50 * GIB, 99).refusals[0]?.message).toContain("needs 100 inodes");
+  expect(check(50 * GIB, 99).refusals[0]?.message).toContain("requires 100 inodes");
   expect(check(50 * GIB - 1, 100)).toEqual({ refusals: [], notes: [expect.stringContaining("takeover finish")] });
 });
 
