@@ -96,7 +96,7 @@ describe("a node is refused, with both ids and what to do,", () => {
     [
       "between two clusters",
       { data: folder("/data", [], ours("a")), quorum: folder("/meta/quorum", [], ours("b")) },
-      /^\/data belongs to cluster a, and \/meta\/quorum to cluster b: /,
+      /^\/data belongs to cluster a, but \/meta\/quorum belongs to cluster b: /,
     ],
     [
       "where it would found a second cluster",

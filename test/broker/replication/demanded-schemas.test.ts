@@ -93,7 +93,7 @@ test("a refusal says that the registry is off, and `kontiki produce` adds its op
   const { send } = await stage(["key", "value"]);
   const advised = async (record: Partial<NewRecord>) => withAdvice((await send(batch([record])))?.message ?? "");
   expect(await advised({ value: PLAIN })).toContain("; use --schema to encode JSON");
-  expect(await advised({ key: PLAIN })).toContain("; --key-schema writes JSON");
+  expect(await advised({ key: PLAIN })).toContain("; use --key-schema to encode JSON");
   expect(await advised({ value: framed(3) })).toMatch(/registry is disabled .* are not queried$/);
 });
 

@@ -81,14 +81,14 @@ test("each is named once for a peer, however often it tries, and its connection 
 const CLIENTS = { protocol: "PLAINTEXT", mechanisms: [], http: "" } as const;
 
 test.each([
-  ["received a TLS handshake", Buffer.from("1603010200010001fc0303aa", "hex")],
-  ["received an HTTP request", Buffer.from("PRI * HTTP/2.0")],
-  ["received a PROXY protocol header", Buffer.from("PROXY TCP4 1")],
-  ["received a PROXY protocol header", Buffer.from("0d0a0d0a000d0a515549540a", "hex")],
+  ["a TLS handshake", Buffer.from("1603010200010001fc0303aa", "hex")],
+  ["an HTTP request", Buffer.from("PRI * HTTP/2.0")],
+  ["a PROXY protocol header", Buffer.from("PROXY TCP4 1")],
+  ["a PROXY protocol header", Buffer.from("0d0a0d0a000d0a515549540a", "hex")],
   [undefined, Buffer.from("000000160012000300000001", "hex")], // ApiVersions
   [undefined, Buffer.from("160300000001000c00000001", "hex")], // a Fetch of 352 MiB
   [undefined, Buffer.from("1603", "hex")],
   [undefined, Buffer.alloc(0)],
 ])("%s is told by its first bytes", (what, bytes) =>
-  expect(foreignProtocolOf(bytes, "kafka", CLIENTS)?.split(/[:,]/)[0]).toBe(what),
+  expect(foreignProtocolOf(bytes, "kafka", CLIENTS)?.split(/[:,]/)[0]).toBe(what && `received ${what}`),
 );

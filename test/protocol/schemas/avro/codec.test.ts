@@ -131,7 +131,7 @@ test.each([
   [[logical("int", "date"), "long"], "5", "matches int and long"],
   [[A, { ...A, name: "n.C" }], '{"a":1}', "matches n.A and n.C"],
   ["string", '"\\ud83d"', "unpaired surrogate"],
-  [{ ...MONEY, precision: "4" }, '"9.99"', "not a valid precision"],
+  [{ ...MONEY, precision: "4" }, '"9.99"', "no valid precision"],
   [record("R", [field("a", "bytes", MONEY)]), '{"a":"9.99"}', "logicalType is outside its type"],
   [{ type: "bytes", "connect.name": "org.apache.kafka.connect.data.Decimal" }, '"9.99"', "holds plain bytes"],
   [record("io.debezium.data.VariableScaleDecimal", [field("value", "bytes")]), '{"value":"999"}', "unscaled number"],
