@@ -9,7 +9,7 @@ import { errorName } from "../protocol/wire/errors.js";
 import { ProtocolError } from "../protocol/wire/frame.js";
 import { MetadataRequest, MetadataResponse } from "../protocol/wire/messages/03-metadata.js";
 import { DescribeConfigsRequest, DescribeConfigsResponse } from "../protocol/wire/messages/32-describe-configs.js";
-import { THIS_IS_BROKER } from "../protocol/wire/phrases.js";
+import { THIS_IS_BROKER } from "../platform/base/wire-phrases.js";
 import type { Clock } from "../platform/world/clock.js";
 import { type Network, NetworkFault, type NetworkFaultCode } from "../platform/world/network.js";
 import type { TlsClientOptions } from "../platform/world/tls.js";

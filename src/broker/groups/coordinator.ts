@@ -23,7 +23,7 @@ import { findCoordinator, coordinatorUnknown, type CoordinatorLocation } from ".
 import { InternalTopicCreation } from "../shards/internal-topic.js";
 import { CoordinatorRuntime, type CoordinatorReplicas, type Outcome } from "../shards/runtime.js";
 import type { World } from "../../platform/world/world.js";
-import { COMMITTED_OFFSETS } from "../../protocol/wire/phrases.js";
+import { COMMITTED_OFFSETS } from "../../platform/base/wire-phrases.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "./classic/group.js";
 import type { JoiningMember } from "./classic/join.js";
 import type { SyncingMember } from "./classic/sync.js";

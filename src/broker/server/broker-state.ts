@@ -1,5 +1,5 @@
 /** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
-import { DISK_UNRESPONSIVE } from "../../protocol/wire/phrases.js";
+import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
 import { SHARE_GROUPS_LEVEL } from "../../controller/metadata/records.js";
 import { CLUSTER } from "./authorizer.js";
 import { memoryPressure } from "./memory-pressure.js";

@@ -4,7 +4,7 @@ import { defaultReplicationFactor, tooFewBrokers } from "../../controller/metada
 import { internalTopicSettings } from "../../controller/metadata/topic-name.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";
-import { topicNotCreated } from "../../protocol/wire/phrases.js";
+import { topicNotCreated } from "../../platform/base/wire-phrases.js";
 
 const CREATE_DEADLINE_MS = 30_000;
 const SEGMENT_LEAST_BYTES = 1024 * 1024;

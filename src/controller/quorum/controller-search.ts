@@ -2,7 +2,7 @@
 import type { NodeId } from "../../platform/base/ids.js";
 import { missingNodesText, type MissingNode } from "../../platform/world/missing-nodes.js";
 import type { RpcEnd } from "../../platform/world/rpc.js";
-import { QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
+import { QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import type { ControllerAddress, ResponseOf } from "../coordination/wire.js";
 
 export class ControllerSearch {

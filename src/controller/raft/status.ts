@@ -1,7 +1,7 @@
 /** This node's view of the quorum as plain data, with the reason, for people, why it has no leader. */
 import { nodeId, type NodeId } from "../../platform/base/ids.js";
 import { type MissingNode, missingNodesText } from "../../platform/world/missing-nodes.js";
-import { NO_CLUSTER_PREFIX, NO_CLUSTER_YET, QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
+import { NO_CLUSTER_PREFIX, NO_CLUSTER_YET, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import type { Raft } from "./core/state.js";
 import type { Identity } from "./store/identity.js";
 import { isLearner, isVoter } from "./members.js";

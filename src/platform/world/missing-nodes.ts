@@ -2,6 +2,9 @@
 import { addressText } from "./address.js";
 import type { RpcAddress, RpcEnd } from "./rpc.js";
 
+// Released builds export this constant from this module.
+export { NO_CLUSTER_YET } from "../base/wire-phrases.js";
+
 export interface MissingNode {
   readonly id: number;
   readonly address: RpcAddress;

@@ -1,5 +1,5 @@
 /** Finds the schemas that a batch names, for a topic that demands them. Whether they are registered is asked elsewhere. */
-import { NO_SCHEMA_ID } from "../wire/phrases.js";
+import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
 import { schemaIdAt, SCHEMA_ID_HEADERS, type RecordPart, type SchemaId } from "../schemas/framing.js";
 import { RecordCursor, RecordFault } from "./record.js";
 

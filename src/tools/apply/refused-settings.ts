@@ -1,7 +1,7 @@
 /** A cluster names only the first setting that it refuses in a change. So each that this build does not know is put to it alone, once for all who have it. */
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Result } from "../../client/admin/results.js";
-import { UNKNOWN_SETTING } from "../../protocol/wire/phrases.js";
+import { UNKNOWN_SETTING } from "../../platform/base/wire-phrases.js";
 import type { ClusterFile, Problem } from "../cluster-file/cluster-file.js";
 import type { Change } from "../cluster-file/plan.js";
 import type { Scope } from "../cluster-file/settings.js";

@@ -1,5 +1,5 @@
 /** What a backup has beside records and offsets: settings of topics, groups and the cluster, users, ACLs and quotas. */
-import { LOGGED_IN } from "../../protocol/wire/phrases.js";
+import { LOGGED_IN } from "../../platform/base/wire-phrases.js";
 import { observe } from "../apply/observe.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { Retriable } from "../../client/cluster/errors.js";

@@ -2,7 +2,7 @@
 import { table } from "../../platform/base/table.js";
 import { valueWithAmount } from "../../platform/format/amounts.js";
 import { named } from "../../platform/format/lists.js";
-import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../protocol/wire/phrases.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../platform/base/wire-phrases.js";
 import { incrementalAlterConfigs } from "../../client/admin/configs.js";
 import { hasFailed, type Result } from "../../client/admin/results.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";

@@ -1,7 +1,7 @@
 /** What only a broker itself knows: whether it reaches the controller, and why it was not admitted. */
 import { groupBy } from "../../platform/base/group-by.js";
 import { named } from "../../platform/format/lists.js";
-import { DISK_UNRESPONSIVE } from "../../protocol/wire/phrases.js";
+import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
 import { answered } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import { type Address, KafkaClient, type ReportedState } from "../../client/cluster/kafka-client.js";

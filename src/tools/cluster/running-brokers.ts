@@ -1,5 +1,5 @@
 /** Is a broker running that cannot be reached from here? The other nodes know, whatever its advertised address is. */
-import { WAITING_FOR } from "../../protocol/wire/phrases.js";
+import { WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { Retriable } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { askQuorum, type QuorumAnswer } from "../voters/election.js";

@@ -2,7 +2,7 @@
 import { refusalIn } from "../../client/cluster/errors.js";
 import { coordinatorOf } from "../../client/cluster/lookups.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
-import { OFFSETS_TOPIC_NOT_CREATED } from "../../protocol/wire/phrases.js";
+import { OFFSETS_TOPIC_NOT_CREATED } from "../../platform/base/wire-phrases.js";
 
 interface Advice {
   readonly warn: (text: string) => void;

@@ -3,7 +3,7 @@
  * own, so that one that hangs delays no other.
  */
 import { NetworkFault } from "../../platform/world/network.js";
-import { ZOOKEEPER } from "../../protocol/wire/phrases.js";
+import { ZOOKEEPER } from "../../platform/base/wire-phrases.js";
 import { hasQuorum } from "../../client/admin/quorum.js";
 import { ClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, refusalIn, Retriable } from "../../client/cluster/errors.js";

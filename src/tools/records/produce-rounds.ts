@@ -6,7 +6,7 @@ import type { ProducerId } from "../../client/admin/producers.js";
 import { UserError } from "../../client/cluster/errors.js";
 import { faultText } from "../../client/cluster/fault-text.js";
 import { type Outcome, Producer, type Route } from "../../client/producer/producer.js";
-import { NO_SCHEMA_ID } from "../../protocol/wire/phrases.js";
+import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
 import type { Fields } from "./json-records.js";
 import { spansOf, type Tally } from "./produce-tally.js";
 import { Stopping } from "./read-ahead.js";

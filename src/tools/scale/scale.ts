@@ -5,7 +5,7 @@
  */
 import { counted } from "../../platform/base/counted.js";
 import { named } from "../../platform/format/lists.js";
-import { NO_CLUSTER_YET } from "../../protocol/wire/phrases.js";
+import { NO_CLUSTER_YET } from "../../platform/base/wire-phrases.js";
 import { type ClusterClient, withClusterClient } from "../../client/cluster/cluster-client.js";
 import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
 import type { Address, KafkaClient, ConnectOptions } from "../../client/cluster/kafka-client.js";

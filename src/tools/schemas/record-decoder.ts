@@ -13,7 +13,7 @@ import type { Clock } from "../../platform/world/clock.js";
 import type { RecordHeader } from "../../protocol/records/record.js";
 import { type MapEntries, SchemaError, type SchemaType } from "../../protocol/schemas/format.js";
 import { type Framed, readFramed, type RecordPart, type SchemaId } from "../../protocol/schemas/framing.js";
-import { SCHEMA_CONTEXT } from "../../protocol/wire/phrases.js";
+import { SCHEMA_CONTEXT } from "../../platform/base/wire-phrases.js";
 import { CodecCache, type Failure, type KnownSchema } from "./codec-cache.js";
 
 /** How long a failure is remembered. */

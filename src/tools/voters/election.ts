@@ -1,6 +1,6 @@
 /** Whether the metadata quorum has a leader, and why not. Commands that change something wait for one first. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
-import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../protocol/wire/phrases.js";
+import { NO_CLUSTER_PREFIX, QUORUM_PREFIX, WAITING_FOR } from "../../platform/base/wire-phrases.js";
 import { describeQuorum, hasQuorum, type Quorum } from "../../client/admin/quorum.js";
 import { answered, Retriable, UserError } from "../../client/cluster/errors.js";
 import { KafkaClient } from "../../client/cluster/kafka-client.js";

@@ -225,6 +225,6 @@ test.each(["throw { late: 7 }", "void Promise.reject(new Map([[1, 'late 7']]))"]
       `require("./host/process/process.js").onUncaughtError((error) => (console.log(error instanceof Error, error.message.replaceAll("\\n", " ")), process.exit(0)));
       setTimeout(() => { ${act} }, 0);`,
     );
-    expect((await start(script)).said).toMatch(/^true thrown.*late.*7/);
+    expect((await start(script)).said).toMatch(/^true a non-Error value was thrown.*late.*7/);
   },
 );

@@ -17,7 +17,7 @@ import type {
   DescribeConfigsResponse,
 } from "../../../protocol/wire/messages/32-describe-configs.js";
 import type { Input } from "../../../protocol/wire/schema.js";
-import { THIS_IS_BROKER } from "../../../protocol/wire/phrases.js";
+import { THIS_IS_BROKER } from "../../../platform/base/wire-phrases.js";
 import { configDenial } from "../access.js";
 import { isTopicName } from "../describe.js";
 import { handler } from "../handler.js";

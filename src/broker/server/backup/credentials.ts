@@ -9,7 +9,7 @@ import { errorFields } from "../../../protocol/wire/errors.js";
 import { NAME_MAX_LENGTH } from "../../../protocol/security/sasl/exchange.js";
 import { SALT_SECRET } from "../../../protocol/security/sasl/users.js";
 import { isAcceptableCredential, SCRAM_MECHANISMS } from "../../../protocol/security/scram.js";
-import { LOGGED_IN } from "../../../protocol/wire/phrases.js";
+import { LOGGED_IN } from "../../../platform/base/wire-phrases.js";
 import { CLUSTER_DENIED } from "../access.js";
 import { alterSecurity } from "../alter-security.js";
 import { ANONYMOUS } from "../authorizer.js";

@@ -20,7 +20,7 @@ import type { StateRequest } from "../../share/state/decide.js";
 import { hasPartition, type StateView } from "../../share/state/share-state.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
-import { SHARE_COORDINATOR_FULL } from "../../../protocol/wire/phrases.js";
+import { SHARE_COORDINATOR_FULL } from "../../../platform/base/wire-phrases.js";
 import { askCoordinator, type StateItem, type StateLinks } from "./share-state-messages.js";
 
 /** No attempt begins later than this after the call. */

@@ -1,6 +1,6 @@
 /** Acknowledgements of one member for one partition. All of them take effect, or none. The errors are those of Apache Kafka 4.3. */
 import { unreachable } from "../../../platform/base/assert.js";
-import { RENEW_SETTING } from "../../../protocol/wire/phrases.js";
+import { RENEW_SETTING } from "../../../platform/base/wire-phrases.js";
 import { givenUp, inState, released, rewriteSpans } from "./ranges.js";
 import type { Delay, InFlight, Limits, Range, Span } from "./ranges.js";
 

@@ -16,7 +16,7 @@ import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../shards/runtime.js";
 import { samples, type Meter } from "../../../platform/world/meter.js";
 import type { World } from "../../../platform/world/world.js";
-import { SHARE_COORDINATOR_FULL } from "../../../protocol/wire/phrases.js";
+import { SHARE_COORDINATOR_FULL } from "../../../platform/base/wire-phrases.js";
 import type { SharePartitionKey } from "../persister.js";
 import { groupAsClient } from "../session-memory.js";
 import { decide, type StateRequest } from "./decide.js";

@@ -19,7 +19,7 @@ import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
-import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../protocol/wire/phrases.js";
+import { NOT_DYNAMIC, PER_BROKER_ONLY } from "../../../platform/base/wire-phrases.js";
 import { clusterSetting, isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected } from "./partition-change.js";
 import { finishedRecords } from "./reassign.js";

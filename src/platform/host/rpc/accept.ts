@@ -9,7 +9,7 @@ import * as net from "node:net";
 import { NetworkFault } from "../../world/network.js";
 import { plainHost, startListening } from "../network/listening.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
-import { notANodeReason, refusalFrame } from "./refusal.js";
+import { notANodeReason, reasonOf, refusalFrame } from "./refusal.js";
 import { ALPN } from "./secure-dial.js";
 import type { RpcSecurity } from "./security.js";
 import { TlsHandshakes } from "../tls/handshake.js";
@@ -120,7 +120,8 @@ class Acceptor {
       secured.socket.resume();
     } catch (error) {
       if (!(error instanceof NetworkFault)) throw error;
-      if (error.code === "untrusted") security.onUntrusted({ dial: "theirs", peer, subject: null, why: error.detail });
+      if (error.code === "untrusted")
+        security.onUntrusted({ dial: "theirs", peer, subject: null, why: reasonOf(error) });
     }
   }
 

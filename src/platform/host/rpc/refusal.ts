@@ -2,6 +2,7 @@
  * Sends a rejected node the reason, once its connection is encrypted: by a GOAWAY frame (RFC 9113, 6.8) in place of the SETTINGS with which an HTTP/2 server begins. Only
  * TLS clients are sent one, never plaintext ones.
  */
+import type { NetworkFault } from "../../world/network.js";
 import { subjectOfChain } from "../tls/subject.js";
 
 const HEADER_BYTES = 9;
@@ -9,6 +10,11 @@ const FIXED_BYTES = 8;
 const GOAWAY = 7;
 const INADEQUATE_SECURITY = 0xc;
 const REASON_MAX_BYTES = 500;
+
+/** A fault's message without its code, which the log line already has. */
+export function reasonOf({ detail }: NetworkFault): string {
+  return detail;
+}
 
 /** Why a trusted certificate is not accepted, and what to do. @param own  this node's certificate chain */
 export function notANodeReason(subject: string | null, own: string | undefined): string {

@@ -9,7 +9,7 @@ import { NetworkFault } from "../../world/network.js";
 import type { RpcAddress } from "../../world/rpc.js";
 import type { TlsClientOptions } from "../../world/tls.js";
 import { clearTimeout, setTimeout } from "../real-timers.js";
-import { notANodeReason, reasonIn } from "./refusal.js";
+import { notANodeReason, reasonIn, reasonOf } from "./refusal.js";
 import type { RpcSecurity } from "./security.js";
 import { NotTls } from "../tls/fault.js";
 import { dialTls } from "../tls/handshake.js";
@@ -46,7 +46,7 @@ export async function secureDialled(
     if (error instanceof NotTls && security.accepts.plaintext)
       return { socket: await dialPlain(at, timeoutMs), secure: false }; // it switches to TLS later than this node
     if (error instanceof NetworkFault && error.code === "untrusted")
-      security.onUntrusted({ dial: "ours", peer: to, subject, why: error.detail });
+      security.onUntrusted({ dial: "ours", peer: to, subject, why: reasonOf(error) });
     throw error;
   }
 }

@@ -1,6 +1,6 @@
 /** The expected values are copied from released builds. Do not update them to follow a change in the source. */
 import { expect, test } from "vitest";
-import * as phrases from "../../../src/protocol/wire/phrases.js";
+import * as phrases from "../../../src/platform/base/wire-phrases.js";
 
 const { topicNotCreated, ...constants } = phrases;
 
