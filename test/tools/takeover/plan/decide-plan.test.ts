@@ -98,7 +98,7 @@ describe("topics", () => {
       survey(1, cluster({ kept: [kept("topic", "orders", { "remote.storage.enable": value })] })),
     ];
     expect(decide(tiered("TRUE")).refusals).toEqual([
-      { code: "tiered-topic", message: expect.stringMatching(/: orders\. "kontiki copy"/) as string },
+      { code: "tiered-topic", message: expect.stringMatching(/: orders\. Use "kontiki copy"/) as string },
     ]);
     expect(codesOf(tiered("false"))).toEqual([]);
   });

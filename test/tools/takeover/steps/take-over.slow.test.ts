@@ -249,7 +249,10 @@ describe("an interrupted takeover", () => {
       const runs = stage.ids.map((id) => stage.run(id));
       await stage.until("node 3 has the plan", () => has(stage, 3, "takeover-plan"));
       stage.machine(3).freeze();
-      await stage.until("node 2 has built", () => runs[1]?.said === "waiting for node 3 to build");
+      await stage.until(
+        "node 2 has built",
+        () => runs[1]?.said === "waiting for node 3 to build the new log directories",
+      );
       stage.machine(2).powerLoss();
       stage.machine(3).resume();
       await stage.until("node 2 is missed", () => runs[0]?.said === "waiting for the takeover on node 2");
