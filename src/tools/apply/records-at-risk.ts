@@ -65,9 +65,7 @@ export async function lossesOf(cluster: ClusterClient, risks: readonly Risk[]): 
       case "superseded":
         return loss(`keeps only the last record of each key; the topic holds up to ${thousands(held)}`);
       case "unknown":
-        return loss(
-          "may delete records if the default retains less: specify a value to see which records would be deleted",
-        );
+        return loss("may delete records: the default value could not be determined, and may retain fewer records");
     }
   });
 }
