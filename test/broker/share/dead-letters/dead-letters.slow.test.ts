@@ -83,7 +83,7 @@ describe("dead letters", () => {
     await cluster.configure("group", "mailers", { [TOPIC]: "dlq.mails" });
     await isHeld("does not exist");
     await cluster.createTopic("dlq.mails", [2], { "max.message.bytes": "100" });
-    await isHeld("needs errors.deadletterqueue.group.enable=true");
+    await isHeld("requires errors.deadletterqueue.group.enable=true");
     await cluster.configure("topic", "dlq.mails", OPT_IN);
     await isHeld("dlq.mails-0 rejected the dead letters");
     await cluster.configure("topic", "dlq.mails", { "max.message.bytes": "1000" });
