@@ -112,10 +112,10 @@ test.each<[string, (said: string[]) => Promise<unknown>]>([
 });
 
 test.each([
-  ["heard", true, /^the listener .* is wrong for clients on this machine: 1 of 1 broker is not reachable/m],
-  ["silent", false, /^1 of 1 broker is down\nbroker 1: it is down: start it again; "kontiki status"/m],
+  ["heard", true, /^the listener .* is misconfigured for clients on this machine: 1 of 1 broker is not reachable/m],
+  ["silent", false, /^1 of 1 broker is down\nbroker 1: the broker is down: restart it; "kontiki status"/m],
   ["awaited", false, /^1 of 1 broker is down$/m],
-  ["untold", null, /^1 of 1 broker is not reachable from here: down, .* or at another address/m],
+  ["untold", null, /^1 of 1 broker is not reachable from here: either down .* or not at the address/m],
 ] as const)("check, where the others have %s it", async (heard, running, says) => {
   life = heard;
   const { text, data, exitCode } = await check(client);

@@ -176,7 +176,7 @@ test("one fault is put into the words of whoever shows it", async () => {
   const wording = commandWording(undefined, { bootstrap: "--from", config: "--from-config" });
   expect(await errorOf({})).toMatchObject({
     fault,
-    message: expect.stringMatching(/^no broker answers: [^\n]*refused/),
+    message: expect.stringMatching(/^no broker is responding: [^\n]*refused/),
   });
   expect(await errorOf({ wording })).toMatchObject({ fault, message: expect.stringContaining("is --from right?\n") });
 });

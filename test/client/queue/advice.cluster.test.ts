@@ -85,8 +85,8 @@ test("a group of another type, and dead letters that are not set up", async () =
   const advice = await list();
   await follow(kafka, commandIn(advice, "topics create").replace("NAME", "first"));
   await follow(kafka, commandIn(advice, "groups alter").replace("NAME", "first"));
-  expect(await list()).toBe("no dead letters of group -g wait in dlq.first");
+  expect(await list()).toBe("no dead letters of group -g are pending in dlq.first");
   await follow(kafka, commandIn(advice, "groups alter").replace("NAME", "g"));
   await follow(kafka, commandIn(await list(), "topics create"));
-  expect(await list()).toBe("no dead letters of group -g wait in dlq.g");
+  expect(await list()).toBe("no dead letters of group -g are pending in dlq.g");
 });

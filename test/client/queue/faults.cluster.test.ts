@@ -100,6 +100,6 @@ test("TLS and a login work, and each mistake with them says what to change", asy
   await failure({ tls, sasl: { mechanism: "oauthbearer", token: () => Promise.resolve("t") } }).toThrow(
     "change sasl.mechanism",
   );
-  await failure({ tls: true, sasl }).toThrow("has failed the TLS handshake");
+  await failure({ tls: true, sasl }).toThrow("failed the TLS handshake");
   await Promise.all([failure({ sasl }).toThrow(/tls/), failure({ tls }).toThrow("may require the option sasl")]);
 });

@@ -67,8 +67,8 @@ test.each([
   [{ brokers: "a:b" }, "a:b is not host:port"],
   [{ ssl: true }, "no option ssl; did you mean tls?"],
   [{ from: "beginning" }, '"earliest" or "latest"'],
-  [{ tls: { ca: "ca.pem" } }, "give the content of the file"],
-  [{ sasl: { mechanism: "plain", username: "a" } }, "sasl.password are needed"],
+  [{ tls: { ca: "ca.pem" } }, "pass the content of the file"],
+  [{ sasl: { mechanism: "plain", username: "a" } }, "sasl.password are required"],
 ])("the options %j are refused", (wrong, advice) =>
   expect(() => openQueue({ brokers: "127.0.0.1:1", group: "g", ...wrong } as QueueOptions)).toThrow(advice),
 );

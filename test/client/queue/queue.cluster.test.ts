@@ -113,7 +113,7 @@ test.each(["break", "throw", "close", "forget"])("%s gives the job back at once"
     }
   };
   const error = await loop().catch((thrown: Error) => thrown.message);
-  expect(error ?? "").toMatch({ throw: /^mine$/, forget: /^the last job has no answer/ }[how] ?? /^$/);
+  expect(error ?? "").toMatch({ throw: /^mine$/, forget: /^the previous job was not acknowledged/ }[how] ?? /^$/);
   expect(signal?.reason).toMatchObject({ code: "closed" });
   expect(await rest()).toEqual(["a/2"]);
 });

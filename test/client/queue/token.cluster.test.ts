@@ -8,5 +8,5 @@ test("a token that never comes does not hang the loop", { timeout: 20_000 }, asy
   onTestFinished(() => cluster.close());
   const sasl = { mechanism: "oauthbearer", token: () => new Promise<string>(() => undefined) } as const;
   const queue = queueOf(cluster, "g", { sasl, connectTimeoutMs: 1_000 });
-  await expect(queue.take("t").next()).rejects.toThrow("sasl.token has not returned within 1000 ms");
+  await expect(queue.take("t").next()).rejects.toThrow("sasl.token did not return within 1000 ms");
 });

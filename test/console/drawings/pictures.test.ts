@@ -42,7 +42,7 @@ describe("roles and votes", () => {
   test("each known vote is an arrow, and a node that is down has no term", () => {
     const { svg, says } = raftNodes(quorum({ role: "candidate", votedFor: 1 }, { votedFor: 1 }, "down"));
     expect(says).toBe(
-      "No node is known to lead in term 2: it takes 2 of 3 votes. Node 1 is a candidate in term 2, and has the votes of nodes 1 and 2. Node 3 is down.",
+      "No leader is known in term 2: winning requires 2 of 3 votes. Node 1 is a candidate in term 2, and has the votes of nodes 1 and 2. Node 3 is down.",
     );
     expect(withClass(svg, "arrow", "vote")).toHaveLength(2 + IN_LEGEND);
     expect(withClass(svg, "is-down").flatMap(wordsOf)).toEqual(["Node 3", "down", "term ?"]);
@@ -53,7 +53,7 @@ describe("roles and votes", () => {
       quorum({ role: "leader", term: 1, votedFor: 1 }, { role: "leader", votedFor: 2 }, { votedFor: 2 }),
     );
     expect(says).toBe(
-      "Node 2 leads in term 2, and has the votes of nodes 2 and 3. Node 1 still takes itself for the leader, in the old term 1.",
+      "Node 2 leads in term 2, and has the votes of nodes 2 and 3. Node 1 still acts as the leader, in the old term 1.",
     );
   });
 
@@ -87,7 +87,7 @@ test("of a ZooKeeper that only a client sees, no leader is drawn", () => {
     brokers,
     znodes: { controller: 1, epoch: 4, brokers: [1] },
   });
-  expect(wordsOf(svg)).toEqual(expect.arrayContaining(["role unknown", "0x30000001a", "session lives"]));
+  expect(wordsOf(svg)).toEqual(expect.arrayContaining(["role unknown", "0x30000001a", "session alive"]));
   expect(withClass(svg, "is-leader")).toEqual([]);
   expect(says).toContain("/controller still names broker 1");
 });
@@ -98,7 +98,7 @@ test("an entry that is replaced is told as dropped, also where the log grows", (
     quorum({ term: 3, last: 5, terms: [1, 1, 2, 3, 3] }),
   );
   expect(captions.map(({ text }) => text)).toEqual([
-    "Node 1 takes the newer term 3.",
+    "Node 1 adopts the newer term 3.",
     "Node 1 drops entry 4 of its log.",
     "Node 1 copies entries 4 to 5 from the leader.",
   ]);

@@ -92,7 +92,7 @@ test("each change does what its command does in a shell, and no password is show
   }
 
   const secret = { name: "ssl.keystore.password", value: SECRET, plan: "x" };
-  expect(await admin.post("/api/configure-brokers", secret)).toMatchObject(refused(400, "takes no secret"));
+  expect(await admin.post("/api/configure-brokers", secret)).toMatchObject(refused(400, "secrets cannot be set"));
   const log = JSON.stringify(server.log);
   expect(log).toMatch(/set-password.*ssl\.keystore\.password/);
   expect(log + JSON.stringify(await state())).not.toMatch(new RegExp(`${SECRET}|admin-secret`));
@@ -101,7 +101,7 @@ test("each change does what its command does in a shell, and no password is show
 test.each([
   ["set-password", { ...user("bob"), repeated: "other" }, "the two passwords differ"],
   ["add-acls", { ...rule, operations: "read", host: "example.com" }, "host: must be one IP address"],
-  ["add-acls", { ...rule, name: "orders*", operations: "read" }, "* stands alone"],
+  ["add-acls", { ...rule, name: "orders*", operations: "read" }, "* is only valid as the whole name"],
   ["remove-acls", { ...rule, name: "", operations: "read" }, "name: must be"],
   ["set-quotas", { entity, fetch: "fast" }, "fetch: must be a size"],
   ["set-quotas", { entity: {}, fetch: "1" }, "entity: must have"],
@@ -134,7 +134,7 @@ test("a user without rights sees no list and changes nothing; one who may change
   await expect.poll(async () => (await admin.get("/api/users?search=ann")).json).toMatchObject({ list: { total: 1 } });
   await ann.logIn("ann");
   for (const list of LISTS) expect((await ann.get(`/api/${list}`)).json, list).toMatchObject({ list: null });
-  await expectAllRefused(ann, "you may not change");
+  await expectAllRefused(ann, "you are not authorized to change");
 
   const right = { principal: "ann", type: "cluster", operations: "alter" };
   await change("add-acls", right);
@@ -147,11 +147,11 @@ test("a user without rights sees no list and changes nothing; one who may change
 test("the switch ends these changes, and so does a proxy in front of a console without logins", async () => {
   const off = new Browser(await otherConsole({ logins: ["PLAIN"], changes: false }));
   expect((await off.logIn("admin")).json).toMatchObject({ allowsAdministration: false });
-  await expectAllRefused(off, "switched off");
+  await expectAllRefused(off, "changes are disabled");
 
   const url = await otherConsole({});
   const proxied = new Browser(url, { headers: { "x-forwarded-for": "192.0.2.7" } });
   expect((await new Browser(url).get("/api/session")).json).toMatchObject({ allowsAdministration: true });
   expect((await proxied.get("/api/session")).json).toMatchObject({ allowsChanges: true, allowsAdministration: false });
-  await expectAllRefused(proxied, "has no logins");
+  await expectAllRefused(proxied, "has no authentication");
 });

@@ -89,7 +89,7 @@ test("JSON is encoded as the previewed command does it, and other records for a 
     (await preview("produce-record", record(topic, { as, text }))).notes.join();
   expect(await notesOf("sales", "text", '{"cents":1}')).toContain("sales-value, but this value has no schema");
   expect(await notesOf("sales", "hex", `${id}80`)).toContain("cannot be decoded");
-  expect(await notesOf("sales", "hex", `${keyId}026b`)).toContain("not one of its versions");
+  expect(await notesOf("sales", "hex", `${keyId}026b`)).toContain("not a version of that subject");
   expect([await notesOf("sales", "null", ""), await notesOf("plain", "text", "a")]).toEqual(["", ""]);
 
   await add("sales-value", row(NOTE));
@@ -122,7 +122,7 @@ test("a Protobuf record is shown with its message, and an edit that drops unknow
   expect(await produced(edit('{"n":1}'))).toBe(original);
   expect(await preview("produce-record", edit('{"n":2}'))).toMatchObject({
     confirm: "shapes",
-    notes: [expect.stringContaining("lacks data")],
+    notes: [expect.stringContaining("omits data")],
   });
   expect(await produced(edit('{"n":2}'))).toBe(`${id}02020802`);
 });

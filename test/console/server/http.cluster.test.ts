@@ -127,8 +127,8 @@ describe("pages of other sites", () => {
       { origin: "http://other.example" },
       { origin: "null" },
     ]) {
-      expect(await browser.get("/api/echo", headers)).toMatchObject(refused(403, "own page"));
-      expect(await browser.post("/api/change", {}, headers)).toMatchObject(refused(403, "own page"));
+      expect(await browser.get("/api/echo", headers)).toMatchObject(refused(403, "cross-origin requests"));
+      expect(await browser.post("/api/change", {}, headers)).toMatchObject(refused(403, "cross-origin requests"));
     }
     expect((await browser.post("/api/change", {}, { "content-type": "text/plain" })).status).toBe(415);
     expect((await browser.get("/api/change")).status).toBe(405);
@@ -143,7 +143,7 @@ describe("pages of other sites", () => {
 test("with changes switched off, the server refuses them, and still searches", async () => {
   const { browser } = await open({ changes: false });
   expect((await browser.get("/api/session")).json).toMatchObject({ allowsChanges: false, needsLogin: false });
-  expect(await browser.post("/api/change", {})).toMatchObject(refused(403, "switched off"));
+  expect(await browser.post("/api/change", {})).toMatchObject(refused(403, "changes are disabled"));
   expect(changes).toEqual([]);
   expect((await browser.post("/api/search", { cursor: 1 })).json).toEqual({ keys: ["cursor"] });
 });
@@ -277,7 +277,7 @@ describe("calls", () => {
     await other.close();
     expect((await both.browser.get("/api/ports")).status).toBe(200);
     const none = await one.browser.get("/api/ports");
-    expect(none).toMatchObject(refused(503, `no broker answers: ${other.bootstrapServers}`));
+    expect(none).toMatchObject(refused(503, `no broker responds: ${other.bootstrapServers}`));
   });
 });
 

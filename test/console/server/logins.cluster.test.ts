@@ -179,7 +179,7 @@ test("over plain HTTP a password is taken only from this machine, or through a d
       "loginRefusal",
       expect.stringContaining("https://"),
     );
-    expect(await browser.logIn("alice")).toMatchObject(refused(403, "no login over plain HTTP"));
+    expect(await browser.logIn("alice")).toMatchObject(refused(403, "cannot log in over plain HTTP"));
   }
 
   const proxied = await open({ urls: [new URL("https://tools.example.com/")] });

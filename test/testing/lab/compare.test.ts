@@ -347,7 +347,7 @@ describe("the command line", () => {
     expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow(
       "--arms: zk is none of raft, raft-separate, zookeeper,",
     );
-    expect(() => compareOptions({ ...given, arms: ["raft"] })).toThrow("name at least two");
+    expect(() => compareOptions({ ...given, arms: ["raft"] })).toThrow("list at least two");
     expect(() => compareOptions({ ...given, metrics: ["speed"] })).toThrow("--metrics: speed is none of controller-");
     expect(() => compareOptions({ ...given, faults: ["fire"] })).toThrow(
       "--faults: fire is none of all, broker-killed,",

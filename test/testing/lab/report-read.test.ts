@@ -32,29 +32,29 @@ test.each([
   [
     "a file of something else",
     "partitions: 3",
-    "holds no results of a comparison: `kontiki compare --out FILE` writes them",
+    "does not contain comparison results: `kontiki compare --out FILE` writes them",
   ],
   [
     "JSON of something else",
     '{"version":1}',
-    "holds no results of a comparison: `kontiki compare --out FILE` writes them",
+    "does not contain comparison results: `kontiki compare --out FILE` writes them",
   ],
-  ["a list", "[1]", "holds no results of a comparison: `kontiki compare --out FILE` writes them"],
+  ["a list", "[1]", "does not contain comparison results: `kontiki compare --out FILE` writes them"],
   ["half a file", text.slice(0, text.length / 2), "is truncated"],
   [
     "a newer version",
     changed((value) => (value.version = 2)),
-    "was written by a newer kontiki (results of version 2, this one reads 1): show it with that one",
+    "was written by a newer kontiki (results format 2, this build reads 1): open it with the newer build",
   ],
   [
     "a value that is not a number",
     changed((value) => value.measurements.forEach((one) => (one.value = "12"))),
-    "is damaged: measurements[0].value is not a number",
+    "is corrupt: measurements[0].value is not a number",
   ],
   [
     "an arm that we do not have",
     changed((value) => value.measurements.slice(2).forEach((one) => (one.arm = "etcd"))),
-    "is damaged: measurements[2].arm is not one of raft, zookeeper, zookeeper-design",
+    "is corrupt: measurements[2].arm is not one of raft, zookeeper, zookeeper-design",
   ],
 ])("%s is refused with words that say why", (_, file, wrong) => {
   expect(readResults(file)).toEqual({ wrong });

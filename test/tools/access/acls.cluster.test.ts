@@ -60,7 +60,7 @@ test("ACLs are added, found by what they concern, and deleted as they were added
 
   const asked: string[] = [];
   await expect(remove({ principal: ["till"] }, false, asked)).rejects.toThrow("nothing was deleted");
-  expect(asked).toEqual([expect.stringMatching(/User:till.*\n\nThese 3 ACLs are going to be deleted\.$/s)]);
+  expect(asked).toEqual([expect.stringMatching(/User:till.*\n\nThese 3 ACLs will be deleted\.$/s)]);
   expect((await list({ principal: ["till"] })).data).toHaveLength(3);
   expect((await remove({ principal: ["till"] }, true)).data).toHaveLength(3);
   expect((await remove({ allow: ["alice"], operation: ["read"], topic: ["orders"] }, false)).data).toHaveLength(1); // one is not asked about
@@ -95,7 +95,7 @@ test("deleting a user fails while one of its credentials remains, and can be rep
   );
   await expectFailure(
     run((client) => deleteUser(client, "leaving")),
-    "is changed already",
+    "was already changed",
   );
   expect(await credentialCounts()).toEqual({ leaving: 1, staying: 2 });
   await run((client) => deleteUser(client, "leaving"));

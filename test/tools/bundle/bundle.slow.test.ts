@@ -29,7 +29,7 @@ test("with a dead node, what it has left unhealthy comes first and is explained,
   await live.until("partitions have lost their leader", () => [0, 1, 2].some((i) => live.leaderOf("wide", i) === null));
   const { section, text } = await bundle(20_000);
   expect(text).toMatch(/^Kontiki support bundle, .*\n\nthe cluster is not healthy: broker 3 is down/);
-  expect(section("topics").text).toMatch(/\nwide +6 +1 +2 .*\nand 3 more: --limit lists more$/);
+  expect(section("topics").text).toMatch(/\nwide +6 +1 +2 .*\nand 3 more: raise --limit to list them$/);
   expect(section("explanations").data).toMatchObject([{ cause: "broker-killed" }]);
   expect(section("settings").missing).toEqual([expect.stringMatching(/^node 3: n3:\d+.*refuse/)]);
   expect(section("settings").text).toMatch(/\nprocess\.roles +1,2 +file /);
@@ -40,13 +40,13 @@ test("with a frozen node too, and so without a quorum, it has what the last node
   live.cluster.node(2).machine.freeze();
   const { section, text } = await bundle(19_000);
   expect(text).toContain("the metadata quorum has no leader");
-  expect(section("events").missing.join()).toMatch(/node 2 did not answer: .* frozen/);
+  expect(section("events").missing.join()).toMatch(/node 2 did not respond: .* frozen/);
   for (const name of ["status", "topics", "disks", "settings"]) expect(section(name).text, name).not.toBe("");
 });
 
 test("what does not come in time is named, and the rest is there", async () => {
   const { section, text } = await bundle(2_000);
-  expect(section("settings").missing).toContain("node 2: no answer within 2 s (--timeout)");
+  expect(section("settings").missing).toContain("node 2: no response within 2 s (--timeout)");
   expect(section("settings").text).toMatch(/\nnode\.id +1 +file +1\n/);
   expect(text).toMatch(/\n +\d+ {2}status +missing /);
 });

@@ -149,7 +149,7 @@ test("a broker that is gone for good is unregistered, with its remaining replica
   const before = await run(status);
   expect(before.exitCode).toBe(2);
   expect(before.text).toContain(
-    'note: start broker 3 again, or resume it if it is frozen; if it runs, its log says what keeps it from the others, such as a certificate or a missing setting. Only where its disk is lost, start it with an empty one, which loses records that no other broker has; if it is gone for good, "kontiki brokers unregister 3" removes it',
+    'note: start broker 3 again, or resume it if it is frozen. If it is running, its log shows why it cannot join the cluster, such as an invalid certificate or a missing setting. Start it with an empty disk only if its disk is lost: this loses records that no other broker has. To remove the broker permanently, run "kontiki brokers unregister 3"',
   );
 
   const shown = await run((client) => unregisterBroker(client, 3));
@@ -167,7 +167,7 @@ test("a broker that is gone for good is unregistered, with its remaining replica
     "TOPIC   PARTITIONS  TO DO",
     "orders           2  kontiki topics move orders --to 1,2 --replicas 2",
     "alone            1  kontiki topics move alone --to 1,2",
-    'note: only broker 3 has all records of alone-0: start it again with its disk and move them first, or if the disk is lost see "kontiki topics give-up --help"',
+    'note: only broker 3 has all records of alone-0: restart it with its disk and reassign these partitions first. If the disk is lost, see "kontiki topics give-up --help"',
     'note: node 3 is still a voter of the metadata quorum: "kontiki voters remove 3" removes it',
   ]);
   expect((await run(listBrokers)).data).toMatchObject([
@@ -176,7 +176,7 @@ test("a broker that is gone for good is unregistered, with its remaining replica
     { id: 3, address: null, state: "unregistered", replicas: 3 },
   ]);
   expect((await run((client) => unregisterBroker(client, 3))).text).toContain(
-    "broker 3 was unregistered already. 3 partitions",
+    "broker 3 was already unregistered. 3 partitions",
   );
   const after = await run(status);
   expect(after.text).toContain("broker 3 is unregistered");
@@ -199,7 +199,7 @@ test("status is healthy again once an unregistered broker has no replicas", asyn
 
 test("a running broker is not unregistered, nor one that does not exist", async () => {
   await expect(run((client) => unregisterBroker(client, 2))).rejects.toThrow(
-    "broker 2 is running, or was a moment ago: stop it first",
+    "broker 2 is running or has only just stopped: stop it first",
   );
   await expect(run((client) => unregisterBroker(client, 9))).rejects.toThrow(
     "broker 9 does not exist; the brokers are 1, 2, 3",

@@ -33,7 +33,7 @@ test("a cluster whose brokers are all reachable at their advertised addresses", 
   const { text, data, exitCode } = await check(client);
   expect(exitCode).toBe(0);
   expect(text).toMatch(
-    /sends clients of listener PLAINTEXT to:\n.*\n.*1 {2}127.0.0.1:\d+ {2}reached\n[^]*all 3 brokers are reachable from here$/,
+    /advertises these addresses for listener PLAINTEXT:\n.*\n.*1 {2}127.0.0.1:\d+ {2}reached\n[^]*all 3 brokers are reachable from here$/,
   );
   expect(data).toMatchObject({
     healthy: true,
@@ -118,24 +118,24 @@ test("each broker that is not at its advertised address is named, with the liste
     ],
   });
   expect(text).toContain(
-    "listener EXTERNAL is wrong for clients on this machine: 3 of 4 brokers are not reachable at the address that it advertises",
+    "listener EXTERNAL is misconfigured for clients on this machine: 3 of 4 brokers are not reachable at the advertised address",
   );
-  expect(text).toMatch(/broker 2: one address leads to several brokers/);
+  expect(text).toMatch(/broker 2: several brokers share one address/);
   expect(text).toMatch(
     /broker 3: this name or address exists only in the brokers' own network: .*listeners\.external\.enabled/,
   );
-  expect(text).toMatch(/broker 4: port 31090 of the same machine answers/);
+  expect(text).toMatch(/broker 4: port 31090 of the same machine responds/);
 });
 
 const REACHED = { host: "b0.example.com", port: 31_090 };
 test.each([
   ["localhost", "refused", REACHED, /the client's own machine/],
   ["kafka-0", "unresolved", REACHED, /only in the brokers' own network: connect from inside/],
-  ["kafka-0.kafka.ns.svc", "timed-out", { host: "localhost", port: 9092 }, /a port forward leads to one broker only/],
-  ["b1.example.com", "unresolved", REACHED, /add the name to the DNS/],
-  ["b1.example.com", "refused", REACHED, /the port .* is not the one that is forwarded/],
+  ["kafka-0.kafka.ns.svc", "timed-out", { host: "localhost", port: 9092 }, /a port forward reaches only one broker/],
+  ["b1.example.com", "unresolved", REACHED, /add the host name to the DNS/],
+  ["b1.example.com", "refused", REACHED, /the port .* is not forwarded/],
   ["b1.example.com", "timed-out", REACHED, /firewalls/],
-  ["b0.example.com", "refused", REACHED, /port 31090 of the same machine answers/],
+  ["b0.example.com", "refused", REACHED, /port 31090 of the same machine responds/],
   ["2001:db8::1", "unreachable", REACHED, /firewalls/],
 ] as const)("the usual causes: %s, %s", (host, code, reached, advice) => {
   expect(diagnose({ kind: "unreachable", code }, { host, port: 9094 }, reached).advice).toMatch(advice);

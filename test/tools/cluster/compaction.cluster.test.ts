@@ -34,7 +34,7 @@ test("how much of each partition is compacted, waits for it, and is held back, b
     if (!compaction.every(isDone)) continue;
     expect(compaction[0]).toMatchObject({ partition: 0, heldBy: "active", failed: null });
     expect(text).toMatch(
-      /\n\nPARTITION +COMPACTED +TO COMPACT +HELD BACK +BY\n +0 +\S+ (bytes|KiB) +0 bytes +\S+ (bytes|KiB) +segment in use$/,
+      /\n\nPARTITION +COMPACTED +TO COMPACT +HELD BACK +BY\n +0 +\S+ (bytes|KiB) +0 bytes +\S+ (bytes|KiB) +active segment$/,
     );
     break;
   }

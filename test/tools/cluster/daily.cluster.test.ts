@@ -143,7 +143,7 @@ describe("topics empty", () => {
 
   test("refuses internal topics, a user without the right, and a compacted topic until its advice is followed", async () => {
     const client = await connect();
-    await expect(planEmptying(client, "__consumer_offsets", ALL)).rejects.toThrow("its own state");
+    await expect(planEmptying(client, "__consumer_offsets", ALL)).rejects.toThrow("it is an internal topic");
     await expect(planEmptying(await mayDescribe(client), "orders", ALL)).rejects.toThrow("--operation delete");
     await (await producer()).send({ ...records("ab"), topic: "prices" });
     const advice = commandIn(await messageOf(planEmptying(client, "prices", ALL)));
@@ -166,7 +166,7 @@ describe("topics", () => {
       const { text } = await describeTopic(client, "logs");
       expect(text).toContain("keeps records for 36h (retention.ms) and up to 1GiB a partition (retention.bytes)");
     }, 10_000);
-    expect((await describeTopic(client, "orders")).text).toContain("for 7d (retention.ms, from the brokers)");
+    expect((await describeTopic(client, "orders")).text).toContain("for 7d (retention.ms, broker default)");
     expect((await describeTopic(client, "prices")).text).toContain("keeps the last record of each key for ever");
   });
 
@@ -186,7 +186,7 @@ describe("topics", () => {
     const client = await connect();
     const configs = [["segment.bytes", "2MiB"] as const, ["cleanup.policy", "delete"] as const];
     const found = await createUnlessExists(client, "prices", { partitions: 4, configs });
-    expect(found.text).toMatch(/exists already.*\n.*it has 1 partition and cleanup.policy=compact$/);
+    expect(found.text).toMatch(/already exists.*\n.*it has 1 partition and cleanup.policy=compact$/);
     expect((await createUnlessExists(client, "new", {})).data).toMatchObject({ created: true });
     expect((await deleteIfExists(client, "none", YES)).data).toMatchObject({ deleted: false });
   });
@@ -215,7 +215,9 @@ describe("the settings of brokers", () => {
 
   test("say when they need a restart, and ask before a retention deletes records", async () => {
     const client = await connect();
-    await expect(alterBrokers(client, { config: [["log.dirs", "/x"]] })).rejects.toThrow("only when a node starts");
+    await expect(alterBrokers(client, { config: [["log.dirs", "/x"]] })).rejects.toThrow(
+      "cannot be changed at runtime",
+    );
     await expect(alterBrokers(client, { config: [["log.retention.hours", "3"]] })).rejects.toThrow("retention.ms=3h");
     await (await producer()).send(records("abc", 0, Date.now() - 3 * HOUR_MS));
     const change = { config: [["log.retention.ms", "1h"] as const] };

@@ -61,14 +61,14 @@ test("status reminds of Kafka's files after a takeover, and does not advise a re
   expect(diskProblems(disks)).toEqual([]);
   expect(diskAdvice(disks)).toEqual([
     expect.stringMatching(/^Kafka's files are still kept on brokers 1, 3, so retention .* "kontiki takeover finish"/),
-    "to make room on broker 3, finish the takeover, or enlarge the disk",
+    "to free disk space on broker 3, finish the takeover, or enlarge the disk",
   ]);
 });
 
 test("status names each disk in trouble, what takes its room, and what mends it; near is not unhealthy", () => {
   const disks = diskStatuses(troubled);
   expect(diskProblems(disks)).toEqual([
-    "disk /a of broker 1 has reached its reserve of 10 MiB and takes no records",
+    "disk /a of broker 1 has less free space than its reserve of 10 MiB and rejects writes",
     "disk /my disk of broker 2 has failed (EIO)",
   ]);
   expect(disksText(disks)[0]?.split("\n")).toEqual([
@@ -80,7 +80,7 @@ test("status names each disk in trouble, what takes its room, and what mends it;
   expect(diskAdvice(disks)).toEqual([
     expect.stringContaining(`"kontiki disks replace 2 '/my disk'"`),
     expect.stringContaining('"kontiki topics alter orders --config retention.ms='),
-    expect.stringContaining("80 MiB of disk /a of broker 3 are not its logs"),
+    expect.stringContaining("80 MiB of disk /a of broker 3 are used by files other than partition logs"),
   ]);
 });
 
@@ -91,12 +91,12 @@ test("a replica that lacks room or its disk is not said to catch up", () => {
     return whyUnhealthy({ leaderId, isrNodes, replicaNodes: [1, 2, 3] }, { alive: new Set([1, 2, 3]), troubleOn }, 1)
       ?.reason;
   };
-  expect(why("orders", 3, [3])).toBe("its disk has failed on broker 2; broker 1 is out of room");
+  expect(why("orders", 3, [3])).toBe("its disk has failed on broker 2; broker 1 is out of disk space");
   expect(why("orders", -1, [2])).toBe("no leader: its disk has failed on broker 2");
   expect(why("small", 3, [1, 3])).toBe("broker 2 is catching up");
   expect(why("__consumer_offsets", 3, [2, 3])).toContain("broker 1 is catching up");
-  expect(clientImpact([NO_ROOM, { reason: "broker 1 is out of room", codes: ["replica-disk-full"] }], 4)).toBe(
-    "1 of 4 partitions cannot be written until there is room; 1 of 4 partitions is under-replicated",
+  expect(clientImpact([NO_ROOM, { reason: "broker 1 is out of disk space", codes: ["replica-disk-full"] }], 4)).toBe(
+    "1 of 4 partitions cannot be written until disk space is freed; 1 of 4 partitions is under-replicated",
   );
 });
 

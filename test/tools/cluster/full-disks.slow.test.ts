@@ -139,7 +139,7 @@ test("by default a busy topic costs a quiet one nothing, and the advice makes ro
   expect(await write("busy", DISKFUL)).toBeLessThan(DISKFUL - 100);
   expect(await keysOf("quiet")).toHaveLength(100);
   const said = await statusText();
-  expect(said).toContain("has reached its reserve");
+  expect(said).toContain("has less free space than its reserve");
   await follow(said, { MILLISECONDS: "1000" });
   expect(await write("quiet", 10)).toBe(10);
   expect(await statusText()).toMatch(/all healthy$/m);
@@ -190,7 +190,7 @@ test("the advice for a compacted topic names what holds it back, and never reten
   await follow(await statusText());
   expect(await write("state", DISKFUL)).toBeGreaterThan(DISKFUL / 2);
   const said = await statusText();
-  expect(said).toContain("move or delete state: it is compacted");
+  expect(said).toContain("move or delete state: a compacted topic");
   expect(said).not.toContain("retention");
 });
 
@@ -208,7 +208,7 @@ test("what was deleted early is named everywhere, also after a restart, and for 
     (await asked((client) => overview(client, new ViewMemory()))).verdict.notes.join(),
     (await asked((client) => topicView(client, new ViewMemory(), "orders"))).notes.join(),
   ];
-  const named = new RegExp(`broker 1 deleted ${gone} records \\(.*\\) of orders before their time`);
+  const named = new RegExp(`broker 1 deleted ${gone} records \\(.*\\) of orders before their retention expired`);
   for (const text of await said()) expect(text).toMatch(named);
   expect(await statusText()).toContain("all healthy, but records of orders were deleted early");
   expect((await asked((client) => describeTopic(client, "orders"))).data).toMatchObject({
@@ -231,7 +231,7 @@ test("a topic that asks for deletion under pressure is told if that has no effec
   await create("logs", { "retention.bytes": "1000000000" });
   const alter = async (...config: (readonly [string, string])[]) =>
     (await asked((client) => alterTopic(client, "logs", { config }))).text;
-  const spared = "has no effect on logs, because it has a retention.bytes";
+  const spared = "has no effect on logs, because its retention.bytes is set";
   expect(await alter([UNDER_PRESSURE, "delete"])).toContain(spared);
   expect((await asked((client) => describeTopic(client, "logs"))).text).toContain(spared);
   expect(await alter([UNDER_PRESSURE, "delete"], ["retention.bytes", "-1"])).not.toContain("note");

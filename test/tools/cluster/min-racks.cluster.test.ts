@@ -9,7 +9,7 @@ test("status names the topics that kontiki.min.racks blocks", async () => {
   onTestFinished(() => cluster.close());
   await withClient(portOf(cluster), async (client) => {
     const create = (replicas: number) => createTopic(client, "t", { partitions: 1, replicas, configs: [] });
-    await expect(create(2)).rejects.toThrow("2 replicas need 2 racks");
+    await expect(create(2)).rejects.toThrow("2 replicas require 2 racks");
     await create(1);
     const { text } = await status(client);
     expect(text).toContain("topics with more than 1 replica cannot be created");

@@ -175,7 +175,7 @@ describe("groups", () => {
     await run((client) => commit(client, "undone", "a", [1, 1]));
     const wanted = (key: string) => ({ wanted: new Map(Object.entries({ "a-0": null, [key]: 2 })) });
     await expect(reset("undone", wanted("b-7"))).rejects.toThrow("partition 7");
-    await expect(reset("undone", wanted("b-0"), { share: true })).rejects.toThrow("is no share group");
+    await expect(reset("undone", wanted("b-0"), { share: true })).rejects.toThrow("is not a share group");
     expect(await offsetsOf("undone")).toEqual({ "a-0": 1, "a-1": 1 });
     await reset("undone", wanted("deleted-0"));
     expect(await offsetsOf("undone")).toEqual({ "a-1": 1 });
@@ -188,7 +188,7 @@ describe("groups", () => {
     intercept(DeleteGroupsRequest, (body, send) => (joined ??= join("second", "a")).then(() => send(body)));
     await expectFailure(
       run((client) => deleteGroups(client, groups, { dryRun: false })),
-      /second is not deleted.*; first is deleted$/,
+      /second was not deleted.*; first was deleted$/,
     );
     expect(await Promise.all(groups.map(offsetsOf))).toEqual([{}, { "a-0": 1 }, { "a-0": 1 }]);
   });

@@ -109,7 +109,7 @@ test("a broker that loses power resumes its moves, and the command waits for it"
   await stage.sim.sleep(40_000);
   stage.cluster.node(2).start();
   await moving;
-  expect(shown).toContain("waiting for broker 2, which does not answer");
+  expect(shown).toContain("waiting for broker 2, which does not respond");
   await stage.inSync();
   expect(stage.held(2, "/b")).toEqual(ALL);
   expect(foldersOf(2, "/a")).toEqual([]);
@@ -123,10 +123,10 @@ test("a topic that is deleted meanwhile leaves no copy", async () => {
 });
 
 test("what cannot be done is refused with the reason, before any broker begins", async () => {
-  await expect(move("/c")).rejects.toThrow("has no folder /c in log.dirs; it has /a, /b");
+  await expect(move("/c")).rejects.toThrow("has no directory /c in log.dirs; it has /a, /b");
   await expect(move("/b", { partitions: [4] })).rejects.toThrow("t has no partition 4");
   await expect(move("/b", { brokers: [7] })).rejects.toThrow(
-    "broker 7 has no replica of t: they are on brokers 1, 2, 3",
+    "broker 7 has no replica of t: the replicas are on brokers 1, 2, 3",
   );
   await expect(move("/b", {}, "u")).rejects.toThrow("does not exist");
   stage.volume(3, "/b").failed = true;
@@ -152,7 +152,7 @@ test("a folder that is asked for before the replica exists is where it is create
 test("a failed disk is listed, and an empty one in its place is filled", async () => {
   const lost = stage.held(2, "/b");
   await expect(replace(2, "/b")).rejects.toThrow("has not failed");
-  await expect(replace(7, "/b")).rejects.toThrow("broker 7 is down, does not answer or does not exist");
+  await expect(replace(7, "/b")).rejects.toThrow("broker 7 is down, does not respond or does not exist");
   stage.volume(2, "/b").failed = true;
   await stage.write();
   expect((await list()).text).toMatch(/^ +2 +\/b +failed +- +- +- +-$[^]*run "kontiki disks replace 2 \/b"/m);

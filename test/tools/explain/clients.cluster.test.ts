@@ -24,7 +24,7 @@ test("a partition is named as people write it", () => {
     expect(partitionIn(first, second)).toEqual({ topic: "my-orders", partition: 3 });
   expect(partitionIn("orders-2", "3")).toEqual({ topic: "orders-2", partition: 3 });
   for (const [first, second] of [["orders"], ["orders", "x"], ["orders:99999999999"]] as const)
-    expect(() => partitionIn(first, second)).toThrow("name a topic and the number of a partition");
+    expect(() => partitionIn(first, second)).toThrow("specify a topic and a partition number");
 });
 
 test("share groups: a record that is held for long, one that keeps failing, and dead letters that cannot be written", async () => {

@@ -106,7 +106,9 @@ test("with ZooKeeper: an eligible replica, a leader that lacks replicas, and no 
   }
   const leaderless = await stage.partition("orders");
   expect(leaderless.cause).toBe("broker-killed");
-  expect(leaderless.evidence).toContain("brokers 1, 2 have all acknowledged records: one of them is enough");
+  expect(leaderless.evidence).toContain(
+    "brokers 1, 2 have all acknowledged records: any of these brokers can become the leader",
+  );
   stage.cluster.node(2).start();
   await stage.until("it leads", () => stage.leaderOf("orders", 0) === 2);
   await stage.sim.sleep(1_000);
@@ -140,7 +142,7 @@ test("a follower that is cut off from its leader alone, is elected all the same,
   await stage.sim.sleep(12_000);
   const found = await stage.partition("orders");
   expectCauses(found, "broker-cut-off");
-  expect(found.summary).toContain("broker 3 is cut off from the leader, broker 2");
+  expect(found.summary).toContain("broker 3 is disconnected from the leader, broker 2");
 
   stage.down(2);
   await stage.until("it leads", () => stage.leaderOf("orders", 0) === 3);
@@ -166,7 +168,7 @@ test("a group whose coordinator had the only copy of its offsets", async () => {
   await stage.sim.sleep(5_000);
   const found = await stage.group();
   expectCauses(found, "broker-killed");
-  expect(found.summary).toMatch(/^billing has no coordinator that answers: __consumer_offsets-0 has no leader/);
+  expect(found.summary).toMatch(/^billing has no reachable coordinator: __consumer_offsets-0 has no leader/);
 });
 
 test("a disk that has failed, of two", async () => {
@@ -205,7 +207,7 @@ test("full disk", async () => {
   expect(await stage.write("alone", 1)).toBe("KAFKA_STORAGE_ERROR");
   const alone = await stage.partition("alone");
   expectCauses(alone, "disk-full");
-  expect(alone.summary).toBe("alone-0 takes no records, because the disk of broker 3 is full");
+  expect(alone.summary).toBe("alone-0 rejects writes, because the disk of broker 3 is full");
   expectCauses(await stage.partition("orders"), "disk-full");
 });
 
@@ -281,6 +283,8 @@ test("names that do not exist are answered with those that do", async () => {
   const partition = (topic: string, index: number) =>
     stage.ask((client) => explainPartition(client, { topic, partition: index }));
   await expect(partition("order", 0)).rejects.toThrow("topic order does not exist; did you mean orders?");
-  await expect(partition("orders", 1)).rejects.toThrow("orders has no partition 1: it has 1 partition, counted from 0");
+  await expect(partition("orders", 1)).rejects.toThrow(
+    "orders has no partition 1: it has 1 partition, numbered from 0",
+  );
   await expect(stage.ask((client) => explainGroup(client, "biling"))).rejects.toThrow("did you mean billing?");
 });

@@ -105,7 +105,7 @@ test("a rebalance waits for the member that does not poll; its name cannot move 
   expect(explanationText(found)).toMatch(
     /^billing has been rebalancing for 1\d s, and waits for b\ufffd\[2J \S+ to rejoin\n/,
   );
-  expect(found.timeline.at(-1)?.text).toMatch(/^rebalance: c \S+ joined \(it still lasts/);
+  expect(found.timeline.at(-1)?.text).toMatch(/^rebalance: c \S+ joined \(still in progress/);
 });
 
 test("a group that keeps rebalancing, since a member is removed again and again", async () => {

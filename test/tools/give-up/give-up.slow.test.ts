@@ -56,21 +56,21 @@ test.each(["raft", "zookeeper"] as const)(
     const [only = 0] = await stage.create(1);
     await stage.write("a", "b", "c");
     await commit("shop", 2);
-    await expect(givenUp()).rejects.toThrow(`broker ${only} leads it, and no read has found damage`);
+    await expect(givenUp()).rejects.toThrow(`broker ${only} is its leader, and has not detected any corrupt records`);
     await stage.stopNode(only);
     await expect(givenUp()).rejects.toThrow(
-      `may come back with a copy: start it, or if it is gone for good run "kontiki brokers unregister ${only}"`,
+      `may come back with a copy: start it, or if it is permanently lost run "kontiki brokers unregister ${only}"`,
     );
     await stage.run((client) => unregisterBroker(client, only));
 
     await expect(givenUp("t", { ask: () => Promise.resolve(false) })).rejects.toThrow("nothing was changed");
-    await expect(givenUp("t", { firstOffset: 1 })).rejects.toThrow("--first-offset must be at least that");
+    await expect(givenUp("t", { firstOffset: 1 })).rejects.toThrow("--first-offset must be at least 2");
     expect(await givenUp("t", { ask: null })).toContain("nothing was changed");
     expect(stage.partition().leader).toBeNull();
     const text = await givenUp();
     expect(text).toMatch(new RegExp(`${only} +unregistered +yes`));
     expect(text).toContain(
-      `Lost: all records. The log went at least to offset 1.\nNew records begin at offset ${FIRST}`,
+      `Lost: all records. The log had reached at least offset 1.\nNew records begin at offset ${FIRST}`,
     );
     expect(text).toMatch(/shop +2 /);
 
@@ -91,7 +91,7 @@ test("the longest stale replica leads, and the other one follows it", async () =
   stage = await DamagedCluster.make(5, {}, "zookeeper");
   const [lost = 0, shorter = 0, longer = 0] = await stage.create(3);
   await stage.write("a");
-  await expect(givenUp()).rejects.toThrow("with other replicas in sync");
+  await expect(givenUp()).rejects.toThrow("and other in-sync replicas");
   await stage.stopNode(shorter);
   await stage.write("b");
   await stage.stopNode(longer);
@@ -100,7 +100,9 @@ test("the longest stale replica leads, and the other one follows it", async () =
   await stage.startNode(shorter);
   await expect(givenUp()).rejects.toThrow(`broker ${longer} is down`);
   await stage.startNode(longer);
-  expect(await givenUp("t", { firstOffset: 100 })).toContain(`from offset 2 on. Broker ${longer} has those before`);
+  expect(await givenUp("t", { firstOffset: 100 })).toContain(
+    `from offset 2 onward. Broker ${longer} has the earlier records`,
+  );
   await stage.inSync(3);
   expect(stage.partition().replicas).not.toContain(lost);
   await stage.write("d");
@@ -134,7 +136,7 @@ test("a later partition with more damage than was confirmed is kept, and the ear
   const size = stage.bytesOf(1).length;
   await expectFailure(
     stage.run((client) => giveUp(client, both, { firstOffset: null, ask })),
-    /__consumer_offsets-0.*\ncannot give up t-0: it has changed since it was shown/s,
+    /__consumer_offsets-0.*\ncannot give up t-0: the partition has changed since the plan was shown/s,
   );
   expect([await committed("one"), await committed("two")]).toEqual([1, undefined]);
   expect(stage.bytesOf(1)).toHaveLength(size);
@@ -173,7 +175,7 @@ test("all partitions of a failed disk are given up by one command, on the only b
   const lost = all().flatMap(({ leader, index }) => (leader === null ? [{ topic: "t", partition: index }] : []));
   const options = { firstOffset: null, ask: () => Promise.resolve(true) };
   const withOneThatWorks = [...lost, { topic: "t", partition: all().findIndex(({ leader }) => leader !== null) }];
-  await expect(stage.run((client) => giveUp(client, withOneThatWorks, options))).rejects.toThrow("leads it");
+  await expect(stage.run((client) => giveUp(client, withOneThatWorks, options))).rejects.toThrow("is its leader");
   await stage.run((client) => giveUp(client, lost, options));
   await stage.until("all have a leader", () => all().every(({ leader }) => leader !== null));
 });
@@ -188,7 +190,7 @@ test("of a damaged only copy only the damaged batch is lost, and one with a wron
   await stage.startNode(1);
   await expect(stage.read()).rejects.toThrow();
   const text = await givenUp();
-  expect(text).toContain("Lost: the damaged records at offsets 1 to 1.");
+  expect(text).toContain("Lost: the corrupt records at offsets 1 to 1.");
   expect(text).toContain("Restored: offsets 3 to 3");
   await stage.write("f");
   const left = ["0:a", "2:c", "3:d", "4:e", "5:f"];
@@ -197,7 +199,7 @@ test("of a damaged only copy only the damaged batch is lost, and one with a wron
   await stage.stopNode(1);
   await stage.startNode(1);
   expect(await stage.read()).toEqual(left);
-  await expect(givenUp()).rejects.toThrow("no read has found damage");
+  await expect(givenUp()).rejects.toThrow("has not detected any corrupt records");
 });
 
 test("a coordinator loads what is left of its damaged partition", async () => {
@@ -208,7 +210,7 @@ test("a coordinator loads what is left of its damaged partition", async () => {
   stage.flip(1, { batch: 1, byte: 70, bit: 0 }, OFFSETS);
   await stage.startNode(1);
   await expect(committed("one")).rejects.toThrow();
-  expect(await givenUp(OFFSETS)).toContain("Groups that this partition coordinates lose those commits");
+  expect(await givenUp(OFFSETS)).toContain("Groups that this partition coordinates lose the affected offset commits");
   expect([await committed("one"), await committed("two"), await committed("three")]).toEqual([10, undefined, 12]);
 });
 

@@ -48,7 +48,7 @@ test("without dead letters they are counted once through failovers and restarts,
   const { topic, group, take } = await jobs(kafka, numbers(3), { replicas: 3, settings });
   const byOffset = (job: Job) => (job.offset === 0 ? job.done() : job.offset === 1 ? job.reject() : job.retry());
   await answer(take({ prefetch: 0 }).loop, 4, byOffset);
-  expect(await summaryOf(kafka, group)).toBe(`${group} has given up on 2 records, without dead letters`);
+  expect(await summaryOf(kafka, group)).toBe(`${group} has discarded 2 records, without dead letters`);
 
   await kafka.moveLeader(topic, 0);
   await kafka.moveLeader("__share_group_state", 0);
@@ -63,7 +63,7 @@ test("without dead letters they are counted once through failovers and restarts,
       groupsPage(await groupsView(one, new ViewMemory())),
       groupPage(await groupView(one, new ViewMemory(), group), null),
     ];
-    for (const page of pages) expect(JSON.stringify(page)).toMatch(/\b3 (records )?given up/);
+    for (const page of pages) expect(JSON.stringify(page)).toMatch(/\b3 (records )?discarded/);
   });
 
   const why = await follow(kafka, commandIn(text, "explain"));
@@ -80,14 +80,14 @@ test("without dead letters they are counted once through failovers and restarts,
   expect(dismissed.text).toContain("dismissed 3 records, without dead letters");
   expect((await explained(kafka, group)).cause).toBe("healthy");
   await held.reject();
-  expect(await summaryOf(kafka, group)).toContain("has given up on 1 record, without a dead letter");
+  expect(await summaryOf(kafka, group)).toContain("has discarded 1 record, without a dead letter");
 });
 
 test("with dead letters they count until they are put back", async () => {
   const kafka = await withLetters();
   const { group, take } = await jobs(kafka, numbers(3), { settings: LETTERS });
   await answer(take({ prefetch: 0 }).loop, 3, (job) => job.reject("no address"));
-  await expect.poll(() => summaryOf(kafka, group), SOON).toContain("has given up on 3 records, with dead letters");
+  await expect.poll(() => summaryOf(kafka, group), SOON).toContain("has discarded 3 records, with dead letters");
   const listed = await follow(kafka, commandIn((await described(kafka, group)).text, "dead-letters list"));
   expect(listed.text).toContain("3 dead letters in dlq.jobs");
 
@@ -96,10 +96,10 @@ test("with dead letters they count until they are put back", async () => {
       redrive(one, group, { topics: [], max: 1, dryRun, ask: () => Promise.resolve(true) }, LINE),
     );
   const why = explanationText(await explained(kafka, group));
-  expect(why).toContain("has given up on 2 records");
+  expect(why).toContain("has discarded 2 records");
   expect(commandIn(why, "dead-letters list")).toBe(`kontiki dead-letters list ${group}`);
   expect(commandIn(why, "dead-letters redrive")).toBe(commandIn(listed.text, "dead-letters redrive"));
-  expect((await follow(kafka, commandIn(why, "dead-letters redrive"))).text).toContain("put 2 records back");
+  expect((await follow(kafka, commandIn(why, "dead-letters redrive"))).text).toContain("republished 2 records");
   await answer(take().loop, 3, (job) => job.done());
   expect((await explained(kafka, group)).cause).toBe("healthy");
   expect((await withClient(kafka, (one) => dismissGivenUp(one, group))).text).toContain("nothing to dismiss");

@@ -58,7 +58,7 @@ test("a reset is shown, made, and taken back by its own output, as data and as t
   const sales = [topicChoice("sales")];
   const first = await reset("shop", { to: 2 }, { topics: sales });
   expect(shown.at(-1)).toMatch(/^TOPIC +PARTITION +BEFORE +AFTER +LAG AFTER\nsales +0 +- +2 +1\nsales +1 +- +0 +0\n/);
-  expect(shown.at(-1)).toContain("There is no group shop: this creates it");
+  expect(shown.at(-1)).toContain("Group shop does not exist: this creates it");
   expect(await committed("shop")).toEqual([2, 0]);
 
   const dry = await reset("shop", { to: "latest" }, { dryRun: true });
@@ -96,10 +96,10 @@ test("only partitions whose offset changes are counted, and an offset that does 
   const { text } = await reset("counted", { to: 99 }, { dryRun: true, note });
   expect(text).toContain("\n1 partition of counted would change; nothing was changed");
   expect(notes).toEqual([
-    "sales-0 has no offset 99, and gets 3; sales-1 has no offset 99, and gets 0: the nearest that exists",
+    "sales-0 has no offset 99, and is reset to 3; sales-1 has no offset 99, and is reset to 0 (the nearest valid offset)",
   ]);
   expect((await reset("counted", { to: "latest" })).text).toContain("reset 1 partition of counted;");
-  expect((await reset("counted", { to: "latest" })).text).toContain("has these offsets already; nothing was changed");
+  expect((await reset("counted", { to: "latest" })).text).toContain("already has these offsets; nothing was changed");
 });
 
 /** @returns how it leaves */
@@ -233,5 +233,5 @@ test("what Kafka's tool has exported is read, and what is no plan is refused", (
   expect(() => read(whole.replace('"g"', '"h"'))).toThrow("f is for group h, not for g");
   expect(() => read(whole.replace("3", "-3"))).toThrow('is not the output of "kontiki groups reset --json"');
   expect(() => read("nothing here")).toThrow("f has no offsets");
-  expect(() => read("sales,0,7", "before")).toThrow("does not have the offsets before the reset");
+  expect(() => read("sales,0,7", "before")).toThrow("does not contain the offsets from before the reset");
 });

@@ -59,7 +59,7 @@ test("describe shows what is held, by whom and how often it failed; reset and de
 
   const remove = (partitions: readonly number[] | null) =>
     withClient(kafka, (one) => deleteGroupOffsets(one, group, [{ topic, partitions }], { dryRun: false }));
-  await expect(remove([0])).rejects.toThrow("only lose the offsets of a whole topic");
+  await expect(remove([0])).rejects.toThrow("only be deleted for a whole topic");
   await remove(null);
   expect((await described(kafka, group)).data).toMatchObject({ partitions: [] });
 });
@@ -72,10 +72,12 @@ test("a backup and a copy keep the start offset, and say what they do not keep",
     await emptyCluster({ settings: QUICK }),
     await emptyCluster({ settings: QUICK }),
   ];
-  expect((await backedUp(kafka, store)).text).toContain("without acknowledgements beyond them");
+  expect((await backedUp(kafka, store)).text).toContain(
+    "not their delivery counts or acknowledgements beyond the start offsets",
+  );
   const { data, text } = await restored(target, store);
   expect(data).toMatchObject({ complete: true, groups: [{ group, state: "restored" }] });
-  expect(text).toContain("records beyond them come again");
+  expect(text).toContain("later records are redelivered");
   expect(await settingsOf(target, group)).toEqual({ group, config: { "share.auto.offset.reset": "earliest" } });
 
   const copy = await copied({ source: kafka, target: other }, { topics: [topic] });
@@ -101,7 +103,7 @@ test("settings of groups are applied, exported and altered, with units and advic
   );
   const letters = async (topic: string) =>
     (await apply(`groups: {g: {config: {errors.deadletterqueue.topic.name: ${topic}}}}`)).notes.join();
-  expect(await letters("dead")).toContain("does not begin with dlq.");
+  expect(await letters("dead")).toContain("does not start with dlq.");
   expect(await letters("dlq.g")).toContain("until that topic exists");
   const changes = {
     config: [["share.delivery.count.limit", "3"]],

@@ -30,7 +30,7 @@ test("where no ACL means access, the first one of a resource and the last one ar
   const rules = reading({ allow: ["bob"] });
   expect(warnings({ added: rules }).notes).toEqual([]);
   expect(warnings({ added: rules, settings: open }).notes).toEqual([
-    "The first ACL for topic t ends the access that all users have now.",
+    "Adding the first ACL for topic t revokes the default access that all users have now.",
   ]);
   expect(warnings({ before: [...own, ...rules], removed: rules, settings: open }).notes).toEqual([
     "Without an ACL for topic t, all users have access.",

@@ -21,7 +21,7 @@ test("a topic is created with the defaults that the preview has named", async ()
   const form = { name: " orders ", partitions: "", replicas: "", settings: "cleanup.policy = compact,delete\r\n\n" };
   const preview = await previewCreate(stage.client, form);
   expect(preview).toMatchObject({
-    summary: "Topic orders is going to be created with 4 partitions, 2 replicas each.",
+    summary: "Topic orders will be created with 4 partitions, 2 replicas each.",
     command: "kontiki topics create orders --partitions 4 --replicas 2 --config 'cleanup.policy=compact,delete'",
   });
   await expect(applyCreate(stage.client, { ...form, partitions: "5" }, preview.plan ?? "")).rejects.toThrow(

@@ -118,7 +118,7 @@ test("the overview says what status says: when all is well, with a frozen node, 
   const beganMs = live.sim.nowMs;
   const frozen = await run((client) => topicView(client, memory, "single"));
   expect(live.sim.nowMs - beganMs).toBeLessThan(1_300);
-  expect(frozen.gaps).toEqual([expect.stringContaining("no answer from broker 3")]);
+  expect(frozen.gaps).toEqual([expect.stringContaining("no response from broker 3")]);
   expect(frozen.partitions.rows[0]).toMatchObject({ replicas: [3], health: "offline", end: null });
   await live.sim.sleep(30_000);
   await expectAsStatus();

@@ -47,7 +47,7 @@ test("every node tells its own term and vote, after an election and without a ma
   expect(live.sim.nowMs - askedMs).toBeLessThan(1_000);
   expect(alone.moment.nodes[second - 1]).toMatchObject({ absence: "silent", state: null });
   expect(alone.moment.nodes[third - 1]?.state).toMatchObject({ role: "pre-candidate", term: 3, leader: null });
-  expect(raftSentence(alone.moment)).toMatch(/^No node is known to lead in term 3: it takes 2 of 3 votes/);
+  expect(raftSentence(alone.moment)).toMatch(/^No leader is known in term 3: winning requires 2 of 3 votes/);
 });
 
 test("who may not describe the cluster is told so, and the broker tells nothing", async () => {

@@ -181,7 +181,7 @@ test("a batch that is too large when decompressed is named, and those around it 
   const steps = await stage.steps(queryOf("bomb"));
   expect(placesOf(steps)).toEqual(["0:2", "0:0"]);
   expect(steps[0]?.records[0]?.codec).toBe("gzip");
-  expect(notesOf(steps)).toEqual([expect.stringMatching(/^Offset 1 of partition 0 is left out: .* more than 32 MiB/)]);
+  expect(notesOf(steps)).toEqual([expect.stringMatching(/^Offset 1 of partition 0 is omitted: .* more than 32 MiB/)]);
 });
 
 test("an open transaction is named, and its records are shown on request", async () => {
@@ -191,7 +191,7 @@ test("an open transaction is named, and its records are shown on request", async
   await stage.append("pay", 0, [stage.record(null, "after")]);
   const held = await step(queryOf("pay"));
   expect(placesOf([held])).toEqual(["0:0"]);
-  expect(held.notes).toEqual([expect.stringContaining("An open transaction holds back 2 offsets of partition 0")]);
+  expect(held.notes).toEqual([expect.stringContaining("An open transaction hides 2 offsets of partition 0")]);
   expect(placesOf([await step(queryOf("pay", { uncommitted: true }))])).toEqual(["0:2", "0:1", "0:0"]);
   await end(false);
 });
@@ -247,7 +247,7 @@ test("a partition without a leader and a damaged batch are named, and the rest i
   await cluster.stopNode(node, "clean");
   await stage.settle();
   const first = await step(queryOf("t"));
-  expect(first.notes).toEqual(["Partition 0 is left out: no leader."]);
+  expect(first.notes).toEqual(["Partition 0 is omitted: no leader."]);
   expect(placesOf([first])).toEqual(
     merged(
       all.filter((one) => one.partition > 0),
@@ -269,7 +269,7 @@ test("a partition without a leader and a damaged batch are named, and the rest i
   const forward = await stage.steps(queryOf("t", { from: "beginning" }));
   for (const steps of [[first, ...rest], forward]) expect(placesOf(steps).sort()).toEqual(intact);
   for (const steps of [rest, forward])
-    expect(notesOf(steps)).toEqual(["Offsets 20 to 29 (10) of partition 0 are left out: damaged on the disk."]);
+    expect(notesOf(steps)).toEqual(["Offsets 20 to 29 (10) of partition 0 are omitted: corrupt on disk."]);
 });
 
 test("a step reads only in its turn", async () => {

@@ -67,7 +67,7 @@ test("other binary data costs few requests and no note", async () => {
 
 test("it ends and says so where the registry is silent", async () => {
   const { offsets, notes } = await search([1, 1], () => new Promise(() => undefined), "newer");
-  expect([offsets, notes]).toEqual([[], [expect.stringMatching(/only as bytes: .* has not answered in time/)]]);
+  expect([offsets, notes]).toEqual([[], [expect.stringMatching(/only as bytes: .* did not respond in time/)]]);
 });
 
 test("it ends and says so where decoding takes too long", async () => {

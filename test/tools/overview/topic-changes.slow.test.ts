@@ -68,7 +68,7 @@ test("a setting takes units, returns to its default, and is not changed over ano
     (await ask((client) => configValues(client, "topic", ["tuned"], [name]))).get("tuned")?.get(name);
   const [usual, form] = [await now(), { topic: "tuned", name }];
   const [first, stale] = [await configure({ ...form, value: " 2MiB " }), await configure({ ...form, value: "3MiB" })];
-  expect(first.summary).toBe("In topic tuned, max.message.bytes is going to be 2097152 (2MiB).");
+  expect(first.summary).toBe("In topic tuned, max.message.bytes will be 2097152 (2MiB).");
   expect([first.confirm, await now()]).toEqual([undefined, usual]);
   await first.apply();
   await expect(stale.apply()).rejects.toThrow("preview it again");
@@ -155,10 +155,10 @@ test("the letters of the preview are put back once, and a later one waits and st
   };
   await fail(0, ["a", "b"]);
   const form = { group: "mailers", to: "", max: "" };
-  expect((await redrive({ ...form, max: "1" })).summary).toMatch(/^1 record is going .* 1 letter will be left\.$/);
+  expect((await redrive({ ...form, max: "1" })).summary).toMatch(/^1 record will be .* 1 dead letter will remain\.$/);
   const both = await redrive(form);
   await fail(1, ["c"]);
-  expect((await both.apply()).summary).toBe("2 records were put back into mails.");
+  expect((await both.apply()).summary).toBe("2 records were redriven into mails.");
   await expect(both.apply()).rejects.toThrow("preview it again");
   expect(await valuesIn("mails")).toEqual(["a", "a", "b", "b", "c"]);
   expect(await view()).toMatchObject({
@@ -167,6 +167,8 @@ test("the letters of the preview are put back once, and a later one waits and st
   });
   expect((await ask((client) => dismissGivenUp(client, "mailers"))).data).toMatchObject({ dismissed: { count: 1 } });
 
-  await expect(addPartitions({ topic: "__consumer_offsets", partitions: "99" })).rejects.toThrow("its own state");
-  await expect(remove({ topic: "__consumer_offsets" })).rejects.toThrow("its own state");
+  await expect(addPartitions({ topic: "__consumer_offsets", partitions: "99" })).rejects.toThrow(
+    "it is an internal topic",
+  );
+  await expect(remove({ topic: "__consumer_offsets" })).rejects.toThrow("it is an internal topic");
 });

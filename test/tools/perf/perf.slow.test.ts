@@ -136,7 +136,7 @@ test("throttling is counted, and a rate that is not reached is said", async () =
   await asking((client) => deleteQuotas(client, { "client-id": "kontiki-cli" }));
   expect(first.throttled).toBeGreaterThan(0);
   expect(first.records + first.unsent).toBe(600);
-  expect(text).toMatch(/a quota throttled \d+ requests?[^]*600 records\/s were not reached[^]*were never sent/);
+  expect(text).toMatch(/a quota throttled \d+ requests?[^]*600 records\/s was not reached[^]*were never sent/);
 });
 
 test.each(["killed", "frozen"])("a leader that is %s in the middle costs retries, and no record", async (how) => {
@@ -147,7 +147,7 @@ test.each(["killed", "frozen"])("a leader that is %s in the middle costs retries
   );
   expect(first).toMatchObject({ records: 160, missing: 0, unsent: 0 });
   expect(first.retries).toBeGreaterThan(0);
-  expect(text).toMatch(/errors: .*connection lost[^]*1 partition got another leader/);
+  expect(text).toMatch(/errors: .*connection lost[^]*1 partition changed leader/);
   if (how === "killed") node.start();
   else node.machine.resume();
   await removed(topic);

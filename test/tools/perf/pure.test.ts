@@ -95,9 +95,10 @@ describe("the plan", () => {
       } catch (error) {
         message = String(error);
       }
-      const maxBytes = Number(/nothing was written; --max-bytes (\d+)MiB/.exec(message)?.[1]) * MIB;
+      const maxBytes =
+        Number(/nothing was written; raise the limit with --max-bytes (\d+)MiB/.exec(message)?.[1]) * MIB;
       expect(planOf(options, 10 * maxBytes, true).limitBytes).toBe(maxBytes);
-      expect(() => planOf(options, GIB, true)).toThrow("that would fill the disk");
+      expect(() => planOf(options, GIB, true)).toThrow("this test would fill the disk");
     },
   );
 });
@@ -119,13 +120,13 @@ test("the report says when the client or the distance was the limit", () => {
     return notesOn(resultOf("produce", ENDLESS, tally, how), { roundTripMs, limitBytes: GIB }).join();
   };
   expect(notes(0.5, 1)).toBe("");
-  expect(notes(0.97, 1)).toMatch(/^this client was the limit, busy 97 %/);
-  expect(notes(0.1, 45)).toMatch(/^the round trip was the limit/);
+  expect(notes(0.97, 1)).toMatch(/^this client was the bottleneck, busy 97 %/);
+  expect(notes(0.1, 45)).toMatch(/^the network round trip was the bottleneck/);
 });
 
 test("a disk near its reserve has nothing to spare, and nothing is written to it", () => {
   const spare = (usableBytes: bigint, reserveBytes: bigint) =>
     spareBytes({ freeBytes: Number(usableBytes), reserveBytes: Number(reserveBytes) });
   expect([spare(1_000n, 100n), spare(250n, 100n), spare(250n, -1n), spare(-1n, -1n)]).toEqual([700, 0, 250, -1]);
-  expect(() => planOf(USUAL, 0, true)).toThrow("that would fill the disk");
+  expect(() => planOf(USUAL, 0, true)).toThrow("this test would fill the disk");
 });

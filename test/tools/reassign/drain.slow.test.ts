@@ -105,9 +105,7 @@ test("a drain that was cut off goes on where it was, one that is cancelled is ta
           () => "done",
           (error: unknown) => String(error),
         );
-      expect(await refused([2, 3])).toContain(
-        "t has 2 replicas of each partition, and 1 broker would be left for them (1)",
-      );
+      expect(await refused([2, 3])).toContain("t has 2 replicas of each partition, and only 1 broker would remain (1)");
       expect(await refused([3, 9])).toContain("broker 9 does not exist; the brokers are 1, 2, 3");
       expect(await shape(client)).toEqual(before);
 
@@ -131,7 +129,7 @@ test("a drain that was cut off goes on where it was, one that is cancelled is ta
       expect((await drainBrokers(client, [3], { throttle: 10_000, wait: false })).data).toMatchObject({ left: 4 });
       const back = await drainBrokers(client, [3], { cancel: true });
       expect(back.text).toBe(
-        "4 partitions stay on broker 3, which gets new replicas again; partitions that have moved already stay where they are",
+        "4 partitions stay on broker 3, which gets new replicas again; completed moves are not reverted",
       );
       expect(await shape(client)).toMatchObject({ held: [4, 4, 4], cordoned: [] });
       expect(await throttles(client)).toEqual([]);

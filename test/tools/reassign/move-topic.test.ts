@@ -48,7 +48,7 @@ test("a move that is blocked names the brokers, and what there is to do", () => 
 
 test("more replicas than brokers are refused", () => {
   expect(() => targetsOf([[1, 2, 3]], [4, 5], null)).toThrow(
-    "3 replicas need as many brokers, and --to names only 2: name more, or use --replicas 2",
+    "3 replicas require 3 brokers, but --to lists only 2: list more brokers, or use --replicas 2",
   );
 });
 

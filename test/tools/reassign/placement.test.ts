@@ -89,15 +89,13 @@ test("too few brokers, and too full disks, are refused with the numbers", () => 
     { topic: "small", partition: 0, replicas: [2], bytes: 0 },
   ];
   expect(() => planDrain(held, [room(0), room(1)], new Set([2]))).toThrow(
-    'orders has 3 replicas of each partition, and 2 brokers would be left for them (0, 1): keep more brokers, or reduce the replicas first ("kontiki topics move orders --to 0,1 --replicas 2")',
+    'orders has 3 replicas of each partition, and only 2 brokers would remain (0, 1): keep more brokers, or reduce the replicas first ("kontiki topics move orders --to 0,1 --replicas 2")',
   );
-  expect(() => planDrain(held.slice(1), [], new Set([2]))).toThrow(
-    /no broker would be left for them: keep more brokers$/,
-  );
+  expect(() => planDrain(held.slice(1), [], new Set([2]))).toThrow(/no broker would remain: keep more brokers$/);
   expect(planDrain(held, [room(0), room(3)], new Set([2]))).toMatchObject([{ replicas: [0, 1, 3] }, { partition: 0 }]); // 1 is down for a moment
   const others = [room(0), room(1), room(3, null, 51)];
   expect(() => planDrain(held, others, new Set([2]))).toThrow(
-    "30 GiB would have to move, and a disk would be more than 80 % full; no broker has room for orders-0 (30 GiB):",
+    "30 GiB would have to move, and a disk would be more than 80 % full; no broker has enough disk space for orders-0 (30 GiB):",
   );
   expect(() => planDrain(held, others, new Set([2]))).toThrow(
     "broker 3: 51 GiB of 100 GiB used, 29 GiB left up to 80 %",

@@ -70,7 +70,7 @@ test("a throttled move leaves another topic's throttle as it was, and one withou
 
     await withTalk(client, (talk) => alterSettings(talk, [{ type: "topic", name: "b", configs: [[LED ?? "", "*"]] }]));
     await move([1], null);
-    expect(notes.join()).toContain("the settings of b throttle each move of it");
+    expect(notes.join()).toContain("the settings of b throttle every reassignment of the topic");
     await move([2], 1_000_000);
     expect(await settings(client, "b")).toContain(`${LED}=*`);
   });

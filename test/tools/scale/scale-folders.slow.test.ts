@@ -46,10 +46,12 @@ describe("in a cluster", () => {
     await move("single", "/b");
     expect(await before("1-3=/a,/b")).toMatch(/^ready/);
     expect(await before("1-3=/a", true)).toMatch(/^ready/);
-    expect(await before("1=/a;2-3=/a,/b")).toContain("takes /b out of log.dirs, and 1 partition would begin empty");
+    expect(await before("1=/a;2-3=/a,/b")).toContain(
+      "removes /b from log.dirs, and 1 partition with no other replica would lose all records",
+    );
 
     const refusal = await before("1-3=/a");
-    expect(refusal).toContain("3 partitions would begin empty");
+    expect(refusal).toContain("3 partitions with no other replica would lose all records");
     const commands = refusal.matchAll(/kontiki topics move (\S+) --disk (\S+) --broker (\d+) --partition (\S+)/g);
     for (const [, topic = "", folder = "", broker, numbers = ""] of commands)
       await move(topic, folder, [Number(broker)], numbers.split(",").map(Number));

@@ -141,7 +141,7 @@ test("a cluster that one more failure would stop refuses the change, with the re
       const beganMs = world.clock.nowMs();
       const same = { isSameRevision: true };
       expect(await said(scale(...here, "before", options(all, same)))).toBe(
-        "this change touches no node: nothing to do",
+        "this change affects no node: nothing to do",
       );
       expect(firstLine(await scale(...here, "after", options(all)))).toBe("3 voters, 3 brokers"); // it was there before, so nothing is owed to it
       expect(world.clock.nowMs() - beganMs).toBeLessThan(10_000);
@@ -160,7 +160,7 @@ test("a cluster that one more failure would stop refuses the change, with the re
       run.cluster.node(3).start();
 
       expect(await said(scale(...here, "before", options([1])))).toContain(
-        "t has 3 replicas of each partition, and 1 broker would be left for them (1)",
+        "t has 3 replicas of each partition, and only 1 broker would remain (1)",
       );
       expect((await shape(client)).cordoned).toEqual([]);
     },
@@ -176,7 +176,7 @@ test("a change may repair a cluster that has lost most of its voters", async () 
     const change = (more: Partial<ScaleOptions>) =>
       said(scale(...where(world, run), "before", options(all, { waitMs: 5_000, ...more })));
     expect(await change({})).toContain("the cluster is not healthy enough for this change");
-    expect(await change({ votersAt })).toMatch(/^there is no cluster yet, or too few of its voters run/);
+    expect(await change({ votersAt })).toMatch(/^the cluster is not bootstrapped yet, or too few voters are running/);
     run.cluster.node(1).start();
     run.cluster.node(2).start();
     await world.clock.sleep(5_000);
@@ -199,7 +199,7 @@ test("without a cluster there is nothing to do; one whose only node restarts is 
     node.stop();
     await world.clock.sleep(10_000);
     expect(await said(scale(...where(world, run), "before", options([1])))).toBe(
-      "nothing listens at n1: the cluster is down, and this change may bring it back",
+      "nothing is listening at n1: the cluster is down; continuing, because this change may repair it",
     );
     node.start();
     await world.clock.sleep(5_000);

@@ -122,7 +122,7 @@ test("a follower with a slow disk is named", async () => {
   expect(slowest).toMatchObject({ node: leader, api: "produce", topic: "orders", partition: 0, follower: slowNode });
   expect(longest(slowest?.stages)).toBe("followersMs");
   expect(text).toMatch(new RegExp(`^TIME .*\\n.* kontiki-cli +produce +orders-0 .* by ${slowNode} `));
-  expect(text).toMatch(/where the time of \d+ slow produce requests? went: followers \d+ %/);
+  expect(text).toMatch(/time breakdown of \d+ slow produce requests?: followers \d+ %/);
 });
 
 test("so is the leader's own disk", async () => {
@@ -173,10 +173,10 @@ test("a node of an older build is left out, and reported", async () => {
       traceSlow(client, OPTIONS, (all) => all({ everyMs: 500, note: () => undefined })),
     );
   await expect(run()).rejects.toThrow(
-    "no broker can trace: node 1 runs an older build or Apache Kafka, and neither can trace, node 2 runs an older build",
+    "no broker can trace: node 1 runs an older build or Apache Kafka, and does not support tracing, node 2 runs an older build",
   );
   speaks.mockReturnValueOnce(false).mockReturnValue(true);
   expect((await run()).text).toMatch(
-    /\nnode 1 is missing here: it runs an older build or Apache Kafka, and neither can trace$/,
+    /\nnode 1 is not included: it runs an older build or Apache Kafka, and does not support tracing$/,
   );
 });

@@ -65,7 +65,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
   expect(described.text).toMatch(/TOPIC +PARTITION +START OFFSET\norders +1 +0$/);
 
   const byOffset = run((client) => abortHanging(client, { topic: "orders", partition: 1 }, 0, person(true).ask));
-  await expectFailure(byOffset, "does not hang");
+  await expectFailure(byOffset, "is not hanging");
   expect((await run((client) => describeOne(client, "copy-1"))).text).toMatch(/orders +1 +0$/);
 
   const no = person(false);
@@ -79,7 +79,7 @@ test("an open transaction is listed, described, and aborted after a confirmation
   await producer.disconnect();
   await expect(run((client) => abortById(client, "copy-1", yes.ask))).rejects.toThrow("has no open transaction");
   await expect(run((client) => abortById(client, "copy-2", yes.ask))).rejects.toThrow(
-    'there is no transactional id copy-2; "kontiki transactions list" shows all of them',
+    'transactional id copy-2 does not exist; "kontiki transactions list" shows all transactional ids',
   );
 });
 
@@ -94,7 +94,7 @@ test("the broker filters, and an unknown state is refused", async () => {
   expect(await ids({ state: ["Ongoing"] })).toEqual([]);
   expect(await ids({ openFor: 0 })).toEqual([]);
   expect(await ids({ producerId: [999_999] })).toEqual([]);
-  await expect(ids({ state: ["Running"] })).rejects.toThrow("there is no state Running; the states are Empty, Ongoing");
+  await expect(ids({ state: ["Running"] })).rejects.toThrow("unknown state Running; the states are Empty, Ongoing");
 });
 
 /** @returns a function that writes a transactional record to orders-0 without a coordinator, and returns its offset */
@@ -135,7 +135,7 @@ test("a transaction that no coordinator knows is shown as hanging, with the comm
   const place = { topic: "orders", partition: 0 };
   const yes = person(true);
   await expect(run((client) => abortHanging(client, place, startOffset + 7, yes.ask))).rejects.toThrow(
-    `those that are begin at ${startOffset}`,
+    `the open transactions start at ${startOffset}`,
   );
   expect((await run((client) => abortHanging(client, place, startOffset, yes.ask))).text).toBe(
     `aborted the transaction in orders-0 from offset ${startOffset}`,
@@ -151,7 +151,7 @@ test("an abort by offset needs consent, and spares the transaction that follows 
   const expectOpen = async () =>
     expect((await run((client) => listAll(client, {}))).data).toMatchObject({ hanging: [{ startOffset }] });
   await expectFailure(abort(person(false).ask), "nothing was aborted");
-  await expectFailure(abort(person(true).ask, 7), "there is no partition orders-7");
+  await expectFailure(abort(person(true).ask, 7), "partition orders-7 does not exist");
   await expectOpen();
   const openNext = async () => {
     await abort();

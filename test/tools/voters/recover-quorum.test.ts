@@ -55,7 +55,7 @@ test("one of three goes on alone with what it had, and the others come back as l
 
   const done = await run(left, {});
   expect(done.asked.join()).toMatch(
-    /last entry {2}term \d+, entry \d+[^]*What only the lost voters had is lost for good/,
+    /last entry {2}term \d+, entry \d+[^]*Changes stored only on the lost voters are permanently lost/,
   );
   const { copy } = done.data as { readonly copy: string };
   for (const name of ["vote", "durable"]) expect(left.host.disk.cached(`${copy}/${name}`)).not.toBeNull();
@@ -80,7 +80,7 @@ test("three of five on empty disks found no second cluster while they cannot rea
   for (const node of wiped) await nodes.boot(node);
   for (const node of wiped)
     await nodes.until("it waits for the other two", () =>
-      /founded once all 5 voters have met; waiting for node 4 at \S+ \(connection refused\), node 5/.test(
+      /bootstrapping requires all 5 voters to be connected; waiting for node 4 at \S+ \(connection refused\), node 5/.test(
         node.quorum.status().awaits ?? "",
       ),
     );

@@ -35,7 +35,7 @@ describe("the next step", () => {
 
   test("adds missing voters one by one as they catch up, before any is removed", () => {
     expect(next([leader(0)], [0, 1, 2])).toBe(
-      "wait for node 1, which does not follow the quorum yet, and node 2, which does not follow the quorum yet",
+      "wait for node 1, which is not replicating the metadata log yet, and node 2, which is not replicating the metadata log yet",
     );
     expect(next([leader(0), learner(1, { state: "catches-up", lag: 1_200 }), learner(2)], [0, 1, 2])).toBe("add 2");
     expect(next([leader(0), learner(1, { state: "catches-up", lag: 1_200 }), one(2)], [0, 1, 2])).toBe(
@@ -43,15 +43,15 @@ describe("the next step", () => {
     );
     expect(next([leader(0), one(9), learner(1)], [0, 1])).toBe("add 1");
     expect(next([leader(0), one(9), learner(1, gone(8_000))], [0, 1])).toContain(
-      "wait for node 1, which does not follow",
+      "wait for node 1, which is not replicating",
     );
   });
 
   test("says what to do for nodes that may never come by themselves", () => {
     expect(adviceFor([leader(0), one(1), learner(2, { state: "catches-up" })], [0, 1, 2])).toBe("");
-    expect(adviceFor([leader(0), one(1, gone(60_000))], [0, 1])).toBe(". Start node 1 again, or leave it out");
+    expect(adviceFor([leader(0), one(1, gone(60_000))], [0, 1])).toBe(". Start node 1 again, or omit it from the list");
     expect(adviceFor([leader(1)], [2, 3])).toMatch(
-      /^\. Start node 2 and 3 with all nodes in controller\.quorum\.voters; .*"kontiki voters add 2 --at host:port --directory ID"/,
+      /^\. Start node 2 and 3 with all nodes in controller\.quorum\.voters\. .*"kontiki voters add 2 --at host:port --directory ID"/,
     );
   });
 
@@ -59,7 +59,7 @@ describe("the next step", () => {
     expect(next([0, 1, 2, 3].map((id) => one(id)).concat(leader(4)), [0, 1, 2])).toBe("remove 3");
     expect(next([...[0, 1, 2].map((id) => one(id)), leader(4)], [0, 1, 2])).toBe("remove 4");
     expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 2])).toBe(
-      "wait for voter 2, which is gone: no voter is removed before it has caught up",
+      "wait for voter 2, which is unreachable: no voter is removed until this voter has caught up",
     );
     expect(next([one(0), one(1), one(2, gone(60_000)), leader(3), one(4)], [0, 1, 3])).toBe("remove 4"); // the dead voter is not listed, so the change continues
   });
@@ -67,7 +67,7 @@ describe("the next step", () => {
   test("removes learners that have stopped, and keeps those that follow", () => {
     expect(next([leader(0), learner(1), learner(2, gone(null))], [0])).toBe("forget 2");
     expect(next([leader(0), learner(1, { silentMs: 3_000 })], [0])).toBe(
-      "wait for nodes that have just stopped, to remove them",
+      "wait for recently stopped nodes to time out, so that they can be removed",
     );
     expect(next([leader(0), learner(1)], [0])).toBe("done");
     expect(nextVoterStep([leader(0), learner(1, gone(20_000))], [0], new Set([disk(1)]))).toEqual({ do: "done" }); // once is enough
@@ -121,11 +121,11 @@ describe("the state of the quorum", () => {
     ]);
     expect(tolerableFailures(members)).toBe(0);
     expect(summarize(members)).toEqual([
-      "2 of 3 voters in step: if one more fails, metadata cannot change",
-      `node 2 came back on another disk (${disk(2, 1)}, before ${disk(2)}): it is a learner and does not vote, and is 10 entries behind; it votes again by itself, in 1 second at the earliest. If the old disk still exists, start the node with that one`,
+      "2 of 3 voters in sync: if one more fails, metadata cannot change",
+      `node 2 rejoined with a different disk (${disk(2, 1)}, previously ${disk(2)}): it is a learner and does not vote, and is 10 entries behind; it becomes a voter again automatically, in 1 second at the earliest. If the old disk still exists, start the node with the old disk`,
       "node 3 is joining: it is 90 entries behind",
-      'node 4 follows the quorum as a learner: "kontiki voters add 4" makes it a voter',
-      'node 5 has no vote and does not follow the quorum: start it, or remove it with "kontiki voters remove 5" if it is gone for good',
+      'node 4 replicates the metadata log as a learner: "kontiki voters add 4" makes it a voter',
+      'node 5 is not a voter and is not replicating the metadata log: start it, or remove it with "kontiki voters remove 5" if it is permanently lost',
     ]);
   });
 
@@ -135,23 +135,23 @@ describe("the state of the quorum", () => {
     );
     expect(members.map((member) => activityText(member, members))).toEqual([
       "leads",
-      "silent for 4 seconds",
+      "no contact for 4 seconds",
       "catching up: 16 entries behind",
     ]);
   });
 
   test("how many may fail", () => {
-    expect(summarize(describeMembers(quorum([own])).members)).toEqual(["1 voter in step: none may fail"]);
+    expect(summarize(describeMembers(quorum([own])).members)).toEqual(["1 voter in sync: none may fail"]);
     expect(summarize(describeMembers(quorum([own, replica(1), replica(2)])).members)).toEqual([
-      "3 voters in step: 1 may fail",
+      "3 voters in sync: 1 may fail",
     ]);
     expect(summarize(describeMembers(quorum([own, replica(1), replica(2, { heard: 9_000 })])).members)[1]).toContain(
-      "voter 2 is gone: start it again",
+      "voter 2 is unreachable: start it again",
     );
     expect(
       summarize(
         describeMembers(quorum([own, replica(1), replica(2, { heard: 6_500 })], [replica(2, { at: 1 })])).members,
       )[1],
-    ).toContain("it votes again by itself, in 4 seconds at the earliest");
+    ).toContain("it becomes a voter again automatically, in 4 seconds at the earliest");
   });
 });

@@ -30,11 +30,13 @@ test("a row an event, the old consumer on the left and the coordinator on the ri
   ]);
   const words = text.replaceAll("\n", " ");
   expect(words).toContain(
-    "the old consumers sent 1,234 requests, because each rebalances by itself, and those with a coordinator 40.",
+    "the old consumers sent 1,234 requests, because each rebalances independently; consumers with a coordinator sent 40.",
   );
   expect(words).toContain(
     "computed 1 assignment from an outdated list of members, and failed to rebalance 5 times, until 1 member gave up.",
   );
-  expect(words).toContain("made 32 writes to ZooKeeper's quorum, and the others 0 to that of the controllers");
+  expect(words).toContain(
+    "made 32 writes to ZooKeeper's quorum, and consumers with a coordinator made 0 to the controller quorum",
+  );
   expect(text.split("\n").every((line) => line.length <= 100)).toBe(true);
 });
