@@ -41,7 +41,7 @@ export class ConnectionLost extends Error {
     readonly sent = true,
     readonly responses = 0,
   ) {
-    super(`connection lost: ${reason}${detail === "" ? "" : ` ${detail}`}`);
+    super(`connection lost: ${reason}${detail === "" ? "" : `${reason === "malformed" ? ":" : ""} ${detail}`}`);
   }
 
   /** The broker or the network has ended it, not this side. */

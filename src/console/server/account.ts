@@ -123,7 +123,7 @@ export class Account {
     const client = await KafkaClient.connect(reach, ordered, REQUEST_MS).catch((error: unknown) => {
       if (!(error instanceof UserError) || error instanceof BadCredentials || error.fault?.code === "no-broker")
         throw error;
-      throw new Retriable(`no broker responds: ${error.message}`, error.fault);
+      throw new Retriable(`no broker is responding: ${error.message}`, error.fault);
     });
     this.#last = addressText(client.address);
     return client;

@@ -108,7 +108,7 @@ test.each<[string, (said: string[]) => Promise<unknown>]>([
   const said: string[] = [];
   await run(said).catch((error: unknown) => said.push(String(error)));
   expect(said.join("\n")).toContain('"kontiki check"');
-  expect(said.join("\n")).not.toContain("is --bootstrap right");
+  expect(said.join("\n")).not.toContain("--bootstrap is correct");
 });
 
 test.each([

@@ -178,5 +178,8 @@ test("one fault is put into the words of whoever shows it", async () => {
     fault,
     message: expect.stringMatching(/^no broker is responding: [^\n]*refused/),
   });
-  expect(await errorOf({ wording })).toMatchObject({ fault, message: expect.stringContaining("is --from right?\n") });
+  expect(await errorOf({ wording })).toMatchObject({
+    fault,
+    message: expect.stringContaining("that --from is correct\n"),
+  });
 });

@@ -134,7 +134,7 @@ test("a response out of order ends the connection, or is an error where the owne
   stage.request("a");
   stage.request("b");
   stage.receive(stage.response(1));
-  expect(stage.outcomes[0]).toMatch(/^a: connection lost: malformed response to request 2, where request 1 is/);
+  expect(stage.outcomes[0]).toMatch(/^a: connection lost: malformed: response to request 2, where request 1 is/);
   expect(stage.outcomes).toHaveLength(2);
 
   const strict = new Stage({
@@ -165,7 +165,7 @@ test("a TLS server is recognised by its alert, and other programs by bytes that 
   web.receive(Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"));
   expect([...secure.outcomes, ...web.outcomes]).toEqual([
     "a: connection lost: speaks-tls",
-    expect.stringMatching(/^a: connection lost: malformed a frame of \d+ bytes/),
+    expect.stringMatching(/^a: connection lost: malformed: invalid frame of \d+ bytes/),
   ]);
 });
 

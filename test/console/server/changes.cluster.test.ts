@@ -82,7 +82,7 @@ test("JSON is encoded as the previewed command does it, and other records for a 
   const stored = [`${keyId}026b`, `${id}8280808080808020`];
   expect((await recordsOf("sales")).map(({ key, value }) => [key, value])).toEqual([stored, stored]);
   expect(await post("preview-produce-record", record("sales", json("{}")))).toMatchObject(
-    refused(400, "does not fit version 1"),
+    refused(400, "does not match version 1"),
   );
 
   const notesOf = async (topic: string, as: string, text: string) =>

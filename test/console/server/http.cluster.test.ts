@@ -277,7 +277,7 @@ describe("calls", () => {
     await other.close();
     expect((await both.browser.get("/api/ports")).status).toBe(200);
     const none = await one.browser.get("/api/ports");
-    expect(none).toMatchObject(refused(503, `no broker responds: ${other.bootstrapServers}`));
+    expect(none).toMatchObject(refused(503, `no broker is responding: ${other.bootstrapServers}`));
   });
 });
 

@@ -345,12 +345,14 @@ describe("the command line", () => {
 
   test("unknown arms and metrics are refused, with those that there are", () => {
     expect(() => compareOptions({ ...given, arms: ["raft", "zk"] })).toThrow(
-      "--arms: zk is none of raft, raft-separate, zookeeper,",
+      "--arms: zk is not one of raft, raft-separate, zookeeper,",
     );
     expect(() => compareOptions({ ...given, arms: ["raft"] })).toThrow("list at least two");
-    expect(() => compareOptions({ ...given, metrics: ["speed"] })).toThrow("--metrics: speed is none of controller-");
+    expect(() => compareOptions({ ...given, metrics: ["speed"] })).toThrow(
+      "--metrics: speed is not one of controller-",
+    );
     expect(() => compareOptions({ ...given, faults: ["fire"] })).toThrow(
-      "--faults: fire is none of all, broker-killed,",
+      "--faults: fire is not one of all, broker-killed,",
     );
     for (const kills of ["0", "1000", "1.5", ""])
       expect(() => compareOptions({ ...given, kills })).toThrow("--kills: must");

@@ -159,7 +159,7 @@ test("--test passes on a healthy cluster, twice at once, and deletes only its ow
   for (const { text, exitCode } of shown) {
     expect(text.split("\n").map((line) => line.slice(0, 8))).toEqual(Array.from({ length: 7 }, () => "ok      "));
     expect(text).toMatch(
-      /ok +versions: kontiki \d[^]*quorum: node \d leads, all 3 voters are caught up[^]*produce: 3 records[^]*consume: 3 records read back/,
+      /ok +versions: kontiki \d[^]*quorum: node \d is the leader, all 3 voters are caught up[^]*produce: 3 records[^]*consume: 3 records read back/,
     );
     expect(exitCode).toBe(0);
   }

@@ -164,7 +164,7 @@ describe("topics", () => {
     await alterTopic(client, "logs", { config: [["retention.bytes", "1GiB"]] });
     await vi.waitFor(async () => {
       const { text } = await describeTopic(client, "logs");
-      expect(text).toContain("keeps records for 36h (retention.ms) and up to 1GiB a partition (retention.bytes)");
+      expect(text).toContain("keeps records for 36h (retention.ms) and up to 1GiB per partition (retention.bytes)");
     }, 10_000);
     expect((await describeTopic(client, "orders")).text).toContain("for 7d (retention.ms, broker default)");
     expect((await describeTopic(client, "prices")).text).toContain("keeps the last record of each key for ever");

@@ -115,7 +115,7 @@ describe("topics", () => {
         ?.get("retention.bytes");
     await expectFailure(
       alter(() => recreate("altered")),
-      "deleted and created again",
+      "deleted and recreated",
     );
     expect(await limit()).toBe("-1");
     await alter();
@@ -134,7 +134,7 @@ describe("topics", () => {
     const emptying = run((client) =>
       emptyAfterAsking(client, "half", { partitions: null, before: null }, confirmedAfter()),
     );
-    await expectFailure(emptying, /cannot empty partition 1 .*done: partition 0$/s);
+    await expectFailure(emptying, /cannot empty partition 1 .*already emptied: partition 0$/s);
     const startOf = (partition: number) => cluster.logs.offset({ topic: "half", partition }, "earliest");
     expect([await startOf(0), await startOf(1)]).toEqual([2, 0]);
   });
@@ -199,7 +199,7 @@ describe("groups", () => {
     const plan = await run((client) => planOffsetDeletion(client, "partial", topics));
     await join("partial", "b");
     await expect(run((client) => applyOffsetDeletion(client, plan))).rejects.toThrow(
-      /subscribed to b.*in a are deleted/,
+      /subscribed to b.*in a were deleted/,
     );
     expect(await offsetsOf("partial")).toEqual({ "b-0": 1, "b-1": 2 });
   });
@@ -210,7 +210,7 @@ describe("groups", () => {
     const remove = (partitions: number[] | null) =>
       run((client) => deleteGroupOffsets(client, "queue", [{ topic: "a", partitions }], { dryRun: false }));
     await expect(remove([0])).rejects.toThrow("whole topic");
-    await expect(reset("queue", { wanted: new Map([["a-0", null]]) })).rejects.toThrow("leaves out a-1");
+    await expect(reset("queue", { wanted: new Map([["a-0", null]]) })).rejects.toThrow("omits a-1");
     expect(await offsetsOf("queue")).toEqual({ "a-0": 1, "a-1": 1, "b-0": 1, "b-1": 1 });
     await remove(null);
     expect(await offsetsOf("queue")).toEqual({ "b-0": 1, "b-1": 1 });

@@ -93,7 +93,7 @@ test("a move is listed while it lasts, and is cancelled", async () => {
   await move("/b", { brokers: [2], throttle: 1, wait: false });
   const { text } = await list();
   expect(text).toMatch(/^BROKER +FOLDER +STATE +REPLICAS +DATA +FREE +SIZE\n +1 +\/a +ok +2 +\d+ bytes .* 1 GiB$/m);
-  expect(text).toContain(`broker 2 moves t-${before[0]} to /b: `);
+  expect(text).toContain(`broker 2 is moving t-${before[0]} to /b: `);
   const cancel = () => asked((client) => moveTopic(client, "t", { to: null, replicas: null }));
   expect((await cancel()).text).toContain("2 replicas of t are back on the former disks");
   expect(stage.held(2, "/a")).toEqual(before);
@@ -139,8 +139,12 @@ test("what cannot be done is refused with the reason, before any broker begins",
 
 test("a move that fails says why", async () => {
   stage.volume(2, "/b").leaveFree(80 << 20);
-  await expect(move("/b", { brokers: [2] })).rejects.toThrow(/broker 2 has not moved t-\d: \/b has too little room/);
-  expect((await list()).text).toMatch(/2 +\/b +nearly full [^]*broker 2 could not move t-\d: \/b has too little room/);
+  await expect(move("/b", { brokers: [2] })).rejects.toThrow(
+    /broker 2 has not moved t-\d: not enough disk space in \/b/,
+  );
+  expect((await list()).text).toMatch(
+    /2 +\/b +nearly full [^]*broker 2 could not move t-\d: not enough disk space in \/b/,
+  );
 });
 
 test("a folder that is asked for before the replica exists is where it is created", async () => {

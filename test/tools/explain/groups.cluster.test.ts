@@ -25,7 +25,7 @@ test("slow member: healthy while both keep up, then slow, then stuck, then silen
   const slow = await stage.group();
   expectCauses(slow, "slow-member");
   expect(slow.summary).toMatch(
-    /^billing lags by 1,\d+ records, because b \S+ is slow: \d+ records\/s, where a \S+ reads/,
+    /^billing lags by 1,\d+ records, because b \S+ is slow: \d+ records\/s, while a \S+ reads/,
   );
   const reasons = await stage.ask((client) => lagReasons(client, [GROUP, "unknown"]));
   expect([...reasons]).toMatchObject([

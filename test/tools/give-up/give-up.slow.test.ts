@@ -59,7 +59,7 @@ test.each(["raft", "zookeeper"] as const)(
     await expect(givenUp()).rejects.toThrow(`broker ${only} is its leader, and has not detected any corrupt records`);
     await stage.stopNode(only);
     await expect(givenUp()).rejects.toThrow(
-      `may come back with a copy: start it, or if it is permanently lost run "kontiki brokers unregister ${only}"`,
+      `may still have a copy: start it, or if it is permanently lost, run "kontiki brokers unregister ${only}"`,
     );
     await stage.run((client) => unregisterBroker(client, only));
 

@@ -116,7 +116,7 @@ test("a redrive names only the topics that got records", async () => {
   const options = { topics: [], max: 1, dryRun: false, ask: () => Promise.resolve(true) };
   for (const { topic } of [first, second]) {
     const { text, data } = await withClient(kafka, (one) => redrive(one, group, options, LINE));
-    expect([text.split("\n")[0], data]).toMatchObject([`put 1 record back into ${topic}`, { targets: [topic] }]);
+    expect([text.split("\n")[0], data]).toMatchObject([`republished 1 record to ${topic}`, { targets: [topic] }]);
   }
 });
 

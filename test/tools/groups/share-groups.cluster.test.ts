@@ -82,7 +82,7 @@ test("a backup and a copy keep the start offset, and say what they do not keep",
 
   const copy = await copied({ source: kafka, target: other }, { topics: [topic] });
   expect(copy.data).toMatchObject({ complete: true, groups: [{ group, type: "share", state: "copied" }] });
-  expect(copy.warnings.join()).toContain("only the start offsets are copied");
+  expect(copy.warnings.join()).toContain(`only the start offsets of share group ${group} are copied`);
   expect(copy.warnings.join()).toMatch(/"kontiki export --bootstrap (\S+)" and "kontiki apply --bootstrap (?!\1")/);
   for (const one of [target, other])
     expect((await queueOf(one, group).take(topic).next()).value).toMatchObject({ offset: 1, deliveryCount: 1 });

@@ -31,7 +31,7 @@ test("a topic is created with the defaults that the preview has named", async ()
 
   await applyCreate(stage.client, form, preview.plan ?? "");
   expect(cluster.partition("orders").replicas).toHaveLength(2);
-  await expect(previewCreate(stage.client, form)).rejects.toThrow("topic orders exists already");
+  await expect(previewCreate(stage.client, form)).rejects.toThrow("topic orders already exists");
 });
 
 test("a topic's times and sizes may have units", async () => {

@@ -94,7 +94,8 @@ test("a retention that deletes records says how many, and a preview that had non
 test("partitions are added once, and never removed", async () => {
   await cluster.createTopic("grown", [1, 2]);
   const form = (partitions: string) => ({ topic: "grown", partitions });
-  for (const wrong of ["", "1", "2"]) await expect(addPartitions(form(wrong))).rejects.toThrow("more than the 2");
+  for (const wrong of ["", "1", "2"])
+    await expect(addPartitions(form(wrong))).rejects.toThrow("more than the current 2");
   const [first, stale] = [await addPartitions(form("3")), await addPartitions(form("5"))];
   await first.apply();
   await expect(stale.apply()).rejects.toThrow("preview it again");

@@ -129,7 +129,7 @@ test("so is the leader's own disk", async () => {
   slowNode = leader;
   const { text, data } = await traced(produce);
   expect(longest(data.slowest[0]?.stages)).toBe("syncMs");
-  expect(text).toMatch(/went: fsync \d+ %/);
+  expect(text).toMatch(/slow produce requests?: fsync \d+ %/);
 });
 
 test("a consumer that waits for records is not slow", async () => {

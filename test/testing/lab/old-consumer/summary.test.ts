@@ -33,7 +33,7 @@ test("a row an event, the old consumer on the left and the coordinator on the ri
     "the old consumers sent 1,234 requests, because each rebalances independently; consumers with a coordinator sent 40.",
   );
   expect(words).toContain(
-    "computed 1 assignment from an outdated list of members, and failed to rebalance 5 times, until 1 member gave up.",
+    "computed 1 assignment from an outdated list of members, and failed to rebalance 5 times, until 1 member ran out of retries.",
   );
   expect(words).toContain(
     "made 32 writes to ZooKeeper's quorum, and consumers with a coordinator made 0 to the controller quorum",
