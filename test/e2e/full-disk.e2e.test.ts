@@ -119,7 +119,7 @@ describe.runIf(process.env["KONTIKI_DISKS"] === "all")("by name", { timeout: 600
     const giveBacks = await Promise.all(ALL.map((id) => cluster.disk(id).fill()));
     expect((await logs.fill()).error).toBe("KAFKA_STORAGE_ERROR");
     const { text } = await cluster.status();
-    expect(text).toContain("are used by files other than partition logs: remove those files");
+    expect(text).toContain("are used by files other than partition logs: delete files that do not belong to Kontiki");
 
     const { leader } = await cluster.partition("logs");
     await cluster.processes.kill(leader);

@@ -28,8 +28,8 @@ import { surveyNode, type LocalSurvey, type Source } from "./survey-node.js";
 
 /** For whoever starts Kafka by habit, and is told by it that our folder should not be there. */
 const WARNING_FILE = "DO-NOT-DELETE.txt";
-const WARNING = `This folder has the data of a Kontiki node, which has taken over from Apache Kafka. It may be the only copy.
-Kafka does not start here any more, and that is intended. To go back to Kafka, run "kontiki takeover undo".
+const WARNING = `This directory contains the data of a Kontiki node, which has taken over from Apache Kafka. It may be the only copy.
+This directory intentionally prevents Kafka from starting. To roll back to Kafka, run "kontiki takeover undo".
 `;
 
 export class LocalNode {

@@ -97,7 +97,7 @@ scenario(
     await on.until("it is in sync", () => on.isr().length === 3);
     const { lines } = await ask(on, 2);
     expect(lines).toContainEqual(line(/^node 1 re-established its session with the controller after/));
-    expect(lines).not.toContainEqual(line(/did not run/));
+    expect(lines).not.toContainEqual(line(/was paused/));
   },
 );
 
