@@ -167,7 +167,7 @@ describe("topics", () => {
       expect(text).toContain("keeps records for 36h (retention.ms) and up to 1GiB per partition (retention.bytes)");
     }, 10_000);
     expect((await describeTopic(client, "orders")).text).toContain("for 7d (retention.ms, broker default)");
-    expect((await describeTopic(client, "prices")).text).toContain("keeps the last record of each key for ever");
+    expect((await describeTopic(client, "prices")).text).toContain("keeps the last record of each key forever");
   });
 
   test("describe shows what it can with few rights, and with a broker down", async () => {
