@@ -435,13 +435,13 @@ await check("a Secret that is not there, or lacks a key, is named before anythin
   const asked = [
     ["tls.existingSecret=a", null],
     ["tls.existingSecret=other", /Secret other was not found in namespace shop/],
-    ["tls.existingSecret=b", /Secret b has no tls\.crt/],
-    ["tls.existingSecret=a,tls.caSecret=c", /tls\.caSecret: Secret c has no ca\.crt/],
+    ["tls.existingSecret=b", /Secret b has no key tls\.crt/],
+    ["tls.existingSecret=a,tls.caSecret=c", /tls\.caSecret: Secret c has no key ca\.crt/],
     ["auth.adminSecret=b", /auth\.adminSecret: Secret b has no key password/],
     ["users.u.passwordFrom.secret=b", /users\.u\.passwordFrom: Secret b has no key password/],
     [
       "backup.enabled=true,backup.s3.url=s3://shop,backup.s3.endpoint=http://127.0.0.1,backup.s3.secret=b",
-      /backup\.s3\.secret: Secret b has no credentials/,
+      /backup\.s3\.secret: Secret b has no key credentials/,
     ],
     ["secrets={a,d}", /secrets: Secret d was not found/],
   ];
@@ -466,7 +466,11 @@ await check("so it is in a namespace that Helm is about to create", async () => 
     );
   const found = await Promise.all([said(), said("users.u.passwordFrom.secret=b"), said("tls.existingSecret=b")]);
   api.close();
-  const wanted = [/it is taken/, /passwordFrom: Secret b was not found[^]*create namespace shop/, /tls.* no Secret b/];
+  const wanted = [
+    /it is taken/,
+    /passwordFrom: Secret b was not found[^]*create namespace shop/,
+    /tls.* Secret b was not found/,
+  ];
   return found.filter((text, i) => !wanted[i].test(text));
 });
 await check("a Secret is mounted whole, and nothing of it stands in any object", () =>

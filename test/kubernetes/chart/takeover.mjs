@@ -164,7 +164,7 @@ export async function checkTakeover({ check, chart, folder, objectsOf }) {
         { settings: ofPod({ voters: 5 }), set: ["controller.replicas=5"] },
         /PersistentVolumeClaim data-kafka-controller-3 was not found.*without=\{3\}/,
       ],
-      [{ ...plus(), set: ["broker.replicas=1"] }, /takeover.brokerSettings: give/],
+      [{ ...plus(), set: ["broker.replicas=1"] }, /takeover.brokerSettings: pass/],
       [
         { ...plus(), brokers: ofPod({ roles: "broker" }, 0), set: ["broker.replicas=1"] },
         /has a broker 0.*kontiki copy/,
