@@ -91,8 +91,8 @@ test.each(WRONG)("a client with %s at a listener that is %s", async (client, lis
 });
 
 test.each([
-  ["PLAINTEXT", "a Kafka client request", "controllers", () => controllerPort],
-  ["SSL", "a TLS handshake", "controllers", () => controllerPort],
+  ["PLAINTEXT", "a Kafka client request", "controller port", () => controllerPort],
+  ["SSL", "a TLS handshake", "controller port", () => controllerPort],
   ["PLAINTEXT", "a Kafka client request", "metrics", () => httpPort],
 ])(
   "a client with %s sends %s to the port of the %s: the log says where clients connect",
