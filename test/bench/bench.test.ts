@@ -47,7 +47,9 @@ test("the README, the manual and the plot show the committed results", async () 
 test("runs combine into rounds, ratios are per round, and the warm-up does not count", async () => {
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
-  expect(files["README.md"]).toMatch(/memory when idle \| 0.45 \(0.10 to 0.50\) \|\n\nMemory: medians of 3 rounds/);
+  expect(files["README.md"]).toMatch(
+    /memory when idle \| 0.45 \(0.10 to 0.50\) \|\n\nMemory benchmark: medians of 3 rounds/,
+  );
   expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.45/);
   expect(files["docs/images/performance.svg"]).toBeNull();
   expect(() => bench.byScenario([run(1, 1), run(1, 1, { commit: "def" })])).toThrow("cannot combine");

@@ -49,7 +49,7 @@ export function restoreCommand(program: Command): void {
     )
     .option("--yes", "Do not ask for confirmation before --replace deletes topics")
     .option("--replicas <count>", "Replication factor of created topics (default: same as the backup)", replicaCount)
-    .option("--same-retention", "Do not increase retention, even if it would delete restored records")
+    .option("--same-retention", "Keep the original retention, even if it deletes restored records")
     .option("--no-size-check", "Start even if the backup appears to exceed the free disk space")
     .option("--throttle <size>", "Rate limit in bytes per second, such as 50MiB (default: no limit)", parsed(byteCount))
     .option("--dry-run", "Only validate, and show what would be read, restored and deleted");

@@ -41,7 +41,7 @@ function resetOptions(line: ToolArguments): readonly string[] {
   line.action("topic", "all-topics", "from-file");
   const mode = line.has("execute") ? line.action("execute", "dry-run") : "dry-run";
   if (timeOf(Number(line.one("to-offset") ?? 0)) !== null)
-    throw line.unsupported("a --to-offset that could be read as a time");
+    throw line.unsupported("a --to-offset large enough to be mistaken for a timestamp");
   // Kafka reads a time without a zone as UTC.
   const inUtc = (word: string) => word.replace(/^--to-datetime=.*T[\d:.]+$/, "$&Z");
   return [...line.copy("topic", ...RESET_VALUED, ...RESET_FLAGS).map(inUtc), `--${mode}`];

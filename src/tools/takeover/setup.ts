@@ -240,7 +240,10 @@ async function quorumOf(world: SetupWorld, node: Node, options: SetupOptions): P
     all.some((voter) => voter.id === id) &&
     !/controller/.test(own.get("process.roles") ?? "")
   )
-    throw refusal("broker-role", `node ${id} becomes a voter of the quorum: remove process.roles from its settings`);
+    throw refusal(
+      "broker-role",
+      `node ${id} will become a voter of the quorum: remove process.roles from its settings`,
+    );
   return overlay;
 }
 

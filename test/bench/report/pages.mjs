@@ -82,7 +82,7 @@ function headline(scenarios) {
     if (results === undefined) return [];
     const jit = Math.max(0, ...coldCases(results).map(({ percent }) => Math.round(percent)));
     const cold = jit > 0 ? `; JIT compilation still took up to ${jit} % of Kafka's CPU` : "";
-    return `${subject}: ${roundsText(results).toLowerCase()} on ${plural(results.conditions.hardware.cores, "core")}${cold}.`;
+    return `${subject} benchmark: ${roundsText(results).toLowerCase()} on ${plural(results.conditions.hardware.cores, "core")}${cold}.`;
   });
   return `${table([["Kontiki / Kafka", ...columns.map(([title]) => title)], ...rows])}\n\n${notes.join("\n")}`;
 }

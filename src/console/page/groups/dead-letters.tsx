@@ -11,7 +11,7 @@ import { useView } from "../kit/use-view.js";
 import { Amount, None, TopicLink } from "../kit/words.js";
 
 const COLUMNS: readonly Column<LetterRow>[] = [
-  { title: "Given up", wide: true, cell: ({ timestamp }) => <Time atMs={timestamp} /> },
+  { title: "Discarded", wide: true, cell: ({ timestamp }) => <Time atMs={timestamp} /> },
   {
     title: "Record",
     cell: ({ source: { topic, partition, offset } }) => (
