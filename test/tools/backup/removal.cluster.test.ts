@@ -281,4 +281,15 @@ describe("restore", () => {
     expect(await follow(false)).toEqual(["2000000", "9000000", "-1", "earliest"]);
     expect(await follow(true)).toEqual(["3000000", undefined, "-1", "latest"]);
   });
+
+  test("a restore keeps a cluster-wide setting that differs from the backup, and reports both values", async () => {
+    const { source, store } = await stage();
+    await configure(source, "broker", { "min.insync.replicas": "2" });
+    await backedUp(source, store);
+    const target = await emptyCluster();
+    const { text } = await restored(target, store);
+    expect(text).toContain("this cluster keeps min.insync.replicas=1, but the backup has 2");
+    expect(text).toContain(`"kontiki brokers alter --config 'min.insync.replicas=2'"`);
+    expect(text.match(/this cluster keeps/g)).toHaveLength(1);
+  });
 });

@@ -53,6 +53,9 @@ export function beside(topic: string, taken: ReadonlySet<string | null>): Partia
 export const alterTopic = ({ cluster }: Places, topic: string, ...options: readonly string[]): string =>
   `"${commandOn("topics alter", topic, ...options, ...cluster)}"`;
 
+export const alterBrokers = ({ cluster }: Places, setting: string): string =>
+  `"${["kontiki brokers alter", ...optionWords("--config", setting), ...cluster].join(" ")}"`;
+
 export const aimAt =
   ({ cluster }: Places): CommandFormatter =>
   (command) =>

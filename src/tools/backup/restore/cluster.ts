@@ -91,7 +91,12 @@ export async function planCluster(side: ClusterClient, stored: StoredCluster, pa
     ),
   ];
   const added = wants("settings") ? Object.entries(stored.settings ?? {}) : [];
-  return { plans, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
+  // Every cluster has min.insync.replicas from its first start, so even a new cluster can differ from the backup.
+  const keptSettings = added.flatMap(([name, backedUp]) => {
+    const current = state.settings.get(name) ?? backedUp;
+    return current === backedUp ? [] : [{ name, current, backedUp }];
+  });
+  return { plans, keptSettings, addedSettings: new Map(added.filter(([name]) => !state.settings.has(name))) };
 }
 
 function importUsers(side: ClusterClient, credentials: NonNullable<StoredCluster["users"]>): Promise<void> {

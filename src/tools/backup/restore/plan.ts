@@ -20,6 +20,7 @@ import {
 import { CLUSTER_PARTS, isWanted } from "../parts.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
+import { alterBrokers } from "./advice.js";
 import { type ClusterPlan, planCluster } from "./cluster.js";
 import { type Cut, cutOf } from "./committed.js";
 import { compareWithEarlier } from "./earlier.js";
@@ -134,11 +135,15 @@ export async function planRestore(
     notes.push(
       `this cluster may be in use, so ${spared.join(", ")} are not restored; use --with ${spared.join(",")} to add the missing ones`,
     );
-  const { plans: added, addedSettings } = await planCluster(side, manifest.cluster, parts);
+  const { plans: added, addedSettings, keptSettings } = await planCluster(side, manifest.cluster, parts);
   const followed = isStandby ? await planStandby(side, store, manifest, { parts, added }) : null;
   const cluster = followed?.plans ?? added;
   notes.push(...(followed?.notes ?? []));
   const defaults = new Map([...addedSettings, ...(followed?.changedSettings ?? [])]);
+  for (const { name, current, backedUp } of keptSettings.filter(({ name }) => !defaults.has(name)))
+    notes.push(
+      `this cluster keeps ${name}=${current}, but the backup has ${backedUp}; to use the backup's value, run ${alterBrokers(options.places, `${name}=${backedUp}`)}`,
+    );
   const restoring = new Set(topics.map(({ name }) => name));
   const others = new Set([...names].flatMap((name) => (name === null || restoring.has(name) ? [] : name)));
   await checkOtherTopics(side, others, defaults);
