@@ -168,7 +168,9 @@ export class Command extends CommanderCommand {
     if (code === "commander.unknownOption" && !message.includes("Did you mean"))
       return `${message}: "${this.path()} --help" lists the options`;
     const group = this.parent instanceof Command && this.parent.args[0] !== this.name() ? this.parent : null;
-    if (code === "commander.excessArguments" && group?.defaultSubcommand() === this) {
+    const hasUnknownWord = /^\w/.test(word) && this.registeredArguments.length === 0;
+    const isOptionError = code === "commander.missingMandatoryOptionValue" && hasUnknownWord;
+    if ((code === "commander.excessArguments" || isOptionError) && group?.defaultSubcommand() === this) {
       const names = group.subcommands().map((one) => one.name());
       return `error: unknown command '${word}': the subcommands of "${group.path()}" are ${names.join(", ")}`;
     }

@@ -86,6 +86,7 @@ test.each([
   ["-b a:1 -t t -e", "requires -C to consume"],
   ["produce --topic t --request-required-acks 0", "acks=all"],
   ["kafka-delete-records.sh", 'use "kontiki topics empty"'],
+  ["backup verfy --from x", `unknown command 'verfy': the subcommands of "kontiki backup" are`],
   ["brokers settings", `unknown command 'settings': the subcommands of "kontiki brokers" are list, config,`],
   [
     "topics --describe",

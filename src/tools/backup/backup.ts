@@ -226,7 +226,9 @@ class Backup {
       const warnings = [
         ...(areGroupsOptional ? [] : unread),
         ...(truncated === "" ? [] : [`${truncated} lost records that were backed up: only earlier backups have them`]),
-        ...(gaps.length === 0 ? [] : [`compaction went past the point in ${someNames(gaps)}: keys may be missing`]),
+        ...(gaps.length === 0
+          ? []
+          : [`compaction passed the backup's end offset in ${someNames(gaps)}: keys may be missing`]),
         ...(deleted.length === 0 ? [] : [`deleted during the backup, and not in it: ${someNames(deleted)}`]),
       ];
       const contents = { topics, cluster, logs: stored, groups, groupSettings: ofGroups?.found ?? [] };

@@ -29,7 +29,7 @@ export async function listBackups(store: Store) {
   const archivedFiles = (await store.list(DATA)).filter(({ archivedIn }) => archivedIn !== undefined).length;
   const lines = [
     rows.length === 0
-      ? `${store.location} contains no backup`
+      ? `${store.location} contains no backup: check that this is the exact location that was passed to "kontiki backup --to"`
       : table(["BACKUP", ...ofCluster("CLUSTER"), "CONSISTENT AT", "TOPICS", "SIZE", "NOTES"], rows),
     ...ofCluster(
       `\nthe backups of a decommissioned cluster are kept until you run ${commandFor(store, "prune", "--remove-cluster CLUSTER")}`,

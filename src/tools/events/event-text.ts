@@ -166,6 +166,7 @@ function ofPartitions(event: PartitionEvent): string {
     case "records-given-up":
       return `${offsets(event.from, event.to)} declared lost`;
     case "log-truncated":
+      if (event.from === event.to) return `${by} reconciled its log with the leader's, and removed no records`;
       return `${by} truncated its log from offset ${thousands(event.from)} to ${thousands(event.to)}, where it diverges from the leader's log`;
     case "log-start-moved":
       return `${offsets(event.from, event.to)} deleted on ${by} ${deletionCause(event)}`;
