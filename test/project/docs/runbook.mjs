@@ -19,7 +19,7 @@ const SECTIONS = {
   fresh: "Secure a new cluster",
   users: "Users and ACLs",
   closing: "Secure a running cluster",
-  quotas: "Quotas",
+  quotas: "Throttle clients with quotas",
   renewal: "Renew a node certificate",
   rotation: "Rotate the CA",
 };
