@@ -455,7 +455,12 @@ async function main() {
   await check("a killed node comes back with kontiki revive", async () => {
     process.kill(Number(/^processes: \d+, (\d+)/m.exec(cluster.output)[1]), "SIGKILL");
     await ready(cluster, 'restarting in 20 s, or immediately with "node dist/main.js revive');
-    sameShape(["node 2 is back as process 4714"], run("node dist/main.js revive"));
+    const revived = run("node dist/main.js revive");
+    sameShape(["node 2 is back as process 4714"], revived);
+    // run() blocks the event loop, so the cluster's output is still unread. The tutorial requires the new process ID.
+    await until("the cluster reports the new process", () =>
+      revived.includes(`node 2 is back as process ${processOf(cluster, 2)}`),
+    );
     await until("all is healthy", () => run("node dist/main.js status"));
   });
   for (const block of blocks) if (kindOf(block) === "tutorial") await tutorial(block.lines, cluster);
