@@ -21,7 +21,7 @@ const RENAMED = [
 ];
 
 export function writeForwarders() {
-  for (const { from, to } of [...releasedModules(), ...RENAMED]) {
+  for (const { from, to } of [...releasedModules(), ...RENAMED.filter(({ to }) => hasSource(to))]) {
     if (to === from) continue;
     if (hasSource(from))
       throw new Error(`src/${from}.ts has the path of another module of a released build: rename it`);
