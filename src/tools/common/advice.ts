@@ -24,7 +24,7 @@ export function aimedAt(bootstrap: string, command: string): string {
   return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
 }
 
-/** The same connection, configured to add --bootstrap to the commands that its messages suggest. */
+/** Returns a client on this connection whose error messages include --bootstrap in suggested commands. */
 export const withBootstrapAdvice = (client: KafkaClient, bootstrap: string): KafkaClient =>
   client.aiming((command) => aimedAt(bootstrap, command));
 
