@@ -1,5 +1,5 @@
 /** The cluster of a run: five nodes with their network, disks and processes; and what it says of its own health. */
-import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
+import { type ClientSecurity, KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import type { World } from "../../../src/platform/world/world.js";
 import { within } from "./commands.js";
@@ -41,6 +41,11 @@ export interface ClusterOptions {
   readonly jumping: readonly number[];
   /** To ask for its health with. */
   readonly world: World;
+  /** The credentials of the health check, if the nodes require any. */
+  readonly security?: ClientSecurity;
+  readonly diskBytes?: number;
+  /** By node: a command that executes the node's command. */
+  readonly wrappers?: readonly (readonly string[])[];
   readonly onFall: (node: ChaosNode, how: string) => void;
 }
 
@@ -56,7 +61,7 @@ export class Cluster {
     const ids = Array.from({ length: count }, (_, i) => i + 1);
     const hosts = ids.map((id) => addressOf(id, this.inNamespaces));
     this.nodes = ids.map((id) => {
-      const disk = new Disk(folder, id, lacks.has("disk images") ? null : fileSystem);
+      const disk = new Disk(folder, id, lacks.has("disk images") ? null : fileSystem, options.diskBytes);
       const environment =
         jumping.includes(id) && FAKETIME !== null
           ? {
@@ -71,7 +76,7 @@ export class Cluster {
         hosts,
         folder,
         disk,
-        before: this.inNamespaces ? nodeSpace(id) : [],
+        before: [...(options.wrappers?.[id - 1] ?? []), ...(this.inNamespaces ? nodeSpace(id) : [])],
         environment,
         settings,
         onFall,
@@ -98,9 +103,14 @@ export class Cluster {
     return `${this.options.folder}/node-${id}.clock`;
   }
 
-  async start(): Promise<void> {
+  /** Creates the network and the disks. */
+  async prepare(): Promise<void> {
     if (this.inNamespaces) await makeNetwork(this.ids);
     for (const { disk } of this.nodes) await disk.make();
+  }
+
+  async start(): Promise<void> {
+    await this.prepare();
     await Promise.all(this.nodes.map((node) => node.serve()));
   }
 
@@ -108,7 +118,10 @@ export class Cluster {
   async health(): Promise<Health | null> {
     const running = this.nodes.filter(({ isReady }) => isReady).map(({ host }) => ({ host, port: PORT }));
     try {
-      const client = await KafkaClient.connect(this.options.world, running, ASK_MS);
+      const { world, security } = this.options;
+      const { network, clock, random } = world;
+      const reach = security === undefined ? world : { network, clock, random, security };
+      const client = await KafkaClient.connect(reach, running, ASK_MS);
       try {
         const { data } = await status(client);
         return data as Health; // what the command prints with --json

@@ -47,9 +47,6 @@ function setup() {
 test("a node is struck by one fault at a time, and who waits for many is not passed by who wants few", async () => {
   const { begun, ends, runner, settle } = setup();
   const over = runner.run({
-    seed: "1",
-    fileSystem: "ext4",
-    settings: {},
     faults: [fault("a", [1]), fault("b", [1, 2, 3]), fault("c", [2])],
   });
   await settle();
@@ -66,7 +63,7 @@ test("a node is struck by one fault at a time, and who waits for many is not pas
 
 test("a fault of which nothing comes is injected again, then told as such, and is no violation", async () => {
   const { begun, ends, injected, violations, runner, settle } = setup();
-  const over = runner.run({ seed: "1", fileSystem: "ext4", settings: {}, faults: [fault("vain", [1])] });
+  const over = runner.run({ faults: [fault("vain", [1])] });
   for (let tries = 1; tries <= 3; tries++) {
     await settle();
     expect(begun).toHaveLength(tries);

@@ -56,7 +56,7 @@ export class FaultRunner {
     this.#stopped = true;
   }
 
-  async run({ faults }: Schedule): Promise<void> {
+  async run({ faults }: Pick<Schedule, "faults">): Promise<void> {
     const laneOf = (fault: Fault) => this.#kind(fault).lane;
     await Promise.all(
       LANES.map(async (lane) => {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { endurance } from "./endurance/main.js";
 import { lacks } from "./machine.js";
 import { LiveLine, resultText, verdict } from "./report.js";
 import { run } from "./run.js";
@@ -20,7 +21,8 @@ const USAGE = `npm run chaos -- [--seed N] [--minutes M] [--kinds a,b] [--data D
   --data DIR    where disks and logs lie while it runs (default: the system's temporary folder)
   --keep        leaves disks, logs and history of a green run too
   --plan        prints the schedule and ends
-  --json        prints the result as JSON`;
+  --json        prints the result as JSON
+  --endurance   runs three secured nodes for two hours instead; see --endurance --help`;
 
 const NODES = 5;
 
@@ -107,7 +109,7 @@ async function main(): Promise<number> {
   return green ? 0 : 1;
 }
 
-void main().then(
+void (process.argv.includes("--endurance") ? endurance() : main()).then(
   (code) => process.exit(code),
   (error: unknown) => {
     process.stderr.write(`${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);

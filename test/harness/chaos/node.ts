@@ -9,7 +9,7 @@ import { nodeSettings } from "../../../src/node/dev-settings.js";
 import { sleep, within } from "./commands.js";
 import type { Disk } from "./disk.js";
 
-const MAIN = join(process.cwd(), "dist/main.js");
+export const MAIN = join(process.cwd(), "dist/main.js");
 export const PORT = 9092;
 const CONTROLLER_PORT = 9093;
 const HTTP_PORT = 8080;
@@ -55,6 +55,12 @@ export class ChaosNode {
     this.disk = disk;
     this.#log = createWriteStream(join(folder, `node-${id}.log`), { flags: "a" });
     this.#config = join(folder, `node-${id}.properties`);
+    this.configure(options.settings);
+  }
+
+  /** Writes the configuration for the next start. */
+  configure(overrides: NodeOptions["settings"]): void {
+    const { id, hosts, folder } = this.options;
     const settings = new Map([
       ...nodeSettings({ index: id - 1, count: hosts.length, ports: [], controllerPorts: [], data: folder }),
       ["controller.quorum.voters", hosts.map((host, i) => `${i + 1}@${host}:${CONTROLLER_PORT}`).join(",")],
@@ -62,7 +68,7 @@ export class ChaosNode {
       ["advertised.listeners", `PLAINTEXT://${this.host}:${PORT}`],
       ["log.dirs", this.dataDirectory],
       ["kontiki.http.listener", `${this.host}:${HTTP_PORT}`],
-      ...Object.entries(options.settings),
+      ...Object.entries(overrides),
     ] as const);
     writeFileSync(this.#config, [...settings].map(([name, value]) => `${name}=${value}\n`).join(""));
   }

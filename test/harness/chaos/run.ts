@@ -178,7 +178,7 @@ export async function run(options: RunOptions): Promise<Result> {
   }
 }
 
-function errorsOf({ nodes }: Cluster): Result["errors"] {
+export function errorsOf({ nodes }: Cluster): Result["errors"] {
   const sums = new Map<string, number>();
   for (const { errors } of nodes)
     for (const [message, count] of errors) sums.set(message, (sums.get(message) ?? 0) + count);

@@ -39,11 +39,11 @@ export class FarRelay {
   }
 
   /** @param target a port of this machine, asked for at each connection */
-  static async start(link: Link, target: () => number, port = 0): Promise<FarRelay> {
+  static async start(link: Link, target: () => number, port = 0, host = "127.0.0.1"): Promise<FarRelay> {
     const relay = new FarRelay(link, target);
     await new Promise<void>((resolve, reject) => {
       relay.#server.once("error", reject);
-      relay.#server.listen(port, "127.0.0.1", resolve);
+      relay.#server.listen(port, host, resolve);
     });
     return relay;
   }

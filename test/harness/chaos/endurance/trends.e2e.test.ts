@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import { plot } from "./plot.js";
+import { isRising, QUANTITIES, type Sample, trendsOf, WARM_UP_MS } from "./trends.js";
+
+const NAMES = QUANTITIES.flatMap(({ name, series }) => series.map((one) => `${name} ${one}`));
+
+/** Two hours in which every series is 100, except the named one. */
+function run(name: string, valueAt: (minute: number) => number, isDisturbed = (_minute: number) => false): Sample[] {
+  return Array.from({ length: 240 }, (_, i) => ({
+    atMs: i * 30_000,
+    isDisturbed: isDisturbed(i / 2),
+    values: { ...Object.fromEntries(NAMES.map((one) => [one, 100])), [name]: valueAt(i / 2) },
+  }));
+}
+
+const rising = (samples: Sample[]) => trendsOf(samples).flatMap((trend) => (isRising(trend) ? trend.name : []));
+const sawtooth = (minute: number) => 80 + (minute % 5) * 8;
+
+test.each(["memory node 1", "heap node 1", "descriptors node 1", "disk node 3", "latency p99", "count groups"])(
+  "%s is rising if it grows by 10 in an hour, even under a larger cycle",
+  (name) => {
+    expect(rising(run(name, sawtooth))).toEqual([]);
+    expect(rising(run(name, (minute) => sawtooth(minute) + minute / 6))).toEqual([name]);
+  },
+);
+
+test("growth during the warm-up is no trend", () => {
+  expect(rising(run("memory node 1", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
+});
+
+test("samples during faults are no part of a trend", () => {
+  const isFaulty = (minute: number) => minute > 70;
+  const latency = (minute: number) => (isFaulty(minute) ? minute * 100 : 100);
+  expect(rising(run("latency p99", latency))).toEqual(["latency p99"]);
+  expect(rising(run("latency p99", latency, isFaulty))).toEqual([]);
+});
+
+test("a series that was not measured does not pass", () => {
+  const samples = run("", () => 0).map(({ values: { "heap node 1": _, ...values }, ...rest }) => ({ ...rest, values }));
+  expect(rising(samples)).toEqual(["heap node 1"]);
+});
+
+test("the plot has a line for each series, even if the run ended before its first sample", () => {
+  for (const samples of [run("heap node 1", sawtooth), []])
+    expect(plot("a run", samples, [{ beganMs: 0, endedMs: 1 }]).match(/<polyline/g)).toHaveLength(NAMES.length);
+});

@@ -1,0 +1,75 @@
+/** Decides whether a measured quantity grows over a run. */
+import { median } from "../../../../src/testing/lab/compare/summary/statistics.js";
+import { LONG_LIVED, NODE_IDS } from "./schedule.js";
+
+export interface Sample {
+  readonly atMs: number;
+  /** Whether a fault was active or healing. Such samples are plotted, but not part of a trend. */
+  readonly isDisturbed: boolean;
+  /** By quantity and series, such as "memory node 1". A value is missing if it could not be measured. */
+  readonly values: { readonly [name: string]: number };
+}
+
+export interface Quantity {
+  readonly name: string;
+  readonly title: string;
+  readonly series: readonly string[];
+  /** The series that must not grow. */
+  readonly checked: readonly string[];
+  /** Growth up to this amount is noise, however small the quantity is. */
+  readonly noise: number;
+}
+
+export interface Trend {
+  readonly name: string;
+  readonly median: number;
+  /** Along the fitted line, from the end of the warm-up to the end of the run. */
+  readonly growth: number;
+  readonly allowed: number;
+}
+
+/** Retention and expiry reach their steady state, and the compilers finish, within this time. */
+export const WARM_UP_MS = 20 * 60_000;
+/** Shorter runs cannot tell a trend from the cycles of retention. */
+export const LEAST_TREND_RUN_MS = 2 * WARM_UP_MS;
+const ALLOWED_SHARE = 0.1;
+const LEAST_SAMPLES = 30;
+
+const nodes = NODE_IDS.map((id) => `node ${id}`);
+const ofProcess = { series: nodes, checked: [`node ${LONG_LIVED}`] };
+const allOf = (...series: string[]) => ({ series, checked: series });
+
+export const QUANTITIES: readonly Quantity[] = [
+  { name: "memory", title: "Resident memory without files, MiB", ...ofProcess, noise: 0 },
+  { name: "heap", title: "JavaScript heaps in use, MiB", ...ofProcess, noise: 0 },
+  { name: "descriptors", title: "Open file descriptors", ...ofProcess, noise: 0 },
+  { name: "disk", title: "Disk use without the topic that has no retention, MiB", ...allOf(...nodes), noise: 0 },
+  { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
+  { name: "count", title: "State that expires", ...allOf("groups", "transactions", "producers"), noise: 5 },
+  { name: "compacted", title: "Keys and tombstones in the compacted topic", ...allOf("keys"), noise: 2_000 },
+];
+
+/** A series with too few samples has a growth of NaN, which `isRising` counts as rising. */
+export function trendsOf(samples: readonly Sample[]): readonly Trend[] {
+  const steady = samples.filter(({ atMs, isDisturbed }) => atMs >= WARM_UP_MS && !isDisturbed);
+  const spanMs = (samples.at(-1)?.atMs ?? 0) - WARM_UP_MS;
+  return QUANTITIES.flatMap((quantity) =>
+    quantity.checked.map((series) => {
+      const name = `${quantity.name} ${series}`;
+      const points = steady.flatMap(({ atMs, values: { [name]: y } }) => (y === undefined ? [] : [{ x: atMs, y }]));
+      if (points.length < LEAST_SAMPLES) return { name, median: NaN, growth: NaN, allowed: NaN };
+      const middle = median(points.map(({ y }) => y));
+      const allowed = Math.max(quantity.noise, middle * ALLOWED_SHARE);
+      return { name, median: middle, growth: slopeOf(points) * spanMs, allowed };
+    }),
+  );
+}
+
+export const isRising = ({ growth, allowed }: Trend): boolean => !(growth <= allowed);
+
+/** The Theil-Sen estimator: the median slope between all pairs of points, which outliers do not move. */
+function slopeOf(points: readonly { readonly x: number; readonly y: number }[]): number {
+  const stride = Math.ceil(points.length / 1_000); // bounds the number of pairs in a very long run
+  const some = points.filter((_, i) => i % stride === 0);
+  return median(some.flatMap((a, i) => some.slice(i + 1).map((b) => (b.y - a.y) / (b.x - a.x))));
+}
