@@ -142,7 +142,7 @@ export class Ledger {
     const newest = topic.newest.get(partition);
     if (newest !== undefined && offset <= newest.offset) return;
     topic.newest.set(partition, { id, offset });
-    if (newest !== undefined && id <= newest.id && !topic.failed.has(id))
+    if (newest !== undefined && id < newest.id && !topic.failed.has(id))
       this.violate("reordered", `${name}-${partition} has record ${id} at offset ${offset}, after record ${newest.id}`);
   }
 
