@@ -24,6 +24,8 @@ export interface RawStream {
 }
 
 export interface RawHandlers {
+  /** `message` only posts a copy to another thread and calls no role, so it is safe to call within the peer's `send`. */
+  readonly isRelay?: true;
   message(message: Uint8Array): void;
   /** One or more messages with so many bytes have left the queue. Not called for those that are lost with the stream. */
   sent(bytes: number): void;

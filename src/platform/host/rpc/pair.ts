@@ -25,13 +25,31 @@ class PairEnd implements RawStream {
   handlers = NO_HANDLERS;
   other: PairEnd | null = null;
   #done = false;
+  /** Messages that wait for a later turn. A relayed message must not overtake them. */
+  #deferred = 0;
 
   constructor(readonly remote: RpcAddress) {}
 
+  /**
+   * A role in this thread receives the message in a later turn, so that it is not re-entered. A role in another thread
+   * receives it immediately: the broker can then replay a metadata batch while the controller replays the same batch.
+   * In both cases, `sent` is called in a later turn, so that back-pressure limits how much is sent in one turn.
+   */
   send(message: Uint8Array): void {
+    const { length } = message;
+    const reportSent = (): void => {
+      if (!this.#done) this.handlers.sent(length);
+    };
+    if (this.#deferred === 0 && this.other?.handlers.isRelay === true) {
+      this.other.take(message);
+      setImmediate(reportSent);
+      return;
+    }
     const copy = new Uint8Array(message);
+    this.#deferred++;
     setImmediate(() => {
-      if (!this.#done) this.handlers.sent(copy.length);
+      reportSent(); // may send more, which must stay behind this message
+      this.#deferred--;
       this.other?.take(copy);
     });
   }

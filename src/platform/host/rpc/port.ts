@@ -139,6 +139,7 @@ export function attachPort(carrier: Carrier, port: MessagePort, onGone: () => vo
     };
     streams.set(id, stream);
     stream.handlers = {
+      isRelay: true,
       message(message) {
         report();
         post(port, { kind: "message", id, message });
