@@ -14,7 +14,15 @@ import { readMetaProperties } from "../log/directory/meta-properties.js";
 import type { Room } from "../log/directory/room.js";
 import type { PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
-import { isListed, listWith, mountProblem, NO_LIST, readList, writeList } from "./disks/directory-list.js";
+import {
+  isListed,
+  listWith,
+  mountProblem,
+  NO_LIST,
+  readList,
+  removedPaths,
+  writeList,
+} from "./disks/directory-list.js";
 import { DirectorySlot, place, type SlotOptions } from "./disks/directory-slot.js";
 import { noteFailure, takeNotes } from "./disks/failure-notes.js";
 
@@ -46,6 +54,7 @@ export class LogDirectories {
   );
   readonly #replacing = new Set<string>();
   #list = NO_LIST;
+  #removed: readonly string[] = [];
   /** Of `attend`: each is called after a failure. */
   readonly #attending = new Set<() => void>();
 
@@ -68,6 +77,11 @@ export class LogDirectories {
   /** No directory is offline. */
   get isComplete(): boolean {
     return this.#slots.every(({ failure }) => failure === null);
+  }
+
+  /** Paths of directories that were removed from `log.dirs`, and may contain the logs of replicas that are offline. */
+  get removed(): readonly string[] {
+    return this.#removed;
   }
 
   /** Null while no directory belongs to one. */
@@ -95,6 +109,12 @@ export class LogDirectories {
       throw new LogDirectoryRefused(
         `${copy.path} has the same directory.id as another log directory, so one is a copy of the other: remove one of them from log.dirs`,
       );
+    this.#removed = removedPaths(this.#list, this.#ids());
+  }
+
+  /** Called before `saveList` if no replica depends on a removed directory. */
+  forgetRemoved(): void {
+    this.#removed = [];
   }
 
   /** Was the log's directory in use when the broker last ran? */
@@ -104,10 +124,7 @@ export class LogDirectories {
 
   /** Makes the present directories the known ones, once the controller knows what was lost. */
   async saveList(): Promise<void> {
-    const list = listWith(
-      this.#list,
-      new Map(this.#slots.map((slot) => [slot.path, slot.online?.directoryId ?? null])),
-    );
+    const list = listWith(this.#list, this.#ids(), this.#removed);
     if (list === NO_LIST) return;
     this.#list = list;
     await this.#saveList.run();
@@ -236,6 +253,10 @@ export class LogDirectories {
     } finally {
       this.#replacing.delete(path);
     }
+  }
+
+  #ids(): ReadonlyMap<string, Uuid | null> {
+    return new Map(this.#slots.map((slot) => [slot.path, slot.online?.directoryId ?? null]));
   }
 
   #slot(path: string, clusterId = this.options.clusterId): DirectorySlot {

@@ -105,7 +105,7 @@ export class ReplicaAssignments {
       return coordination.reportLost(missing);
     }
     this.#registered = true;
-    this.disks.begin();
+    this.disks.begin(image);
     this.replicas.moveStrays(image, nodeId); // first: a topic that was deleted and created again needs their folders
     for (const topic of image.topics())
       for (let i = 0; i < topic.partitionCount; i++) this.#consider(topic.partition(i));

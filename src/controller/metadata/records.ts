@@ -46,6 +46,9 @@ export const TAIL_LEVEL = 5;
  */
 export const TAIL_WINDOW_LEVEL = 6;
 
+/** A broker that supports this level creates no empty log for a last eligible replica that the controller has marked offline. */
+export const MISSING_LOGS_LEVEL = 6;
+
 /** From this level on, a topic may demand registered schemas: an earlier build would take any record. */
 export const SCHEMA_VALIDATION_LEVEL = 5;
 

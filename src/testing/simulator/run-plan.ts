@@ -108,7 +108,7 @@ class Running {
       for (const name of MEMBERS.map(memberName)) sim.machine(name, machineOptions(plan, name));
     this.#cluster = new SimCluster(sim, plan);
     this.#damage = new DamageTracker(sim, this.#cluster);
-    this.#operator = new Operator(this.#cluster);
+    this.#operator = new Operator(this.#cluster, this.#damage);
     this.#activeFaults = new ActiveFaults(sim, this.#cluster);
     this.#run = {
       sim,

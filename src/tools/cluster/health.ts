@@ -69,7 +69,7 @@ interface BrokerStates {
  * @param minIsr  the topic's min.insync.replicas; 1 where it is not known
  */
 export function whyUnhealthy(
-  partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes">,
+  partition: Pick<Placement, "leaderId" | "isrNodes" | "replicaNodes" | "offline">,
   {
     alive,
     silent = new Set(),
@@ -86,6 +86,9 @@ export function whyUnhealthy(
   if (leaderId < 0) {
     const needed = isrNodes.filter((id) => !alive.has(id) || silent.has(id));
     if (needed.length === 0 && failed.length > 0) return clause("no-leader", `no leader: ${failedDisk}`);
+    const missing = (partition.offline ?? []).filter((id) => alive.has(id));
+    if (needed.length === 0 && missing.length > 0)
+      return clause("no-leader", `no leader: its log is missing on ${named("broker", missing)}`);
     return needed.length > 0
       ? clause("no-leader", `no leader: waiting for broker ${needed.join(" or ")}, which has all acknowledged records`)
       : clause("election-pending", "no leader: not elected yet");

@@ -13,6 +13,8 @@ export interface Placement {
   readonly isrNodes: readonly number[];
   /** Replicas that a reassignment is still copying. */
   readonly adding: readonly number[];
+  /** Replicas whose broker is down or whose log is unavailable; omitted if unknown. */
+  readonly offline?: readonly number[];
 }
 
 export interface TopicLayout {
@@ -51,8 +53,14 @@ export async function readLayout(client: KafkaClient, names: readonly string[] |
       isInternal,
       minIsr: Number(settings.get(name)?.get(MIN_ISR) ?? 1),
       moving: adding.size,
-      partitions: partitions.map(({ partition, leader, replicas, isr }) => {
-        return { leaderId: leader, replicaNodes: replicas, isrNodes: isr, adding: adding.get(partition) ?? [] };
+      partitions: partitions.map(({ partition, leader, replicas, isr, offline }) => {
+        return {
+          leaderId: leader,
+          replicaNodes: replicas,
+          isrNodes: isr,
+          offline,
+          adding: adding.get(partition) ?? [],
+        };
       }),
     };
   });

@@ -42,7 +42,7 @@ export function replicaTrouble(cluster: ClusterFacts, partition: PartitionFacts,
   const own = cluster.events.filter((one): one is NodeEvent => !("topics" in one) && one.node === id);
   const replica = { cluster, partition, broker, own, departure: departureOf(cluster, partition, id, own) };
   if (broker.reach !== "answered") return unanswered(replica);
-  return diskTrouble(replica) ?? apart(replica) ?? slowDisk(replica) ?? behind(replica);
+  return diskTrouble(replica) ?? apart(replica) ?? missingLog(replica) ?? slowDisk(replica) ?? behind(replica);
 }
 
 interface Replica {
@@ -160,6 +160,17 @@ function diskTrouble({ cluster, broker: { id, disks }, partition }: Replica): Tr
     clause: `the disk of broker ${id} ${isFull ? "is full" : "has failed"}`,
     evidence: [...diskProblems(meant), ...(isFull ? sizes : [])],
     remedies: diskAdvice(meant, adviserFor(cluster.bootstrap ?? null)).map((text) => remedy(text)),
+  };
+}
+
+/** The broker is running and reports no failed log directory, but the replica is offline. */
+function missingLog({ broker: { id, isFenced }, partition }: Replica): Trouble | null {
+  if (isFenced || partition.leader >= 0 || partition.offline?.includes(id) !== true) return null;
+  return {
+    cause: "disk-failed",
+    clause: `its log is missing on broker ${id}`,
+    evidence: [`broker ${id} is running without the log directory that contained this replica`],
+    remedies: [remedy(`mount the previous disk, add its directory to log.dirs if necessary, and restart broker ${id}`)],
   };
 }
 

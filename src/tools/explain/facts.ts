@@ -65,6 +65,8 @@ export interface PartitionFacts extends TopicPartition {
   readonly leader: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
+  /** Replicas whose broker is down or whose log is unavailable; omitted if unknown. */
+  readonly offline?: readonly number[];
   /** Without a leader: the replicas outside the ISR that may lead as well (KIP-966). */
   readonly elr: readonly number[];
   readonly offsets: Offsets | null;

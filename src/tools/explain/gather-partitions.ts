@@ -27,12 +27,13 @@ export async function locate(
   isWanted: (place: TopicPartition) => boolean,
 ): Promise<readonly LocatedPartition[]> {
   const placed = topics.flatMap(({ isInternal, rights, partitions }) =>
-    partitions.filter(isWanted).map(({ topic, partition, leader, isr, replicas }) => ({
+    partitions.filter(isWanted).map(({ topic, partition, leader, isr, replicas, offline }) => ({
       topic,
       partition,
       leader,
       isr,
       replicas,
+      offline,
       rights,
       isInternal,
     })),

@@ -22,7 +22,8 @@ import {
   decideDeleteTopics,
 } from "../../../src/controller/coordination/decide/topics.js";
 import type { NewTopic } from "../../../src/controller/coordination/admin.js";
-import { FEATURE_LEVEL } from "../../../src/controller/metadata/records.js";
+import { FEATURE_LEVEL, MISSING_LOGS_LEVEL } from "../../../src/controller/metadata/records.js";
+import { conditionOf } from "../../../src/controller/metadata/replica-condition.js";
 import type { ErrorName } from "../../../src/protocol/wire/errors.js";
 import { directory, ids, Model } from "./model.js";
 
@@ -155,18 +156,26 @@ describe("registration", () => {
     expect(p(model)).toMatchObject({ leader: 1, leaderEpoch: 2 });
   });
 
-  test("a new disk leaves every ISR and ELR even where the partition goes offline, and the row names the new directory", () => {
+  test("a new disk leaves every ISR and ELR even where the partition goes offline, and the last replica stays offline", () => {
     const model = threeUp({}, [1]);
     model.fence(1);
     expect(model.register(1, { disk: 1 }).ok).toBe(true);
     model.unfence(1);
-    expect(p(model)).toMatchObject({
-      leader: null,
-      isr: [],
-      elr: [],
-      lastKnownElr: [1],
-      directories: [directory(1, 1)],
-    });
+    expect(p(model)).toMatchObject({ leader: null, isr: [], elr: [], lastKnownElr: [1] });
+    expect(conditionOf(p(model), nodeId(1))).toBe("offline");
+    expect(model.register(1, { disk: 1 }).ok).toBe(true);
+    expect(conditionOf(p(model), nodeId(1))).toBe("offline");
+  });
+
+  test("the last replica is not marked offline for an older broker, and the row names the new directory", () => {
+    const reads = MISSING_LOGS_LEVEL - 1;
+    const model = new Model({}, reads);
+    model.register(1, { reads });
+    model.unfence(1);
+    make(model, topic("t", [[1]]));
+    model.fence(1);
+    expect(model.register(1, { disk: 1, reads }).ok).toBe(true);
+    expect(p(model)).toMatchObject({ leader: null, lastKnownElr: [1], directories: [directory(1, 1)] });
   });
 
   test("recovery that lost something gives up its place only in those partitions", () => {

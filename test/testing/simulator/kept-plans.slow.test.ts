@@ -78,3 +78,9 @@ test("a disk that is lost during a power loss of the others is replaced, unless 
   expect(violations).toMatchObject([{ rule: "healed-liveness" }]);
   expect(lines.join("\n")).toMatch(/the operator is refused: .* has the last complete copy of kept-/);
 });
+
+test("a partition whose last in-sync replica is wiped during an outage resumes once the loss is accepted", async () => {
+  const { violations, lines } = await runPlan(kept("last-in-sync-replica-wiped"), PARTS, { text: true });
+  expect(violations).toEqual([]);
+  expect(lines.join("\n")).toContain("the operator accepts the loss");
+});

@@ -2,11 +2,13 @@
  * Each of a broker's several directories lists the ids of all, by path. So a start tells a disk that is not mounted from a new one, and a disk that was replaced from its
  * successor: the first would begin its partitions anew, the second would lead with what it had long ago.
  */
-import type { Uuid } from "../../../platform/base/ids.js";
+import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import type { Disk } from "../../../platform/world/disk.js";
 
 const FILE = "kontiki-directories";
+/** Prefixes the path of a removed directory. Its entry has no id, so its logs count as outdated, and older builds ignore it. */
+const REMOVED = "removed:";
 
 export interface DirectoryList {
   /** Rises with each change; the highest counts. */
@@ -50,9 +52,27 @@ export function mountProblem(
     : `a previously replaced disk is mounted, with directory.id ${id} instead of ${expected}. To use its logs anyway, mount it at another path and add that path to log.dirs`;
 }
 
-/** The list with these directories; the same object if nothing changes. @param now null for one that is offline, which keeps its entry */
-export function listWith(list: DirectoryList, now: ReadonlyMap<string, Uuid | null>): DirectoryList {
-  const ids = new Map<string, string>();
+/**
+ * The former paths of listed directories that are no longer in `log.dirs` under any path.
+ * @param now the id of each path of `log.dirs`; null for one that is offline
+ */
+export function removedPaths(list: DirectoryList, now: ReadonlyMap<string, Uuid | null>): readonly string[] {
+  const present = new Set<string | null>(now.values());
+  const removed = [...list.ids].filter(([path, id]) => !present.has(id) && now.get(path) !== null);
+  return [...new Set(removed.map(([path]) => (path.startsWith(REMOVED) ? path.slice(REMOVED.length) : path)))];
+}
+
+/**
+ * The list with these directories; the same object if nothing changes.
+ * @param now null for one that is offline, which keeps its entry
+ * @param removed paths that `removedPaths` must return at the next start
+ */
+export function listWith(
+  list: DirectoryList,
+  now: ReadonlyMap<string, Uuid | null>,
+  removed: readonly string[] = [],
+): DirectoryList {
+  const ids = new Map<string, string>(removed.map((path) => [`${REMOVED}${path}`, NO_UUID]));
   for (const [path, online] of now) {
     const id = online ?? list.ids.get(path);
     if (id !== undefined) ids.set(path, id);

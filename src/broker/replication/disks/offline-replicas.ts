@@ -4,11 +4,15 @@
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
-import { waitsForEnds } from "../../../controller/coordination/decide/elections.js";
+import { waitsForEnds, wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { PartitionImage } from "../../../controller/metadata/image.js";
+import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 
 export interface OfflineReplica extends TopicIdPartition {
-  /** Directories that may have its log, and are not replaced yet. Several, if they have failed before their logs were listed. */
+  /**
+   * Directories that may have its log, and are not replaced yet. Several, if they have failed before their logs were listed.
+   * Empty without a `replacement` if the log is in none of the broker's directories: see `mustAwaitLog`.
+   */
   paths: readonly string[];
   /** The directory that has replaced the last of them. */
   replacement: string | null;
@@ -47,4 +51,23 @@ export function nextStep(
       ? "report-lost"
       : "wait";
   return brokerEpoch === one.reportedIn || p.isr.includes(self) || p.elr.includes(self) ? "wait" : "create";
+}
+
+/**
+ * Whether a replica whose log was not found at startup must stay offline. With an empty log it would let the partition
+ * resume without committed records that may still be on another disk.
+ *
+ * A log is also missing if the broker crashed before creating it, so there must be evidence that a directory is gone:
+ * the broker's own list, or the controller's mark if all directories are new (decide/brokers.ts).
+ */
+export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirectory: boolean): boolean {
+  return wasLastEligible(p, self) && (hasRemovedDirectory || conditionOf(p, self) === "offline");
+}
+
+/**
+ * Whether such a replica may get an empty log: the loss was accepted, or another replica was elected. An unclean
+ * election can put the replica itself into the ISR before the controller learns that it is offline.
+ */
+export function mayReplaceLog(p: PartitionImage, self: NodeId): boolean {
+  return !wasLastEligible(p, self) && !p.isr.includes(self) && !p.elr.includes(self);
 }

@@ -3,7 +3,7 @@ import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
-import type { PartitionImage } from "../../../controller/metadata/image.js";
+import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
 import type { ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
 import type { World } from "../../../platform/world/world.js";
 import { folderName } from "../../log/files/file-names.js";
@@ -14,7 +14,7 @@ import type { ReplicaManagerParts } from "../parts.js";
 import { keyOf, type Replica } from "../replica.js";
 import { ConditionReports } from "./condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";
-import { isLastCopy, nextStep, type OfflineReplica } from "./offline-replicas.js";
+import { isLastCopy, mayReplaceLog, mustAwaitLog, nextStep, type OfflineReplica } from "./offline-replicas.js";
 import { hasRoom } from "./room-rules.js";
 
 export interface Replaced {
@@ -74,7 +74,9 @@ export class ReplicaDisks {
   }
 
   /** The broker has registered, with all that it had lost. */
-  begin(): void {
+  begin(image: MetadataImage): void {
+    this.#awaitMissingLogs(image);
+    if (this.#offline.size === 0) this.parts.directories.forgetRemoved();
     this.#saving = this.parts.directories.saveList();
     this.world.own(this.#saving, "listing the log directories");
   }
@@ -145,6 +147,29 @@ export class ReplicaDisks {
     return { ok: true, replicas, leaderless };
   }
 
+  #awaitMissingLogs(image: MetadataImage): void {
+    const { nodeId, directories } = this.parts;
+    const { removed } = directories;
+    const names: string[] = [];
+    for (const topic of image.topics())
+      for (let partition = 0; partition < topic.partitionCount; partition++) {
+        if (this.replicas.hasFound(topic.id, partition) || this.isOffline(topic.id, partition)) continue;
+        const p = topic.partition(partition);
+        if (p?.replicas.includes(nodeId) !== true || !mustAwaitLog(p, nodeId, removed.length > 0)) continue;
+        this.#add({ topicId: topic.id, partition }, []);
+        names.push(`${topic.name}-${partition}`);
+      }
+    if (names.length === 0) return;
+    const [cause, remedy] =
+      removed.length > 0
+        ? [`${removed.join(", ")} was removed from log.dirs`, "Add the directory to log.dirs again"]
+        : ["this broker's previous log directories were not found", "Mount the previous disks or correct log.dirs,"];
+    this.world.logger.error(
+      { partitions: names.length },
+      `the last complete replica of ${someNames(names, NAMED_MAX)} is missing, because ${cause}: these partitions stay offline. ${remedy} and restart this node. If the data is permanently lost, run "kontiki topics give-up" for each of these partitions`,
+    );
+  }
+
   /** `topic-partition` of those in this directory that no other replica could lead. */
   #lastCopies(path: string | null): readonly string[] {
     const { coordination, nodeId } = this.parts;
@@ -195,6 +220,10 @@ export class ReplicaDisks {
 
   #advance(key: string, one: OfflineReplica, p: PartitionImage): void {
     const { coordination, nodeId, directories } = this.parts;
+    if (one.paths.length === 0 && one.replacement === null) {
+      if (mayReplaceLog(p, nodeId)) this.#offline.delete(key); // the controller has known of the loss since startup
+      return;
+    }
     const { brokerEpoch, image } = coordination;
     const step = nextStep(one, p, nodeId, image.broker(nodeId)?.epoch === brokerEpoch ? brokerEpoch : null);
     if (step === "report-lost") {

@@ -6,12 +6,13 @@ import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
 import { replay } from "../../metadata/replay.js";
-import { isConditionId } from "../../metadata/replica-condition.js";
+import { conditionOf, isConditionId, withCondition } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
-import type { MetadataRecord } from "../../metadata/records.js";
+import { MISSING_LOGS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Refusal, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
+import { wasLastEligible } from "./elections.js";
 import {
   changeBlock,
   changed,
@@ -170,12 +171,17 @@ function rowCount(records: readonly MetadataRecord[]): number {
  * left eligible the partition waits until all replicas have reported their log ends (elections.ts): the first to
  * return may have less than another. What the broker has reported of its disks ends too: it may run an older build
  * now, which would never take that back.
+ *
+ * The exception is the last eligible replica. A new disk may be an empty mount point or a mistyped path, so that
+ * replica is marked offline until the broker finds its log again or an operator accepts the loss (give-up.ts).
  */
 function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: Turn, context: DecideContext): Block {
   const id = ask.nodeId;
   const lost = new Set(ask.lost.map((replica) => `${replica.topicId}/${replica.partition}`));
   const [directory = NO_UUID] = ask.directories;
   const all = wiped || hasConditions(image);
+  // A broker that a takeover excluded has never had a directory, and its loss was accepted then.
+  const marksOffline = ask.features.max >= MISSING_LOGS_LEVEL && image.broker(id)?.directories.length !== 0;
   return changeBlock(
     image,
     { broker: id, wanted: (row) => row.holds && (all || row.inIsr || row.inElr), ...turn },
@@ -185,9 +191,13 @@ function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: 
       const renamed = p.directories.map((old, i) =>
         p.replicas[i] === id && (wiped || isConditionId(old)) ? directory : old,
       );
-      const directories = same(renamed, p.directories) ? {} : { directories: renamed };
+      const directoriesIn = (next: Parameters<typeof wasLastEligible>[0]) => {
+        const isMissing = marksOffline && (wiped || conditionOf(p, id) === "offline") && wasLastEligible(next, id);
+        const directories = isMissing ? withCondition(p, id, "offline", directory) : renamed;
+        return same(directories, p.directories) ? {} : { directories };
+      };
       if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))
-        return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, ...directories });
+        return changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, ...directoriesIn(p) });
       const isr = p.isr.filter((member) => member !== id);
       const elr = p.elr.filter((member) => member !== id);
       const next = elected(p, isr, elr, {
@@ -195,11 +205,8 @@ function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: 
         minIsr: rules.minIsr(p),
         unclean: rules.electsUnclean({ isr, elr }),
       });
-      return changed(p, {
-        ...next,
-        ...(next.isr.length + next.elr.length === 0 ? { lastKnownElr: [id] } : {}),
-        ...directories,
-      });
+      const after = { ...next, lastKnownElr: next.isr.length + next.elr.length === 0 ? [id] : [] };
+      return changed(p, { ...after, ...directoriesIn(after) });
     },
   );
 }

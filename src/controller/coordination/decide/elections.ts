@@ -130,6 +130,11 @@ export function waitsForEnds(p: PartitionImage): boolean {
   return p.leader === null && p.isr.length === 0 && p.elr.length === 0;
 }
 
+/** No replica is eligible, and this one was the last: only its former log is known to have all committed records. */
+export function wasLastEligible(p: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">, id: NodeId): boolean {
+  return p.isr.length === 0 && p.elr.length === 0 && p.lastKnownElr.includes(id);
+}
+
 /** No replica is eligible: once all have reported their log ends, the one with the largest (epoch, end) leads, never the first to return. */
 export function recoverRecords(
   image: ClusterImage,

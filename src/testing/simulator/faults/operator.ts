@@ -1,6 +1,9 @@
 /** Does what the log line of an offline folder asks for, once its disk works: replaces it if the disk is empty, and otherwise restarts the node. */
+import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
+import { partitionsOf } from "../controllers.js";
+import type { DamageTracker } from "./damage-tracker.js";
 
 /** Between attempts. */
 const PATIENCE_MS = 5_000;
@@ -8,13 +11,18 @@ const PATIENCE_MS = 5_000;
 export class Operator {
   readonly #actedMs = new WeakMap<Incarnation, number>();
 
-  constructor(readonly cluster: SimCluster) {}
+  constructor(
+    readonly cluster: SimCluster,
+    readonly damage: DamageTracker,
+  ) {}
 
   /** Called periodically. */
   look(): void {
     const { sim, nodes } = this.cluster;
     for (const node of nodes) {
       const { current, machine, offlineFolders } = node;
+      if (current !== null && this.damage.isDamaged(node.id) && offlineFolders.length === 0)
+        this.#acceptLoss(node, current);
       const path = offlineFolders.find((one) => !machine.disk.volume(one).failed);
       const { reads, writes, syncs } = machine.disk.faults;
       if (path === undefined || current === null || [reads, writes, syncs].includes("fail")) continue;
@@ -22,6 +30,26 @@ export class Operator {
       this.#actedMs.set(current, sim.nowMs);
       sim.at(sim.nowMs, () => this.#act(node, current, path));
     }
+  }
+
+  /**
+   * Stands in for `kontiki topics give-up` when a wiped broker was the last eligible replica. The command also
+   * reassigns replicas and skips offsets, which the invariants forbid. Reporting a log that is shorter than any other
+   * elects the same leader, and the invariants still verify that no acknowledged record is lost.
+   */
+  #acceptLoss(node: SimNode, current: Incarnation): void {
+    const { sim } = this.cluster;
+    const services = current.broker?.services;
+    if (services === undefined || !node.isReady || services.replicas.offlineCount === 0) return;
+    if (sim.nowMs < (this.#actedMs.get(current) ?? -Infinity) + PATIENCE_MS) return;
+    const { coordination, replicas, nodeId } = services;
+    const ends = [...partitionsOf(coordination.image)]
+      .filter(([p]) => wasLastEligible(p, nodeId) && replicas.replica(p.topicId, p.index) === undefined)
+      .map(([{ topicId, index }]) => ({ topicId, partition: index, lastEpoch: -1, end: -1 }));
+    if (ends.length === 0) return;
+    this.#actedMs.set(current, sim.nowMs);
+    sim.say(node.machine.name, () => "the operator accepts the loss of its last eligible replicas");
+    current.worlds.broker.life.after(0, () => coordination.reportEnds(ends));
   }
 
   #act(node: SimNode, current: Incarnation, path: string): void {

@@ -98,6 +98,11 @@ export class DiskCluster extends LiveCluster {
     return () => void entries.set(path.slice(1), old as never);
   }
 
+  /** Changes `log.dirs` for the node's next start. */
+  setLogDirs(id: number, paths: readonly string[]): void {
+    Object.assign(this.cluster.node(id).config, { dataDirectories: paths });
+  }
+
   /** @param meanwhile runs while it is stopped */
   async restart(id: number, meanwhile: () => unknown = () => undefined): Promise<void> {
     const node = this.cluster.node(id);
