@@ -45,6 +45,7 @@ import {
   sharedRacksText,
 } from "./rack-spread.js";
 import { catchUpOf, NOTHING_REPORTED, type Replication, replicationNotes, stallOf } from "./replication.js";
+import { unfinishedRestoreNote, unfinishedRestoreProblem } from "./restore-marker.js";
 import {
   deletesByStoredDefault,
   exposureNotes,
@@ -101,6 +102,8 @@ export function assess(layout: Layout, conditions: Conditions) {
       : null,
     sharedRacks: sharedRacks(layout, brokers),
     stranded: firstStranded(unhealthy),
+    restoring: layout.flatMap(({ name, isRestoring }) => (isRestoring === true ? name : [])).sort(),
+    unchecked: layout.filter(({ isInternal, isRestoring }) => !isInternal && isRestoring === null).length,
     moving: layout.filter(({ moving }) => moving > 0),
     internal: layout.map(({ name }) => name).filter((name) => INTERNAL.some(({ topic }) => topic === name)),
   };
@@ -190,7 +193,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     adviser = adviserFor(null),
     replication = NOTHING_REPORTED,
   } = reports;
-  const { layout, disks, infos, brokers, partitions, stranded, sharedRacks: shared } = assessment;
+  const { layout, disks, infos, brokers, partitions, stranded, restoring, unchecked, sharedRacks: shared } = assessment;
   const { missing, exposure, storedDefault } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
   const memory = memoryPressures(states);
@@ -203,10 +206,17 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...memoryProblems(memory),
     ...replication.unanswered.map((id) => `broker ${id} did not report whether its partitions are stalled`),
     ...assessment.impact,
+    ...(restoring.length === 0 ? [] : [unfinishedRestoreProblem(restoring)]),
   ];
   const notes = [
     ...missingBrokerNotes(infos, layout, quorum, revive, adviser),
     ...missing.map(({ stopped, advice }) => `${stopped}: ${advice}`),
+    ...restoring.slice(0, 1).map((topic) => unfinishedRestoreNote(topic, adviser)),
+    ...(unchecked === 0
+      ? []
+      : [
+          `${counted(unchecked, "topic")} could not be checked for an unfinished restore: this requires the DescribeConfigs permission`,
+        ]),
     ...assessment.moving.map(
       ({ name, moving }) =>
         `${counted(moving, "partition")} of ${name} ${moving === 1 ? "is" : "are"} moving to other brokers`,

@@ -5,6 +5,7 @@ import { listPartitionReassignments, mayListReassignments } from "../../client/a
 import { describeMetadata } from "../../client/admin/topics.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { RESTORE_MARKER } from "./restore-marker.js";
 
 /** Partitions that are placed alike may share one. */
 export interface Placement {
@@ -22,6 +23,8 @@ export interface TopicLayout {
   readonly isInternal: boolean;
   /** 1 where this user may not see it. */
   readonly minIsr: number;
+  /** Whether it has the marker of an unfinished restore. Null if this user may not read its settings; omitted if not checked. */
+  readonly isRestoring?: boolean | null;
   /** How many of its partitions are being reassigned. */
   readonly moving: number;
   /** By number. */
@@ -44,14 +47,16 @@ export async function readLayout(client: KafkaClient, names: readonly string[] |
     client,
     "topic",
     readable.map(({ name }) => name),
-    [MIN_ISR],
+    [MIN_ISR, RESTORE_MARKER.name],
   );
   const layout: Layout = metadata.topics.map(({ name, isInternal, partitions }) => {
     const adding = new Map(moves.get(name)?.map((move) => [move.partition, move.adding]));
+    const marker = settings.get(name)?.get(RESTORE_MARKER.name);
     return {
       name,
       isInternal,
       minIsr: Number(settings.get(name)?.get(MIN_ISR) ?? 1),
+      isRestoring: settings.has(name) ? marker === RESTORE_MARKER.value : null,
       moving: adding.size,
       partitions: partitions.map(({ partition, leader, replicas, isr, offline }) => {
         return {

@@ -2,12 +2,13 @@
  * `kontiki restore`: brings a backup into a running cluster, with the same offsets. Nothing is stored but the target's logs, so the same command goes on after an interruption, and with a newer backup.
  *
  *   checks    choose.ts ──▶ plan.ts, continuation.ts ──▶ files.ts ──▶ shape.ts ──▶ room.ts ──▶ the question of in-the-way.ts
- *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts
+ *   changes   topics without retention ──▶ log-restore.ts ──▶ their retention ──▶ groups.ts ──▶ compare.ts ──▶ cluster.ts ──▶ the last marker
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { initCodecs } from "../../../protocol/records/codecs.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
-import { UserError, Retriable } from "../../../client/cluster/errors.js";
+import { isDenied, UserError, Retriable } from "../../../client/cluster/errors.js";
+import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { RoomGate, Stopped } from "../../copy/room-gate.js";
 import { ClusterClient, LEADER_REQUEST_MS } from "../../../client/cluster/cluster-client.js";
@@ -19,7 +20,7 @@ import { readManifest } from "../catalog.js";
 import { sum } from "../manifest.js";
 import { within } from "../point.js";
 import type { Store } from "../store/store.js";
-import { aimAt, storeWords } from "./advice.js";
+import { aimAt, alterTopic, storeWords } from "./advice.js";
 import type { Placed, PlannedCut, RestoreOptions } from "./types.js";
 import { chooseFrom, refusalsIn, requireCluster } from "./choose.js";
 import { chunksToRead } from "./committed.js";
@@ -131,9 +132,12 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   const { records, ends } = await appendRecords(job, work);
   const pressed = await pressedTopics(side, topics);
   const isKept = (topic: Shaped) => pressed.includes(topic) && options.sameRetention !== true;
+  const [marked] = topics; // keeps its marker until the groups, ACLs and users are restored too
   await eachAtOnce(topics, async (topic) => {
     const kept = isKept(topic) ? [[UNDER_PRESSURE, "keep"] as const] : [];
-    await configure(side, topic.name, new Map([...topic.settings.after, ...kept]));
+    const after = new Map([...topic.settings.after, ...kept]);
+    if (topic === marked) after.delete(RESTORE_MARKER.name);
+    await configure(side, topic.name, after);
     progress.enter(topic.name, "complete");
   });
 
@@ -144,13 +148,35 @@ async function carryOut(job: Job, checked: Awaited<ReturnType<typeof checkAll>>,
   // Before the ACLs, which may take this user's rights away.
   const found = await pace.during(compare(job, work, { pressed, ends }), "comparing the cluster with the backup");
   for (const one of plan.cluster) if (one.part !== "settings") await one.carryOut();
+  const aboutMarker = marked === undefined ? [] : await removeMarker(job, marked);
   return {
     records,
     ends,
     groups,
     problems: [...refusals, ...found.problems],
-    notes: [...notes, ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]), ...found.notes],
+    notes: [
+      ...notes,
+      ...(pressed.length === 0 ? [] : [pressureNote(pressed, options)]),
+      ...found.notes,
+      ...aboutMarker,
+    ],
   };
+}
+
+/** @returns a note if the restored ACLs have revoked this user's permission to remove it */
+async function removeMarker({ side, options }: Job, topic: Shaped): Promise<readonly string[]> {
+  const { name } = RESTORE_MARKER;
+  const value = topic.settings.after.get(name) ?? null;
+  try {
+    await configure(side, topic.name, new Map([[name, value]]));
+    return [];
+  } catch (error) {
+    if (!isDenied(error)) throw error;
+    const change = value === null ? ["--remove-config", name] : ["--config", `${name}=${value}`];
+    return [
+      `the restored ACLs do not allow this user to reset ${name} of ${topic.name}, so the cluster still reports an unfinished restore: run ${alterTopic(options.places, topic.name, ...change)} as an administrator`,
+    ];
+  }
 }
 
 /** Topics are deleted last, so that a refusal of any other costs no record. */

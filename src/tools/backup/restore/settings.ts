@@ -1,4 +1,5 @@
 /** Decides the settings of a restored topic: while its records arrive, and afterwards. Pure. */
+import { RESTORE_MARKER } from "../../cluster/restore-marker.js";
 import { UNDER_PRESSURE } from "../../cluster/settings.js";
 import { retentionOf, settingsFor } from "../../copy/settings.js";
 import { isDeletedEarly } from "../../disks/room.js";
@@ -46,6 +47,8 @@ export function settingsOf(
 ): TopicSettings {
   const { kept, leftOut } = settingsFor(topic.settings, target.defaults);
   const own = new Map(kept.map(({ name, value }) => [name, value]));
+  // The backup may have been made during a restore.
+  if (own.get(RESTORE_MARKER.name) === RESTORE_MARKER.value) own.delete(RESTORE_MARKER.name);
   const inForce = new Map([...target.defaults, ...own]);
   const chunks = cuts.flatMap(chunksOf);
   const most = (values: readonly number[]) => values.reduce((a, b) => Math.max(a, b), 0);
@@ -58,7 +61,7 @@ export function settingsOf(
       : []),
     ["retention.ms", "-1"],
     ["retention.bytes", "-1"],
-    ["segment.ms", String(Number.MAX_SAFE_INTEGER)], // or sparse records would each get a segment
+    [RESTORE_MARKER.name, RESTORE_MARKER.value], // also keeps sparse records from each getting a segment
     ...(target.defaults.has(UNDER_PRESSURE) ? [[UNDER_PRESSURE, "keep"] as const] : []),
     ...["max.message.bytes", "segment.bytes"]
       .filter((name) => Number(inForce.get(name)) < largest)
