@@ -274,6 +274,9 @@ export async function startBroker(
     get directories() {
       return directories.online.map(({ directoryId }) => directoryId); // of the moment of each registration
     },
+    get logDirs() {
+      return directories.online.map(({ path }) => path);
+    },
     listeners: advertised,
     nodePort: { host: inner?.host ?? "localhost", port: inner?.port ?? 0 },
     rack: config.rack,

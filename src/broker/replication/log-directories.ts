@@ -3,7 +3,9 @@ import { assert } from "../../platform/base/assert.js";
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorMessage } from "../../platform/base/realm.js";
+import { isSamePath } from "../../platform/base/same-path.js";
 import type { Refusal } from "../../controller/coordination/admin.js";
+import { isDirectoryCordoned } from "../../controller/metadata/cordon.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import { ifRoom } from "../../platform/world/full-disk.js";
@@ -143,8 +145,7 @@ export class LogDirectories {
 
   /** A path as people type it, spelled as in `log.dirs`; null if it is not there. */
   pathOf(text: string): string | null {
-    const parts = (path: string) => path.replaceAll(/\/(\.?\/)+/g, "/").replace(/(.)\/\.?$/, "$1");
-    return this.options.paths.find((path) => parts(path) === parts(text)) ?? null;
+    return this.options.paths.find((path) => isSamePath(path, text)) ?? null;
   }
 
   /** Null if it is not in `log.dirs`, or is offline. */
@@ -155,8 +156,7 @@ export class LogDirectories {
 
   /** By `cordoned.log.dirs`: it gets no new logs. */
   isCordoned(path: string): boolean {
-    const cordoned = this.options.cordoned?.() ?? [];
-    return cordoned.some((one) => one === "*" || this.#slots.length === 1 || this.pathOf(one) === path);
+    return isDirectoryCordoned(this.options.cordoned?.() ?? [], path);
   }
 
   /** Is this error the failure of the log's disk, or a consequence of it? That directory is offline then, and the caller goes on without it. */

@@ -115,6 +115,8 @@ export interface BrokerRegistration {
   readonly heapBytes?: number;
   /** Its own file says that it takes no new partitions. */
   readonly cordoned?: boolean;
+  /** The paths of `directories`, which the controller compares with a dynamic `cordoned.log.dirs`. */
+  readonly logDirs?: readonly string[];
   /** Why nothing protects its rules of access, where that keeps a new cluster from beginning. */
   readonly exposed?: string;
   readonly previousBrokerEpoch: bigint; // -1n unknown

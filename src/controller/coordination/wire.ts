@@ -154,6 +154,8 @@ function isValid(request: BrokerRequest): boolean {
         typeof broker.clusterId === "string" &&
         (broker.patienceMs === undefined || (Number.isInteger(broker.patienceMs) && broker.patienceMs > 0)) &&
         (broker.heapBytes === undefined || (Number.isFinite(broker.heapBytes) && broker.heapBytes > 0)) &&
+        (broker.logDirs === undefined ||
+          (Array.isArray(broker.logDirs) && broker.logDirs.every((path) => typeof path === "string"))) &&
         (broker.epoch === undefined || typeof broker.epoch === "bigint") &&
         (request.applied === undefined || typeof request.applied === "bigint")
       );

@@ -81,6 +81,8 @@ export interface BrokerImage {
   readonly unregistered?: true;
   /** Its own file has cordoned.log.dirs: see cordon.ts. Builds that do not know the field keep it, and give such a broker new partitions. */
   readonly cordoned?: true;
+  /** The paths of `directories`. Absent if the broker, or the controller that registered it, runs an older build. */
+  readonly logDirs?: readonly string[];
   /** How long it may be silent before others lead in its place: coordination/failure-detector/verdict.ts. Left out, or unknown to the build: until its lease ends. */
   readonly patienceMs?: number;
   /** Its usable heap. Absent if the broker, or the controller that registered it, runs an older build. */

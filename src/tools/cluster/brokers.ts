@@ -1,5 +1,6 @@
 /** `kontiki brokers list|unregister`: brokers with their replicas, and their removal. */
 import { counted } from "../../platform/base/counted.js";
+import { isSamePath } from "../../platform/base/same-path.js";
 import { table } from "../../platform/base/table.js";
 import { addressText } from "../../platform/world/address.js";
 import { canUnregisterBrokers, unregisterBroker as unregister } from "../../client/admin/brokers.js";
@@ -38,6 +39,15 @@ export type Topics = readonly {
 
 const CORDONED = "cordoned.log.dirs";
 
+/** Whether any of the broker's log directories is cordoned. */
+function hasCordon(settings: ReadonlyMap<string, string | null>): boolean {
+  const listed = (name: string) => (settings.get(name) ?? "").split(",").flatMap((one) => one.trim() || []);
+  const paths = listed(settings.get("log.dirs") ? "log.dirs" : "log.dir");
+  return listed(CORDONED).some(
+    (one) => one === "*" || paths.length === 0 || paths.some((path) => isSamePath(one, path)),
+  );
+}
+
 export function brokerInfos(
   { cluster, clients, listsAll }: ClusterConnections,
   { topics, brokers }: { readonly topics: Topics; readonly brokers: readonly { readonly nodeId: number }[] },
@@ -66,7 +76,7 @@ export async function listBrokers(
     const silence = silenceText(reached);
     if (silence !== null) note(silence);
     const cordoned = await gather(reached.clients, async ([id, one]) =>
-      (await brokerSettings(one, id, [CORDONED])).get(CORDONED) ? [id] : [],
+      hasCordon(await brokerSettings(one, id, [CORDONED, "log.dirs", "log.dir"])) ? [id] : [],
     );
     const infos = brokerInfos(reached, await client.metadata(null));
     const brokers = infos.map((one): ListedBroker => ({ ...one, cordoned: cordoned.includes(one.id) }));

@@ -91,3 +91,10 @@ test("its own file says so with its registration, until a dynamic setting says o
     message: "cordoned.log.dirs: * means all directories, and cannot be combined with other entries",
   });
 });
+
+test("for a broker of an older build, which registers no paths, the entries are counted", () => {
+  const model = new Model({});
+  model.up(1);
+  cordon(model, 1, "/any");
+  expect(isCordoned(model.image, nodeId(1))).toBe(true);
+});

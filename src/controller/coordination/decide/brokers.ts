@@ -150,6 +150,7 @@ export function decideRegister(
     features: ask.features,
     secret,
     ...(ask.cordoned === true ? { cordoned: true } : {}),
+    ...(ask.logDirs === undefined ? {} : { logDirs: ask.logDirs }),
     ...(ask.epoch === undefined ? {} : { epoch: ask.epoch }),
     ...(ask.heapBytes === undefined ? {} : { heapBytes: ask.heapBytes }),
     ...(ask.patienceMs === undefined ? {} : { patienceMs: ask.patienceMs }),
