@@ -2,7 +2,7 @@
 import { Command as CommanderCommand, type ErrorOptions, Help, InvalidArgumentError, Option } from "commander";
 import { assert } from "../platform/base/assert.js";
 import { isError } from "../platform/base/realm.js";
-import { exit, printError } from "../platform/host/process/process.js";
+import { environment, exit, printError } from "../platform/host/process/process.js";
 import type { KafkaClient } from "../client/cluster/kafka-client.js";
 import { isDenied, refusalIn, traceOf, UsageError } from "../client/cluster/errors.js";
 import { containerBroker } from "./connect/container-broker.js";
@@ -16,6 +16,8 @@ import {
   wholeNumber,
 } from "../tools/common/input-values.js";
 import { note } from "./output/note.js";
+import { aimSuggestions } from "./output/suggestions.js";
+import { filterMessage, setMessageFilter } from "../platform/host/process/message-filter.js";
 import type { CommandResult } from "../tools/common/result.js";
 import type { ClusterOptions, QuorumNeed } from "./run-command.js";
 
@@ -60,7 +62,7 @@ export const repeatable = repeated((text) => text);
  */
 export function fail(error: unknown, usage = USAGE): never {
   const isKnown = isError(error) && KNOWN.test(error.name);
-  printError(`kontiki: ${isKnown ? error.message + generalAdvice(error) : traceOf(error)}\n`);
+  printError(`kontiki: ${isKnown ? filterMessage(error.message + generalAdvice(error)) : traceOf(error)}\n`);
   return exit(error instanceof UsageError ? usage : 1);
 }
 
@@ -140,11 +142,30 @@ export class Command extends CommanderCommand {
   override action(run: Action): this {
     return super.action(async (...given: unknown[]) => {
       try {
+        this.aimSuggestionsAt(this.opts<Partial<ClusterOptions>>().bootstrap ?? null);
         await run.apply(this, given);
       } catch (error) {
         fail(error, this.#usage);
       }
     });
+  }
+
+  /** Whether the subcommand that these words name has --bootstrap. */
+  takesBootstrap([word, ...rest]: readonly string[]): boolean {
+    const next = this.subcommands().find((one) => one.name() === word) ?? this.defaultSubcommand();
+    return next?.takesBootstrap(rest) ?? this.options.some((one) => one.attributeName() === "bootstrap");
+  }
+
+  #root(): Command {
+    return this.parent instanceof Command ? this.parent.#root() : this;
+  }
+
+  /** Sets the cluster for the commands that printed messages suggest. @param bootstrap null leaves them unchanged */
+  aimSuggestionsAt(bootstrap: string | null): void {
+    if (bootstrap === null) return setMessageFilter(null);
+    const implicit = environment()["KONTIKI_BOOTSTRAP"] || CONTAINER_BROKER;
+    const takesBootstrap = (words: readonly string[]) => this.#root().takesBootstrap(words);
+    setMessageFilter((text) => aimSuggestions(text, { bootstrap, implicit, takesBootstrap }));
   }
 
   /** For a command whose exit code is 2 when the cluster is not healthy. */

@@ -17,6 +17,7 @@ import { readClientConfig } from "./connect/client-config.js";
 import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
 import { note } from "./output/note.js";
+import { filterMessage } from "../platform/host/process/message-filter.js";
 import type { CommandResult } from "../tools/common/result.js";
 import { traceOf } from "../client/cluster/errors.js";
 import { commandWording, USUAL_OPTIONS } from "./connect/wording.js";
@@ -128,7 +129,11 @@ export async function show(
   { text, data, json: exact, isFile = false, exitCode = 0 }: CommandResult,
 ): Promise<void> {
   const plain = (_: string, value: unknown) => (typeof value === "bigint" ? Number(value) : value);
-  const shown = json ? printable(exact ?? JSON.stringify(data, plain, 2)) : isFile ? printable(text) : forPeople(text);
+  const shown = json
+    ? printable(exact ?? JSON.stringify(data, plain, 2))
+    : isFile
+      ? printable(text)
+      : forPeople(filterMessage(text));
   await printBytes(Buffer.from(`${shown}\n`));
   exit(exitCode); // a pending connection would delay the exit
 }

@@ -116,7 +116,7 @@ test("a port that speaks no TLS", async () => {
   closing.push(() => cluster.close());
   const port = portOf(cluster);
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(
-    /closed the connection during the TLS handshake; if the listener does not use TLS, set security\.protocol to PLAINTEXT/,
+    /closed the connection during the TLS handshake; check .* not a controller or HTTP port; if the listener does not use TLS, set security\.protocol to PLAINTEXT/,
   );
 });
 

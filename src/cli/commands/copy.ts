@@ -1,7 +1,7 @@
 /** `kontiki copy`. */
 import { type Command, Option, parsed, repeatable, replicaCount } from "../command-line.js";
 import type { ClusterOptions } from "../run-command.js";
-import { UsageError } from "../../client/cluster/errors.js";
+import { UsageError, UserError } from "../../client/cluster/errors.js";
 import { addresses, byteCount } from "../../tools/common/input-values.js";
 import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
 
@@ -99,6 +99,11 @@ export function copyCommand(program: Command): void {
       };
       const users = await storedUsersOf(given);
       const { runCopy } = await import("../runs/copy.js");
-      await runCopy(from, given, { ...given, topics, exclude, groups, users });
+      command.aimSuggestionsAt(null); // only errors say which of the two clusters they are about
+      await runCopy(from, given, { ...given, topics, exclude, groups, users }).catch((error: unknown) => {
+        if (error instanceof UserError && error.cluster !== null)
+          command.aimSuggestionsAt(error.cluster === "source" ? given.from : given.bootstrap);
+        throw error;
+      });
     });
 }

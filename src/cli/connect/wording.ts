@@ -12,6 +12,9 @@ export interface OptionNames {
 
 export const USUAL_OPTIONS: OptionNames = { bootstrap: "--bootstrap", config: "--command-config" };
 
+/** A controller or an HTTP server closes the connection in the same way as a listener with other security settings. */
+const CHECK_PORT = "check that this is a broker's client port, not a controller or HTTP port";
+
 export function commandWording(security: ClientSecurity | undefined, options = USUAL_OPTIONS): FaultFormatter {
   const advised = (fault: BrokerFault) => withAdvice(fault, security, options.config);
   return (fault, aim) => {
@@ -33,7 +36,7 @@ function withAdvice(fault: BrokerFault, security: ClientSecurity | undefined, co
     case "speaks-tls":
       return `${text}: ${giveFile("SSL or SASL_SSL")}`;
     case "no-tls":
-      return `${text}; if the listener does not use TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT in ${file}`;
+      return `${text}; ${CHECK_PORT}; if the listener does not use TLS, set security.protocol to PLAINTEXT or SASL_PLAINTEXT in ${file}`;
     case "client-untrusted":
       return `${where} ${wantsCertificate()}`;
     case "broker-untrusted":
@@ -41,10 +44,11 @@ function withAdvice(fault: BrokerFault, security: ClientSecurity | undefined, co
     case "login-refused":
       return security === undefined ? text : (loginAdvice(where, fault.refusal, security) ?? text);
     case "closed":
-      if (fault.lacks === "tls") return `${text}; if the listener requires TLS, ${giveFile("SSL or SASL_SSL")}`;
+      if (fault.lacks === "tls")
+        return `${text}; ${CHECK_PORT}; if the listener requires TLS, ${giveFile("SSL or SASL_SSL")}`;
       if (fault.lacks === "login")
         return `${text}; if the listener requires authentication, ${giveFile("SASL_SSL or SASL_PLAINTEXT")}`;
-      return fault.lacks === "certificate" ? `${text}; perhaps the broker ${wantsCertificate()}` : text;
+      return fault.lacks === "certificate" ? `${text}; ${CHECK_PORT}; perhaps the broker ${wantsCertificate()}` : text;
     default:
       return text;
   }

@@ -3,6 +3,7 @@ import { printError } from "../../platform/host/process/process.js";
 import { standardInput } from "../../platform/host/terminal/standard-input.js";
 import { UserError } from "../../client/cluster/errors.js";
 import type { Ask } from "../../tools/common/operator.js";
+import { printLine } from "./note.js";
 
 /** @param yes the option --yes: nothing is asked */
 export const confirmation = (yes: boolean | undefined): Ask => (yes === true ? () => Promise.resolve(true) : typedYes);
@@ -14,7 +15,7 @@ export const confirmationOnTerminal = (yes: boolean | undefined): Ask =>
 /** @throws UserError where standard input is no terminal */
 export async function typedYes(text: string): Promise<boolean> {
   const input = standardInput();
-  printError(`${text}\n\n`); // in an error, "kontiki: " would stand before the head of a table
+  printLine(`${text}\n`); // in an error, "kontiki: " would stand before the head of a table
   if (input.kind !== "typed")
     throw new UserError("cannot ask for confirmation, because the input is not a terminal: add --yes to continue");
   printError('Type "yes" to continue: ');

@@ -16,11 +16,19 @@ export function commandOn(command: string, name: string, ...options: readonly st
   return ["kontiki", command, ...words].join(" ");
 }
 
+/** Whether the default of --bootstrap reaches the same cluster. */
+export const isLocalDefault = (bootstrap: string): boolean =>
+  addresses(bootstrap).every(({ host, port }) => isLoopback(host) && DEFAULT_PORTS.includes(port));
+
 /** The command with --bootstrap, unless it has one or finds this cluster without. */
 export function aimedAt(bootstrap: string, command: string): string {
+  return isLocalDefault(bootstrap) ? command : withBootstrap(bootstrap, command);
+}
+
+/** The command with --bootstrap, unless it has that option or --help. */
+export function withBootstrap(bootstrap: string, command: string): string {
   const head = BEFORE_NAMES.exec(command)?.[0] ?? command;
-  const isDefault = addresses(bootstrap).every(({ host, port }) => isLoopback(host) && DEFAULT_PORTS.includes(port));
-  if (isDefault || / --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
+  if (/ --(bootstrap|help)\b/.test(head.replaceAll(/\\.|'[^']*'/g, ""))) return command;
   return `${head} --bootstrap ${quoted(bootstrap)}${command.slice(head.length)}`;
 }
 
