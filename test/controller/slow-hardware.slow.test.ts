@@ -232,6 +232,24 @@ test.each(["raft", "zookeeper"])("a suspend ends a broker's lease (%s)", async (
   }
 });
 
+test("an unconfirmed heartbeat response does not restore a lease that a suspend has ended", async () => {
+  const live = await Cluster.of({ "broker.heartbeat.interval.ms": "100" });
+  await live.sim.sleep(2_000);
+  const node = live.cluster.node(live.active.id);
+  const { machine } = node;
+  live.sim.network.fault(
+    [machine.name],
+    VOTERS.filter((name) => name !== machine.name),
+    { state: "black-hole" },
+  );
+  machine.suspend();
+  await live.sim.sleep(10_000);
+  machine.resume();
+  expect(sessionOf(node).leased).toBe(false);
+  await live.until("the deposed controller on its own node responds", () => sessionOf(node).leased);
+  expect(sessionOf(node).undisputed).toBe(false);
+});
+
 test("a broker that reports a stalled disk no longer relies on its lease", async () => {
   const live = await Cluster.of();
   const node = live.cluster.node((live.active.id % 3) + 1);

@@ -16,7 +16,9 @@ export interface Lease {
   /** The last sign that others take this broker for alive. */
   readonly sinceMs: number;
   readonly ms: number;
-  /** For so long no other broker can have been given what this one leads. */
+  /** The last such sign that a majority of the quorum has confirmed. */
+  readonly confirmedMs: number;
+  /** For this long after `confirmedMs`, no other broker can have taken over this broker's coordinators. */
   readonly undisputedMs: number;
 }
 

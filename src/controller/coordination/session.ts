@@ -113,12 +113,15 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   }
 
   get leased(): boolean {
-    return this.#isWithin(this.membership.lease.ms);
+    const { sinceMs, ms } = this.membership.lease;
+    return this.#isWithin(sinceMs, ms);
   }
 
   get undisputed(): boolean {
     if (this.#heartbeats.isYielding) return false;
-    return this.#isWithin(Math.min(this.membership.lease.ms, this.membership.lease.undisputedMs));
+    // Measured from the confirmation itself, because the machine may have been suspended before a later response.
+    const { confirmedMs, undisputedMs } = this.membership.lease;
+    return this.leased && this.#isWithin(confirmedMs, undisputedMs);
   }
 
   get isQuorumDown(): boolean {
@@ -341,8 +344,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     for (const listener of this.#stateListeners) listener(state);
   }
 
-  #isWithin(ms: number): boolean {
-    const { sinceMs } = this.membership.lease;
+  #isWithin(sinceMs: number, ms: number): boolean {
     return this.#state === "active" && this.#heartbeats.leaseClock.nowMs(sinceMs) - sinceMs < ms;
   }
 

@@ -130,11 +130,11 @@ export class QuorumMembership implements Membership {
 
   get lease(): Lease {
     const { leaseMs } = this.config;
-    const unconfirmedMs = this.#answeredMs > this.#confirmedMs ? this.#answeredMs - this.#confirmedMs : 0;
     return {
       sinceMs: this.#answeredMs,
       ms: leaseMs,
-      undisputedMs: undisputedMs(this.#patienceMs, leaseMs) - unconfirmedMs,
+      confirmedMs: this.#confirmedMs,
+      undisputedMs: undisputedMs(this.#patienceMs, leaseMs),
     };
   }
 

@@ -27,7 +27,7 @@ class Stage {
       image: ClusterImage.empty,
       controller: nodeId(9),
       servers: [],
-      lease: { sinceMs: 0, ms: Infinity, undisputedMs: 0 },
+      lease: { sinceMs: 0, ms: Infinity, confirmedMs: -Infinity, undisputedMs: 0 },
       heartbeatMs: null,
       awaits: null,
       isReported: false,

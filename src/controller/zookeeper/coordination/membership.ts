@@ -103,7 +103,8 @@ export class ZooKeeperMembership implements Membership {
    * long before that: the controller has to be asked.
    */
   get lease(): Lease {
-    return { sinceMs: this.#client?.lastContactMs ?? -Infinity, ms: this.#client?.negotiatedMs ?? 0, undisputedMs: 0 };
+    const sinceMs = this.#client?.lastContactMs ?? -Infinity;
+    return { sinceMs, ms: this.#client?.negotiatedMs ?? 0, confirmedMs: -Infinity, undisputedMs: 0 };
   }
 
   get awaits(): string | null {
