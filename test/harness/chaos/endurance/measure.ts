@@ -1,11 +1,12 @@
 /** Takes one sample of every quantity in trends.ts. */
-import { readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, readlink } from "node:fs/promises";
 import { command } from "../commands.js";
 import type { ChaosNode } from "../node.js";
 import type { Ledger } from "./ledger.js";
 import type { Sample } from "./trends.js";
 
 const MIB = 2 ** 20;
+const OLD_SEGMENT = /\/history-\d+\/\d+\.log$/;
 
 type Probe = (node: ChaosNode) => Promise<number>;
 
@@ -18,7 +19,12 @@ const PROBES: { readonly [quantity: string]: Probe } = {
     const heaps = [...metrics.matchAll(/^nodejs_heap_size_used_bytes\S* (\S+)$/gm)];
     return heaps.length === 0 ? NaN : heaps.reduce((sum, [, bytes]) => sum + Number(bytes), 0) / MIB;
   },
-  descriptors: async ({ pid }) => (await readdir(`/proc/${pid}/fd`)).length,
+  // A broker caches up to 2,048 open segments, and takes hours to read all old ones. A second descriptor of one counts.
+  async descriptors({ pid }) {
+    const names = await readdir(`/proc/${pid}/fd`);
+    const paths = await Promise.all(names.map((name) => readlink(`/proc/${pid}/fd/${name}`).catch(() => "")));
+    return paths.length - new Set(paths.filter((path) => OLD_SEGMENT.test(path))).size;
+  },
   disk: async ({ dataDirectory }) =>
     parseInt(await command("du", ["-sk", "--exclude=history-*", dataDirectory])) / 1_024,
 };

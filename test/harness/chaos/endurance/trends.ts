@@ -42,7 +42,7 @@ const allOf = (...series: string[]) => ({ series, checked: series });
 export const QUANTITIES: readonly Quantity[] = [
   { name: "memory", title: "Resident memory without files, MiB", ...ofProcess, noise: 0 },
   { name: "heap", title: "JavaScript heaps in use, MiB", ...ofProcess, noise: 0 },
-  { name: "descriptors", title: "Open file descriptors", ...ofProcess, noise: 0 },
+  { name: "descriptors", title: "Open file descriptors, without cached old segments", ...ofProcess, noise: 0 },
   { name: "disk", title: "Disk use without the topic that has no retention, MiB", ...allOf(...nodes), noise: 0 },
   { name: "latency", title: "Produce latency with acks=all, ms", ...allOf("p50", "p99"), noise: 5 },
   { name: "count", title: "State that expires", ...allOf("groups", "transactions", "producers"), noise: 5 },
