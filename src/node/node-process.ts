@@ -24,6 +24,7 @@ import { releaseToUse } from "../platform/host/process/runtime-version.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { watchStalls } from "../platform/host/process/stall-watch.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
+import { preventDeadlockAtExit } from "../platform/host/system-library.js";
 import { addressText } from "../platform/world/address.js";
 import type { Logger } from "../platform/world/logger.js";
 import { authenticatesClients, unauthenticatedListeners } from "../protocol/security/unauthenticated-listeners.js";
@@ -102,6 +103,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       (error: unknown) => fail("shutdown failed", error),
     );
   };
+  preventDeadlockAtExit();
   onUncaughtError((error) => fail("uncaught exception", error));
   onStopSignal((signal) => void stop(signal));
   onParentGone(() => void stop("parent process has exited"));

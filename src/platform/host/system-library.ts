@@ -1,4 +1,9 @@
 /** The C library of 64-bit Linux, for system calls that Node does not have. It is reached by an optional native package. */
+import { fsyncSync } from "node:fs";
+import { isMainThread } from "node:worker_threads";
+import { errorCode } from "../base/realm.js";
+import { realProcess } from "./real-timers.js";
+
 export type Library = ReturnType<typeof import("koffi").load>;
 
 /**
@@ -9,8 +14,29 @@ export type Library = ReturnType<typeof import("koffi").load>;
 export function withSystemLibrary<T>(declare: (library: Library) => T, file: string | null = null): T | null {
   if (process.platform !== "linux" || !process.arch.endsWith("64")) return null;
   try {
-    return declare((require("koffi") as typeof import("koffi")).load(file));
+    const koffi = require("koffi") as typeof import("koffi");
+    preventDeadlockAtExit();
+    return declare(koffi.load(file));
   } catch {
     return null; // not installed for this platform
   }
+}
+
+let isExitGuarded = false;
+
+/**
+ * A static destructor of koffi syncs standard error, and deadlocks if that fails. A node that logs to its failed disk
+ * would never exit, so its supervisor would never restart it. Call this on the main thread if a worker may load koffi.
+ */
+export function preventDeadlockAtExit(): void {
+  if (isExitGuarded || !isMainThread) return;
+  isExitGuarded = true;
+  realProcess.on("exit", (code) => {
+    try {
+      fsyncSync(2);
+    } catch (error) {
+      if (errorCode(error) === "EINVAL") return; // a pipe or a terminal
+      withSystemLibrary((library) => void library.func("void _exit(int status)")(code));
+    }
+  });
 }
