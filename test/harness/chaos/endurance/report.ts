@@ -21,7 +21,7 @@ export interface EnduranceResult {
   readonly counts: { readonly [name: string]: number };
   /** The errors that nodes logged, and how often. */
   readonly errors: { readonly [message: string]: number };
-  /** Null if the run was too short. */
+  /** Null if the run was too short, or had a violation. */
   readonly trends: readonly Trend[] | null;
   readonly isRestored: boolean;
   readonly violations: readonly { readonly rule: string; readonly atMs: number; readonly text: string }[];
@@ -50,7 +50,7 @@ export function enduranceText(result: EnduranceResult): string {
     table(["CLIENT EVENT", "COUNT"], countRows.sort()),
     "",
     trends === null
-      ? `trends are not checked in a run of less than ${LEAST_TREND_RUN_MS / 60_000} minutes`
+      ? `trends are not checked: that requires ${LEAST_TREND_RUN_MS / 60_000} minutes without a violation`
       : table(["QUANTITY", "MEDIAN", "GROWTH", "ALLOWED", "TREND"], trendRows),
     "",
     ...Object.entries(errors).map(([message, count]) => `nodes logged ${count} times: ${message}`),
