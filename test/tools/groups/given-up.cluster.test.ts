@@ -98,7 +98,9 @@ test("with dead letters they count until they are put back", async () => {
   const why = explanationText(await explained(kafka, group));
   expect(why).toContain("has discarded 2 records");
   expect(commandIn(why, "dead-letters list")).toBe(`kontiki dead-letters list ${group}`);
-  expect(commandIn(why, "dead-letters redrive")).toBe(commandIn(listed.text, "dead-letters redrive"));
+  expect(commandIn(listed.text, "dead-letters redrive")).toBe(
+    `${commandIn(why, "dead-letters redrive")} --bootstrap ${kafka.bootstrapServers}`,
+  );
   expect((await follow(kafka, commandIn(why, "dead-letters redrive"))).text).toContain("republished 2 records");
   await answer(take().loop, 3, (job) => job.done());
   expect((await explained(kafka, group)).cause).toBe("healthy");
