@@ -29,9 +29,24 @@ test("a wall clock that is set back neither extends a lease nor hides a later su
   const { ageMs, step, run } = machine();
   step(-60_000);
   run(100);
-  expect(ageMs(50)).toBe(50);
+  run(100);
+  expect(ageMs(150)).toBe(50);
   step(5_000);
-  expect(ageMs(50)).toBe(5_050);
+  expect(ageMs(150)).toBe(5_050);
+});
+
+test.each([
+  ["after it was sampled", -5_000, true],
+  ["before it was sampled", -60_000, false],
+])("a suspend still counts if the wall clock is set back %s", (_, backMs, isSampled) => {
+  const { ageMs, step, run } = machine();
+  run(100);
+  step(5_000);
+  if (isSampled) run(0);
+  step(backMs);
+  expect(ageMs(50)).toBeGreaterThanOrEqual(5_050);
+  run(100);
+  expect(ageMs(50)).toBeGreaterThanOrEqual(5_150);
 });
 
 test.each([15, 16, 17, 100])("none of %i suspends is forgotten", (count) => {
