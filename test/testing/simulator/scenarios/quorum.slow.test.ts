@@ -242,5 +242,11 @@ scenario(
       "the quorum leads with what was committed",
       () => (on.image(on.controller() ?? 0)?.topic("x") ?? null) !== null,
     );
+    // Broker 2 never created the log of x, so only the replaced disk may have had records. That takes an operator.
+    await on.until("all brokers serve", () => [1, 2, 3].every(on.isServing));
+    await on.pass(5_000);
+    const x = on.stage.probes.metadata.image.topic("x")?.partition(0);
+    expect([x?.leader, x?.lastKnownElr]).toEqual([null, [1]]);
+    expect(await on.end("x is deleted", on.deleteTopic("x", 2))).toBe("NONE");
   },
 );
