@@ -22,6 +22,7 @@ import type { RoleThread } from "../platform/host/threads/thread.js";
 import { runtimeVersion } from "../platform/host/process/machine-facts.js";
 import { releaseToUse } from "../platform/host/process/runtime-version.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
+import { trimMallocHeaps } from "../platform/host/process/malloc-trim.js";
 import { watchStalls } from "../platform/host/process/stall-watch.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
 import { preventDeadlockAtExit } from "../platform/host/system-library.js";
@@ -67,6 +68,7 @@ export interface Roles {
 export async function joinRoles(roles: Roles): Promise<void> {
   const { config, web, registry, named, level, warnings, thread, onBroker } = roles;
   keepYoungHeapSmall();
+  trimMallocHeaps();
   const log = openLog({ level });
   const lines = log.logger({ node: config.nodeId }, null);
   for (const warning of warnings) lines.warn({ detail: warning }, "setting");
