@@ -126,14 +126,14 @@ export async function runUnconnected(
 
 export async function show(
   { json }: Pick<ClusterOptions, "json">,
-  { text, data, json: exact, isFile = false, exitCode = 0 }: CommandResult,
+  { text, data, json: exact, isFile = false, recordsLength = 0, exitCode = 0 }: CommandResult,
 ): Promise<void> {
   const plain = (_: string, value: unknown) => (typeof value === "bigint" ? Number(value) : value);
   const shown = json
     ? printable(exact ?? JSON.stringify(data, plain, 2))
     : isFile
       ? printable(text)
-      : forPeople(filterMessage(text));
+      : forPeople(text.slice(0, recordsLength) + filterMessage(text.slice(recordsLength)));
   await printBytes(Buffer.from(`${shown}\n`));
   exit(exitCode); // a pending connection would delay the exit
 }

@@ -9,6 +9,8 @@ export interface CommandResult {
   readonly json?: string;
   /** The text is YAML for a program to read, so its lines stay as they are. */
   readonly isFile?: boolean;
+  /** The length of the prefix of `text` that shows users' records. A command quoted in it is not a suggestion. */
+  readonly recordsLength?: number;
   /** 0 when left out. */
   readonly exitCode?: number;
 }

@@ -58,8 +58,9 @@ export async function listLetters(
   const advice = all
     ? ""
     : `; "${commandOn("dead-letters redrive", group, ...(from === undefined ? [] : ["--from", from]))}" republishes them`;
-  const text = `${table(head, rows)}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`;
-  return { text, data, ...(read && { json: read.json }) };
+  const records = table(head, rows);
+  const text = `${records}\n\n${counted(total, "dead letter")} in ${topic}${more}${advice}`;
+  return { text, recordsLength: records.length, data, ...(read && { json: read.json }) };
 }
 
 /** Counts all, and returns the oldest. */

@@ -107,6 +107,15 @@ test("with dead letters they count until they are put back", async () => {
   expect((await withClient(kafka, (one) => dismissGivenUp(one, group))).text).toContain("nothing to dismiss");
 });
 
+test("a command that is quoted in a dead letter is listed as it was written", async () => {
+  const kafka = await withLetters();
+  const { group, take } = await jobs(kafka, numbers(1), { settings: LETTERS });
+  await answer(take().loop, 1, (job) => job.reject('"kontiki status" failed'));
+  const listed = async () => (await follow(kafka, `kontiki dead-letters list ${group}`)).text;
+  await expect.poll(listed, SOON).toContain('"kontiki status" failed');
+  expect(commandIn(await listed(), "dead-letters redrive")).toContain("--bootstrap");
+});
+
 test("a redrive names only the topics that got records", async () => {
   const kafka = await withLetters();
   const [first, second] = [await jobs(kafka, ["a"], { settings: LETTERS }), await jobs(kafka, ["b"])];
