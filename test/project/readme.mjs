@@ -28,6 +28,8 @@ import { collectLogsUntilExit, recordOutput } from "../node-logs.mjs";
 const REPOSITORY = resolve(import.meta.dirname, "../..");
 const WAIT_MS = 30_000;
 const INSTALL_MS = 240_000;
+/** A simulation is CPU-bound: the documented one takes 30 s on an idle machine, and longer next to other steps. */
+const SIMULATION_MS = 240_000;
 const DOCS = readdirSync(join(REPOSITORY, "docs"), { recursive: true }).filter(
   (name) => name.endsWith(".md") && !name.includes("node_modules"),
 );
@@ -189,7 +191,8 @@ let port = 9092;
 /** A command of the README, told of the ports that this run has where they are not those of `npm start`. */
 function run(line, exitCode = 0) {
   const environment = port === 9092 ? process.env : { ...process.env, KONTIKI_BOOTSTRAP: `127.0.0.1:${port}` };
-  const done = spawnSync("sh", ["-c", line], { cwd: clone, encoding: "utf8", timeout: WAIT_MS, env: environment });
+  const timeout = /\bsimulate\b/.test(line) ? SIMULATION_MS : WAIT_MS;
+  const done = spawnSync("sh", ["-c", line], { cwd: clone, encoding: "utf8", timeout, env: environment });
   if (done.status !== exitCode) throw new Error(`<${line}> ended with ${done.status}: ${done.stdout}${done.stderr}`);
   return done.stdout.trimEnd().split("\n");
 }
