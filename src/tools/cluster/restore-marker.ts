@@ -9,9 +9,13 @@ import { type Adviser, commandOn } from "../common/advice.js";
 
 export const RESTORE_MARKER = { name: "segment.ms", value: "9007199254737867" } as const;
 
+const UNFINISHED = "a restore has not completed";
+
+export const isUnfinishedRestore = (problem: string): boolean => problem.startsWith(UNFINISHED);
+
 /** @param topics those that have the marker */
 export const unfinishedRestoreProblem = (topics: readonly string[]): string =>
-  `a restore has not completed (marked on ${someNames(topics, 3)})`;
+  `${UNFINISHED} (marked on ${someNames(topics, 3)})`;
 
 export function unfinishedRestoreNote(topic: string, { offer }: Adviser): string {
   const unmark = offer(commandOn("topics alter", topic, "--remove-config", RESTORE_MARKER.name));

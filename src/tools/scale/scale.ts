@@ -18,6 +18,7 @@ import { setVoters } from "../voters/set-voters.js";
 import { checkDroppedFolders, type WantedFolders } from "./dropped-folders.js";
 import { isQuorumDown, lastingPresence } from "./presence.js";
 import { raiseInternalFactors } from "./replication-factor.js";
+import { isUnfinishedRestore } from "../cluster/restore-marker.js";
 import { allowsRollingRestart, type Health, type TargetNodes } from "./rolling-restart.js";
 
 export interface ScaleOptions extends TargetNodes {
@@ -199,8 +200,8 @@ async function awaitHealth(cluster: ClusterClient, options: ScaleOptions, deadli
   let unfoundedMs: number | null = null;
   const found = deadline.until<"up" | "down">(async () => {
     const health = (await cluster.anyBroker(status)).data as Health;
-    ({ problems } = health);
-    if (allowsRollingRestart(health, options)) {
+    problems = health.problems.filter((one) => !isUnfinishedRestore(one)); // it may be waiting for this capacity
+    if (allowsRollingRestart({ ...health, problems }, options)) {
       if (problems.length > 0)
         options.note(
           `${problems.join("; ")}: this change may repair it, and no other node is restarted until the unhealthy node is ready\n${STUCK_POD}`,

@@ -6,6 +6,8 @@ import { allowsRollingRestart, type Health } from "../../../src/tools/scale/roll
 import { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
 import { lastingPresence, presenceOf } from "../../../src/tools/scale/presence.js";
 import { scale, type ScaleOptions } from "../../../src/tools/scale/scale.js";
+import { RESTORE_MARKER } from "../../../src/tools/cluster/restore-marker.js";
+import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import type { Run } from "../../../src/testing/simulator/run.js";
@@ -180,6 +182,15 @@ test("a change may repair a cluster that has lost most of its voters", async () 
     run.cluster.node(1).start();
     run.cluster.node(2).start();
     await world.clock.sleep(5_000);
+  });
+});
+
+test("an interrupted restore does not prevent a change", async () => {
+  await operated(plan("scale restoring", 1, { topics: [], clients: [] }, 60_000), async (client, world, run) => {
+    const configs = [[RESTORE_MARKER.name, RESTORE_MARKER.value]] as const;
+    await createTopic(client, "t", { partitions: 1, replicas: 1, configs });
+    expect((await status(client)).text).toContain("a restore has not completed");
+    expect(await said(scale(...where(world, run), "before", options([1])))).toContain("ready for the change");
   });
 });
 
