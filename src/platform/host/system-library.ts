@@ -22,15 +22,16 @@ export function withSystemLibrary<T>(declare: (library: Library) => T, file: str
   }
 }
 
-let isExitGuarded = false;
+/** Kept on the process, because Jest loads this module once per test file. */
+const EXIT_GUARDED = Symbol.for("kontiki.exitGuarded");
 
 /**
  * A static destructor of koffi syncs standard error, and deadlocks if that fails. A node that logs to its failed disk
  * would never exit, so its supervisor would never restart it. Call this on the main thread if a worker may load koffi.
  */
 export function preventDeadlockAtExit(): void {
-  if (isExitGuarded || !isMainThread) return;
-  isExitGuarded = true;
+  if (EXIT_GUARDED in realProcess || !isMainThread) return;
+  Object.defineProperty(realProcess, EXIT_GUARDED, { value: true });
   realProcess.on("exit", (code) => {
     try {
       fsyncSync(2);
