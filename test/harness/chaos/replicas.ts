@@ -50,10 +50,15 @@ function readReplica(
   return { batches, damage: null };
 }
 
-/** @param disks data directories by node id @returns a line for each partition whose replicas differ, and how many were compared */
+/**
+ * @param disks data directories by node id
+ * @param hasRetention ignores batches before the latest start, since each replica deletes its own segments
+ * @returns a line for each partition whose replicas differ, and how many were compared
+ */
 export function compareReplicas(
   disks: ReadonlyMap<number, string>,
   partitions: readonly string[],
+  hasRetention: (partition: string) => boolean = () => false,
 ): { readonly compared: number; readonly differences: readonly string[] } {
   const differences: string[] = [];
   const journals = new Map([...disks].map(([id, path]) => [id, readJournal(path)]));
@@ -67,8 +72,9 @@ export function compareReplicas(
       if (damage !== null) differences.push(`${partition} of node ${id}: ${damage}`);
     const [first, ...others] = replicas;
     if (first === undefined) continue;
+    const starts = replicas.map(({ batches }) => batches.keys().next().value ?? 0);
     for (const other of others) {
-      const difference = differ(first.batches, other.batches);
+      const difference = differ(first.batches, other.batches, hasRetention(partition) ? Math.max(...starts) : 0);
       if (difference !== null)
         differences.push(`${partition}: node ${first.id} has ${difference[0]}, node ${other.id} has ${difference[1]}`);
     }
@@ -76,9 +82,9 @@ export function compareReplicas(
   return { compared, differences };
 }
 
-function differ(one: Batches, other: Batches): readonly [string, string] | null {
+function differ(one: Batches, other: Batches, start: number): readonly [string, string] | null {
   for (const offset of [...new Set([...one.keys(), ...other.keys()])].sort((a, b) => a - b)) {
-    if (one.get(offset) !== other.get(offset))
+    if (offset >= start && one.get(offset) !== other.get(offset))
       return [one.get(offset) ?? `no batch at ${offset}`, other.get(offset) ?? `no batch at ${offset}`];
   }
   return null;

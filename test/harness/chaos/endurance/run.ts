@@ -48,7 +48,7 @@ const ACTIVITIES = [
   ...["transaction committed", "accepted jobs", "schemas", "cycled"],
 ];
 /** Ledger counts without which a run has not tested what it claims. */
-const REQUIRED = [...ACTIVITIES, "transaction aborted", "read replay history", "scans", "backups"];
+const REQUIRED = [...ACTIVITIES, "transaction aborted", "read replay history", "scans", "backups", "checked offsets"];
 
 export class EnduranceRun {
   readonly #violations: EnduranceResult["violations"][number][] = [];
@@ -209,6 +209,8 @@ export class EnduranceRun {
     };
     const before = await this.#step("reading all records", dump);
     await this.#step("making the last backup", () => this.#backUp(site, "--verify"));
+    for (const text of await this.#step("comparing the replicas", () => site.compareReplicas()))
+      this.#violate("replicas", text);
     if (this.#violations.length > 0) return; // keep the evidence on the disks
     await this.#step("replacing all disks", () => site.replaceAllDisks());
     await this.#step("restoring", () => site.kontiki("restore", "--from", join(this.options.folder, "backups")));

@@ -1,6 +1,6 @@
 /** The machines of an endurance run: three secured nodes with memory limits, behind delaying relays. */
 import { spawn } from "node:child_process";
-import { appendFileSync } from "node:fs";
+import { appendFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { readClientConfig } from "../../../../src/cli/connect/client-config.js";
 import { clientWorld } from "../clients.js";
@@ -8,6 +8,7 @@ import { Cluster, type ClusterOptions } from "../cluster.js";
 import { command } from "../commands.js";
 import { addressOf, nodeSpace } from "../network.js";
 import { MAIN, PORT } from "../node.js";
+import { compareReplicas } from "../replicas.js";
 import { NODE_IDS } from "./schedule.js";
 import { nodeSettingsFor, type Secrets, SHORT_PERIODS, writeSecrets } from "./settings.js";
 
@@ -63,8 +64,20 @@ export class Site {
     for (const node of this.cluster.nodes) node.configure(nodeSettingsFor(node.host, this.secrets));
   }
 
+  /** Kills the nodes, and returns how their logs differ. Clients have only seen those of the leaders. */
+  async compareReplicas(): Promise<readonly string[]> {
+    const { nodes } = this.cluster;
+    await Promise.all(nodes.map((node) => node.kill()));
+    const names = new Set(nodes.flatMap(({ dataDirectory }) => readdirSync(dataDirectory)));
+    const partitions = [...names].filter((name) => /^(history|orders|invoices|jobs)-\d+$/.test(name));
+    const disks = new Map(nodes.map(({ id, dataDirectory }) => [id, dataDirectory]));
+    const { compared, differences } = compareReplicas(disks, partitions, (name) => !name.startsWith("history"));
+    const isComplete = compared > 0 && compared === partitions.length * nodes.length;
+    return isComplete ? differences : [`${partitions.length} partitions have only ${compared} replicas on the disks`];
+  }
+
+  /** The nodes must be stopped. */
   async replaceAllDisks(): Promise<void> {
-    await Promise.all(this.cluster.nodes.map((node) => node.kill()));
     for (const { disk } of this.cluster.nodes) await disk.wipe();
     await this.serve();
   }

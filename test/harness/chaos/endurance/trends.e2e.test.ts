@@ -24,6 +24,10 @@ test.each(["memory node 1", "heap node 1", "descriptors node 1", "disk node 3", 
   },
 );
 
+test("growth that begins in the last twenty minutes is a trend", () => {
+  expect(rising(run("memory node 1", (minute) => 100 + Math.max(0, minute - 100) * 2))).toEqual(["memory node 1"]);
+});
+
 test("growth during the warm-up is no trend", () => {
   expect(rising(run("memory node 1", (minute) => Math.min(minute, WARM_UP_MS / 60_000) * 5))).toEqual([]);
 });

@@ -23,7 +23,7 @@ export interface Quantity {
 export interface Trend {
   readonly name: string;
   readonly median: number;
-  /** Along the fitted line, from the end of the warm-up to the end of the run. */
+  /** Along the fitted line from the end of the warm-up, or from the median to that of the last period if that is more. */
   readonly growth: number;
   readonly allowed: number;
 }
@@ -34,6 +34,8 @@ export const WARM_UP_MS = 20 * 60_000;
 export const LEAST_TREND_RUN_MS = 2 * WARM_UP_MS;
 const ALLOWED_SHARE = 0.1;
 const LEAST_SAMPLES = 30;
+/** The fitted line ignores growth that is confined to the last part of a run. */
+const LAST_PERIOD_MS = 15 * 60_000;
 
 const nodes = NODE_IDS.map((id) => `node ${id}`);
 const ofProcess = { series: nodes, checked: [`node ${LONG_LIVED}`] };
@@ -60,7 +62,9 @@ export function trendsOf(samples: readonly Sample[]): readonly Trend[] {
       if (points.length < LEAST_SAMPLES) return { name, median: NaN, growth: NaN, allowed: NaN };
       const middle = median(points.map(({ y }) => y));
       const allowed = Math.max(quantity.noise, middle * ALLOWED_SHARE);
-      return { name, median: middle, growth: slopeOf(points) * spanMs, allowed };
+      const lastMs = points.at(-1)?.x ?? 0;
+      const last = median(points.flatMap(({ x, y }) => (x > lastMs - LAST_PERIOD_MS ? y : [])));
+      return { name, median: middle, growth: Math.max(slopeOf(points) * spanMs, last - middle), allowed };
     }),
   );
 }

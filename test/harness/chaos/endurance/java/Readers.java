@@ -3,15 +3,19 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.serialization.*;
 
 /** Consumer groups, the share group, and consumers that read whole topics. */
 class Readers {
   static final Duration POLL = Duration.ofMillis(250);
+  /** By group and partition: the highest offset whose commit was confirmed. */
+  static final Map<String, Long> COMMITTED = new ConcurrentHashMap<>();
 
   static KafkaConsumer<String, byte[]> open(Object... pairs) throws IOException {
     Properties settings = Workload.settings("app", pairs);
@@ -31,9 +35,23 @@ class Readers {
       for (var life = Workload.Lifetime.seconds(150); life.remains(); Thread.sleep(250)) {
         var records = consumer.poll(POLL);
         for (var record : records) report("group", record);
-        if (!records.isEmpty()) consumer.commitSync();
+        if (records.isEmpty()) continue;
+        // Before the commit, which would hide the loss of an earlier one.
+        checkCommitted(consumer, group, records.partitions());
+        consumer.commitSync(records.nextOffsets());
+        records.nextOffsets().forEach((partition, at) -> COMMITTED.merge(group + ":" + partition, at.offset(), Math::max));
       }
     }
+  }
+
+  /** A lost commit only makes the group read records again, which the ledger allows. */
+  static void checkCommitted(KafkaConsumer<String, byte[]> consumer, String group, Set<TopicPartition> partitions) {
+    Map<String, Long> before = new HashMap<>(COMMITTED);
+    consumer.committed(partitions).forEach((partition, at) -> {
+      long expected = before.getOrDefault(group + ":" + partition, -1L), found = at == null ? -1 : at.offset();
+      if (found < expected) Workload.say("violation", "offsets", group, partition, "is at", found, "after a commit of", expected);
+    });
+    Workload.say("checked", "offsets");
   }
 
   /** One member of the share group. It releases every twentieth job once. */
@@ -125,6 +143,12 @@ class Readers {
             .forEach((partition, at) -> Workload.say("state", group + ":" + partition, at.offset()));
       admin.listShareGroupOffsets(Map.of("app-workers", new ListShareGroupOffsetsSpec())).all().get().get("app-workers")
           .forEach((partition, at) -> Workload.say("state", "app-workers:" + partition, at.startOffset()));
+    }
+    try (Admin admin = Admin.create(Workload.settings("admin"))) {
+      for (var acl : admin.describeAcls(AclBindingFilter.ANY).values().get())
+        Workload.say("state", acl.toString().replace(" ", ""), "present");
+      admin.describeUserScramCredentials().all().get()
+          .forEach((user, found) -> Workload.say("state", "user:" + user, found.credentialInfos().toString().replace(" ", "")));
     }
   }
 }
