@@ -23,7 +23,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} partitions are offline: they have no leader'
-          runbook: 'kontiki status lists the partitions and the missing brokers; start those brokers with their existing disks. An unclean leader election loses records: use it as a last resort.'
+          runbook: 'kontiki status lists the partitions and the missing brokers; start those brokers with their existing disks. If a log is missing on a running broker, kontiki explain partition shows how to restore its directory or accept the loss. An unclean leader election loses records: use it as a last resort.'
 
       - alert: KontikiWritesRefused
         expr: sum(kafka_server_replicamanager_underminisrpartitioncount{job="JOB"}) > 0
