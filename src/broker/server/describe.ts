@@ -2,7 +2,7 @@
 import type { NodeId } from "../../platform/base/ids.js";
 import type { BrokerImage, MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
 import { topicNameFault } from "../../controller/metadata/topic-name.js";
-import { conditionOf } from "../../controller/metadata/replica-condition.js";
+import { conditionOf, lacksAwaitedDirectory } from "../../controller/metadata/replica-condition.js";
 import { errorCode, type ErrorName } from "../../protocol/wire/errors.js";
 import { type Addressed, asDialled } from "./dialled-address.js";
 import type { BrokerServices } from "./services.js";
@@ -89,7 +89,9 @@ export function partitionFields(
     leaderEpoch,
     replicaNodes: replicas,
     isrNodes: partition.isr,
-    offlineReplicas: replicas.filter((id) => !isAlive(id) || conditionOf(partition, id) === "offline"),
+    offlineReplicas: replicas.filter(
+      (id) => !isAlive(id) || conditionOf(partition, id) === "offline" || lacksAwaitedDirectory(image, partition, id),
+    ),
   };
 }
 

@@ -23,7 +23,8 @@ export interface OfflineReplica extends TopicIdPartition {
 /** No other replica is known to have all that is committed, and the partition was not given up. */
 export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
   const eligible = [...p.isr, ...p.elr];
-  return p.replicas.length === 1 ? !wasGivenUp(p) : eligible.length === 1 && eligible[0] === self;
+  if (p.replicas.length === 1) return !wasGivenUp(p);
+  return wasLastEligible(p, self) || (eligible.length === 1 && eligible[0] === self);
 }
 
 /** As decide/give-up.ts leaves it where no other broker can take it; a loss would name this broker in `lastKnownElr`. */
@@ -47,7 +48,7 @@ export function nextStep(
   const isGivenUp = wasGivenUp(p); // then any disk will do
   if (brokerEpoch === null || (one.replacement === null && !isGivenUp)) return "wait";
   if (one.reportedIn === null)
-    return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && p.replicas.length > 1)
+    return (p.leader !== null && p.leader !== self) || isGivenUp || (waitsForEnds(p) && !isLastCopy(p, self))
       ? "report-lost"
       : "wait";
   return brokerEpoch === one.reportedIn || p.isr.includes(self) || p.elr.includes(self) ? "wait" : "create";

@@ -4,7 +4,7 @@ import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
-import type { ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
+import { lacksAwaitedDirectory, type ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
 import type { World } from "../../../platform/world/world.js";
 import { folderName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
@@ -76,6 +76,7 @@ export class ReplicaDisks {
   /** The broker has registered, with all that it had lost. */
   begin(image: MetadataImage): void {
     this.#awaitMissingLogs(image);
+    this.#reportOutdatedLogs(image);
     if (this.#offline.size === 0) this.parts.directories.forgetRemoved();
     this.#saving = this.parts.directories.saveList();
     this.world.own(this.#saving, "listing the log directories");
@@ -167,6 +168,21 @@ export class ReplicaDisks {
     this.world.logger.error(
       { partitions: names.length },
       `the last complete replica of ${someNames(names, NAMED_MAX)} is missing, because ${cause}: these partitions stay offline. ${remedy} and restart this node. If the data is permanently lost, run "kontiki topics give-up" for each of these partitions`,
+    );
+  }
+
+  /** The controller elects no leader for these partitions: see decide/missing-directories.ts. */
+  #reportOutdatedLogs(image: MetadataImage): void {
+    const names: string[] = [];
+    for (const topic of image.topics())
+      for (let partition = 0; partition < topic.partitionCount; partition++) {
+        const p = this.replicas.hasFound(topic.id, partition) ? topic.partition(partition) : null;
+        if (p !== null && lacksAwaitedDirectory(image, p, this.parts.nodeId)) names.push(`${topic.name}-${partition}`);
+      }
+    if (names.length === 0) return;
+    this.world.logger.error(
+      { partitions: names.length },
+      `the logs of ${someNames(names, NAMED_MAX)} may be outdated, because this broker had their last complete replica while it used a log directory that is now missing: these partitions stay offline. Add the previous directories to log.dirs, next to the current ones, and restart this node. To resume with the longest available log instead, run "kontiki topics give-up" for each of these partitions`,
     );
   }
 

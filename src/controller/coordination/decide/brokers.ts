@@ -5,14 +5,15 @@
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
+import type { PartitionImage } from "../../metadata/image.js";
 import { replay } from "../../metadata/replay.js";
-import { conditionOf, isConditionId, withCondition } from "../../metadata/replica-condition.js";
+import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
-import { MISSING_LOGS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Refusal, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
-import { wasLastEligible } from "./elections.js";
+import { DirectoryChange } from "./missing-directories.js";
 import {
   changeBlock,
   changed,
@@ -129,13 +130,13 @@ export function decideRegister(
       return { records: block.records, reply: { ok: true, again: { phase: "fence", cursor: block.next } } };
     records.push(...block.records);
   }
-  const wiped = old !== null && !isSameDisk(old, ask);
-  if (wiped || ask.lost.length > 0 || hasConditions(image)) {
+  const change = new DirectoryChange(image, ask);
+  if (change.isWiped || change.gone !== null || ask.lost.length > 0 || hasConditions(image)) {
     const left = limit - rowCount(records);
     const from = at.phase === "loss" ? at.cursor : START;
     if (left === 0) return { records, reply: { ok: true, again: { phase: "loss", cursor: from } } };
     const fenced = records.length === 0 ? image : replay(image, records, image.position + 1n);
-    const block = lossBlock(fenced, ask, wiped, { from, limit: left }, context);
+    const block = lossBlock(fenced, change, { from, limit: left }, context);
     records.push(...block.records);
     if (block.next !== null) return { records, reply: { ok: true, again: { phase: "loss", cursor: block.next } } };
   }
@@ -170,31 +171,21 @@ function rowCount(records: readonly MetadataRecord[]): number {
 /**
  * A new disk leaves every ISR and ELR, and so does each partition whose recovery lost something. Where no replica is
  * left eligible the partition waits until all replicas have reported their log ends (elections.ts): the first to
- * return may have less than another. What the broker has reported of its disks ends too: it may run an older build
- * now, which would never take that back.
- *
- * The exception is the last eligible replica. A new disk may be an empty mount point or a mistyped path, so that
- * replica is marked offline until the broker finds its log again or an operator accepts the loss (give-up.ts).
+ * return may have less than another.
  */
-function lossBlock(image: ClusterImage, ask: Registering, wiped: boolean, turn: Turn, context: DecideContext): Block {
+function lossBlock(image: ClusterImage, change: DirectoryChange, turn: Turn, context: DecideContext): Block {
+  const { ask, isWiped, gone } = change;
   const id = ask.nodeId;
   const lost = new Set(ask.lost.map((replica) => `${replica.topicId}/${replica.partition}`));
-  const [directory = NO_UUID] = ask.directories;
-  const all = wiped || hasConditions(image);
-  // A broker that a takeover excluded has never had a directory, and its loss was accepted then.
-  const marksOffline = ask.features.max >= MISSING_LOGS_LEVEL && image.broker(id)?.directories.length !== 0;
+  const all = isWiped || gone !== null || hasConditions(image);
   return changeBlock(
     image,
     { broker: id, wanted: (row) => row.holds && (all || row.inIsr || row.inElr), ...turn },
     context,
     (p, rules) => {
-      const isLost = wiped || lost.has(`${p.topicId}/${p.index}`);
-      const renamed = p.directories.map((old, i) =>
-        p.replicas[i] === id && (wiped || isConditionId(old)) ? directory : old,
-      );
-      const directoriesIn = (next: Parameters<typeof wasLastEligible>[0]) => {
-        const isMissing = marksOffline && (wiped || conditionOf(p, id) === "offline") && wasLastEligible(next, id);
-        const directories = isMissing ? withCondition(p, id, "offline", directory) : renamed;
+      const isLost = isWiped || lost.has(`${p.topicId}/${p.index}`);
+      const directoriesIn = (next: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">) => {
+        const directories = change.directoriesOf(p, next, isLost);
         return same(directories, p.directories) ? {} : { directories };
       };
       if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))

@@ -5,7 +5,7 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, changeEach, elected, topicRules } from "./partition-change.js";
 
@@ -147,6 +147,8 @@ export function recoverRecords(
   const isNew = (end: ReportedEnd | undefined, id: NodeId) =>
     end?.brokerEpoch === image.broker(id)?.epoch && end?.leaderEpoch === p.leaderEpoch;
   if (!p.replicas.every((id) => isAlive(image, id) && isNew(ends.get(id), id))) return [];
+  // The longest log may be incomplete if this one is outdated. The simulated operator accepts that with a negative end.
+  if (p.lastKnownElr.some((id) => lacksAwaitedDirectory(image, p, id) && (ends.get(id)?.end ?? 0) >= 0)) return [];
   const best = [...p.replicas].sort((a, b) => {
     const [x, y] = [ends.get(a) as ReportedEnd, ends.get(b) as ReportedEnd];
     return y.lastEpoch - x.lastEpoch || y.end - x.end;

@@ -12,7 +12,7 @@ import { firstNewOffset, firstNewOffsetName } from "../../metadata/given-up.js";
 import { registeredBroker, replicationFactor, type MetadataImage, type PartitionImage } from "../../metadata/image.js";
 import type { ReassignedRow } from "../../metadata/partition-columns.js";
 import type { MetadataRecord } from "../../metadata/records.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { conditionOf, lacksAwaitedDirectory } from "../../metadata/replica-condition.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { FIRST_NEW_OFFSET_MAX } from "../../../protocol/wire/internal/give-up-partition.js";
 import type { AdminReply, CommandOf } from "../admin.js";
@@ -38,7 +38,8 @@ export function obstacleOf(image: MetadataImage, p: PartitionImage): string | nu
   const down = p.replicas.find((id) => copyStateOf(image, p, id) === "down");
   if (down !== undefined)
     return `broker ${down} is down and may still have a copy: start it, or if it is permanently lost, run "kontiki brokers unregister ${down}"`;
-  return p.leader === null && p.replicas.every((id) => copyStateOf(image, p, id) === "up")
+  const isComparable = (id: NodeId) => copyStateOf(image, p, id) === "up" && !lacksAwaitedDirectory(image, p, id);
+  return p.leader === null && p.replicas.every(isComparable)
     ? "all replicas of the partition are online, and a leader is about to be elected"
     : null;
 }

@@ -1,5 +1,7 @@
 /** Does what the log line of an offline folder asks for, once its disk works: replaces it if the disk is empty, and otherwise restarts the node. */
 import { wasLastEligible } from "../../../controller/coordination/decide/elections.js";
+import type { PartitionImage } from "../../../controller/metadata/image.js";
+import { lacksAwaitedDirectory } from "../../../controller/metadata/replica-condition.js";
 import type { SimCluster } from "../cluster/cluster.js";
 import type { Incarnation, SimNode } from "../cluster/node.js";
 import { partitionsOf } from "../controllers.js";
@@ -40,11 +42,15 @@ export class Operator {
   #acceptLoss(node: SimNode, current: Incarnation): void {
     const { sim } = this.cluster;
     const services = current.broker?.services;
-    if (services === undefined || !node.isReady || services.replicas.offlineCount === 0) return;
+    if (services === undefined || !node.isReady) return;
     if (sim.nowMs < (this.#actedMs.get(current) ?? -Infinity) + PATIENCE_MS) return;
     const { coordination, replicas, nodeId } = services;
+    const isMissing = (p: PartitionImage) =>
+      replicas.replica(p.topicId, p.index) === undefined
+        ? replicas.offlineCount > 0
+        : lacksAwaitedDirectory(coordination.image, p, nodeId);
     const ends = [...partitionsOf(coordination.image)]
-      .filter(([p]) => wasLastEligible(p, nodeId) && replicas.replica(p.topicId, p.index) === undefined)
+      .filter(([p]) => wasLastEligible(p, nodeId) && isMissing(p))
       .map(([{ topicId, index }]) => ({ topicId, partition: index, lastEpoch: -1, end: -1 }));
     if (ends.length === 0) return;
     this.#actedMs.set(current, sim.nowMs);

@@ -100,16 +100,78 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
 
   test("a lagging replica replaces the missing last in-sync replica only when the loss is accepted", async () => {
     await start(3, 2, { "min.insync.replicas": "1" });
+    const alone = await leaveLastReplicasOnBroker2();
+    stage.setLogDirs(2, ["/data/new"]);
+    await stage.start();
+    await expectLeaderless(alone);
+    await acceptLoss();
+  });
+
+  /** Broker 2 becomes the only in-sync replica of some partitions, acknowledges writes, and stops. */
+  async function leaveLastReplicasOnBroker2(): Promise<readonly number[]> {
     stage.down(3);
     await stage.until("it is in no ISR", () => stage.partitions().every((p) => !p.isr.includes(3 as never)));
     await stage.write();
     const alone = stage.partitions().flatMap((p) => (p.isr.join() === "2" ? p.index : []));
     expect(alone).not.toEqual([]);
     stage.down(2);
-    stage.setLogDirs(2, ["/data/new"]);
+    return alone;
+  }
+
+  const SETTINGS = { "min.insync.replicas": "1", "cordoned.log.dirs": "/a" };
+
+  test.each([
+    ["returns to its old disk", ["/data/typo"], [["/b"]]],
+    ["starts on a third disk, and then on its old one", ["/data/typo"], [["/data/third"], ["/b"]]],
+    ["swaps one directory for its old one", ["/a", "/data/typo"], [["/a", "/b"]]],
+    ["removes one directory, and then adds its old one", ["/a", "/data/typo"], [["/a"], ["/a", "/b"]]],
+  ])(
+    "an outdated log does not count as the last replica if the broker %s",
+    async (_, interim, [first = [], ...more]) => {
+      await start(3, 2, SETTINGS);
+      await restartWith(2, interim);
+      await stage.inSync();
+      const alone = await leaveLastReplicasOnBroker2();
+      stage.setLogDirs(2, first);
+      await stage.start();
+      for (const paths of more) await restartWith(2, paths);
+      await expectLeaderless(alone);
+      await stage.restart(2);
+      await expectLeaderless(alone);
+      expect(stage.lines.join("\n")).toMatch(/may be outdated.*Add the previous directories to log.dirs/);
+      expect((await stage.withClient(1, (client) => status(client))).text).toContain("its log is missing on broker 2");
+      await restartWith(2, [...interim, "/b"]);
+      await stage.inSync();
+      await stage.expectAllRecords();
+    },
+  );
+
+  test("a disk that returns after its loss was accepted leads only if that is accepted too", async () => {
+    await start(1, 1, SETTINGS);
+    await restartWith(1, ["/data/typo"]);
+    await stage.until("they are offline", () => leaderless().length === 6);
+    await acceptLoss();
+    await restartWith(1, ["/b"]);
+    await expectLeaderless([0, 1, 2, 3, 4, 5]);
+    await acceptLoss();
+    await stage.expectAllRecords();
+  });
+
+  test("a failed disk is not replaced while it may have the last complete replica", async () => {
+    await start(3, 2, SETTINGS);
+    const alone = await leaveLastReplicasOnBroker2();
+    stage.setLogDirs(2, ["/a"]);
     await stage.start();
     await expectLeaderless(alone);
+    await stage.restart(2, () => {
+      stage.setLogDirs(2, ["/a", "/b"]);
+      stage.volume(2, "/b").failed = true;
+    });
+    stage.unmount(2, "/b");
+    expect(JSON.stringify(await stage.replicas(2).replaceDirectory("/b"))).toContain("has the last complete copy");
+    await expectLeaderless(alone);
     await acceptLoss();
+    expect(await stage.replicas(2).replaceDirectory("/b")).toMatchObject({ ok: true });
   });
 
   test("replicas that have a leader elsewhere are fetched again", async () => {
