@@ -99,8 +99,8 @@ test.each([
 ])("%s is refused with the rule that would allow it", async (words, operation) => {
   const { code, stderr } = await as("alice", ...words.split(" "));
   expect(code).toBe(1);
-  expect(stderr).toContain(
-    `an administrator can allow it with "kontiki acls add --allow alice --topic hidden --operation ${operation}"\n`,
+  expect(stderr.replace(/:\d+"/, ':PORT"')).toContain(
+    `an administrator can allow it with "kontiki acls add --allow alice --topic hidden --operation ${operation} --bootstrap 127.0.0.1:PORT"\n`,
   );
 });
 
