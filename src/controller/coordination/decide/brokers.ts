@@ -136,7 +136,7 @@ export function decideRegister(
     const from = at.phase === "loss" ? at.cursor : START;
     if (left === 0) return { records, reply: { ok: true, again: { phase: "loss", cursor: from } } };
     const fenced = records.length === 0 ? image : replay(image, records, image.position + 1n);
-    const block = lossBlock(fenced, change, { from, limit: left }, context);
+    const block = lossBlock(fenced, ask, change, { from, limit: left }, context);
     records.push(...block.records);
     if (block.next !== null) return { records, reply: { ok: true, again: { phase: "loss", cursor: block.next } } };
   }
@@ -173,8 +173,14 @@ function rowCount(records: readonly MetadataRecord[]): number {
  * left eligible the partition waits until all replicas have reported their log ends (elections.ts): the first to
  * return may have less than another.
  */
-function lossBlock(image: ClusterImage, change: DirectoryChange, turn: Turn, context: DecideContext): Block {
-  const { ask, isWiped, gone } = change;
+function lossBlock(
+  image: ClusterImage,
+  ask: Registering,
+  change: DirectoryChange,
+  turn: Turn,
+  context: DecideContext,
+): Block {
+  const { isWiped, gone } = change;
   const id = ask.nodeId;
   const lost = new Set(ask.lost.map((replica) => `${replica.topicId}/${replica.partition}`));
   const all = isWiped || gone !== null || hasConditions(image);

@@ -16,8 +16,10 @@ import {
   withAwaited,
   withCondition,
 } from "../../metadata/replica-condition.js";
-import type { Registering } from "./brokers.js";
+import type { BrokerRegistration } from "../coordination.js";
 import { wasLastEligible } from "./elections.js";
+
+type Registering = BrokerRegistration & { readonly features: { readonly max: number } };
 
 /** How a registration's directories differ from those of the broker's previous one. */
 export class DirectoryChange {
