@@ -144,25 +144,29 @@ async function judge() {
     (await again("ends", () => admin.fetchTopicOffsets(TOPIC))).map(({ partition, high }) => [partition, Number(high)]),
   );
   await admin.disconnect();
-  const found = lanes.map(() => []);
+  const found = lanes.map(() => new Map());
+  const wrong = [];
   const consumer = kafka.consumer({ groupId: `judge-${startedMs}`, retry: RETRY, maxWaitTimeInMs: 200 });
   await again("consumer", () => consumer.connect());
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true });
   const read = new Map([...ends].map(([partition, end]) => [partition, end === 0]));
   await consumer.run({
     eachMessage: async ({ partition, message }) => {
-      found[partition].push([Number(message.value.toString().split(" ")[0]), Number(message.offset)]);
-      if (Number(message.offset) + 1 >= ends.get(partition)) read.set(partition, true);
+      const [number, offset] = [Number(message.value.toString().split(" ")[0]), Number(message.offset)];
+      // After a coordinator change, the consumer reads again from its committed offset.
+      const before = found[partition].get(offset) ?? number;
+      if (before !== number) wrong.push(`partition ${partition}: offset ${offset} had ${before}, then ${number}`);
+      found[partition].set(offset, number);
+      if (offset + 1 >= ends.get(partition)) read.set(partition, true);
     },
   });
   for (let i = 0; i < 1_200 && [...read.values()].includes(false); i++) await sleep(100);
   await consumer.disconnect().catch(() => undefined);
-  const wrong = [];
   for (const [partition, lane] of lanes.entries()) {
     if (!read.get(partition)) wrong.push(`partition ${partition} could not be read to its end`);
     const offsets = new Map();
     let last = -1;
-    for (const [number, offset] of found[partition]) {
+    for (const [offset, number] of found[partition]) {
       if (offsets.has(number))
         wrong.push(`partition ${partition}: record ${number} twice, at ${offsets.get(number)} and ${offset}`);
       else if (number < last) wrong.push(`partition ${partition}: record ${number} after ${last}`);
