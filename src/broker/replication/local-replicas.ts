@@ -196,6 +196,12 @@ export class LocalReplicas {
     return this.#found.has(keyOf(topicId, partition));
   }
 
+  /** The id of the directory that has this replica's log; null if there is no log. */
+  directoryOf(key: string): Uuid | null {
+    const log = this.#held.get(key)?.log ?? this.#found.get(key);
+    return log === undefined ? null : this.parts.directories.of(log).directoryId;
+  }
+
   /** Moves logs aside that the metadata does not assign to this broker. They are not deleted, since the metadata could be wrong. */
   moveStrays(image: MetadataImage, self: NodeId): void {
     for (const [key, log] of [...this.#found]) {

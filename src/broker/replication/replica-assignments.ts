@@ -90,11 +90,10 @@ export class ReplicaAssignments {
     // In metadata from before this incarnation registered, no leader epoch is ours.
     if (own === null || own.incarnation !== incarnation) return;
     if (own.epoch === this.#reportedMissingIn) return; // the registration that reports the loss is on its way
-    const missing = missingLogs(
-      image,
-      nodeId,
-      (topicId, partition) =>
-        this.replicas.hasFound(topicId, partition) || this.disks.mayBeOffline({ topicId, partition }),
+    const missing = missingLogs(image, nodeId, (topicId, partition) =>
+      this.replicas.hasFound(topicId, partition)
+        ? !this.disks.mayBeOutdated(image, { topicId, partition })
+        : this.disks.mayBeOffline({ topicId, partition }),
     );
     if (missing.length > 0) {
       this.#reportedMissingIn = own.epoch;

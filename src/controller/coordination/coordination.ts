@@ -92,6 +92,8 @@ export interface TopicIdPartition {
 
 export interface ConditionReport extends TopicIdPartition {
   readonly condition: ReplicaCondition;
+  /** The replica does not need the directories that it awaits: see metadata/replica-condition.ts. */
+  readonly hasLog?: true;
 }
 
 /** How far a replica's log goes. */

@@ -72,6 +72,8 @@ export interface BrokerImage {
   readonly epoch: bigint; // broker epoch: position of its registration
   readonly incarnation: Uuid;
   readonly directories: readonly Uuid[];
+  /** The `directories` of earlier registrations, newest first, from feature level 6: see replica-condition.ts. */
+  readonly formerDirectories?: readonly (readonly Uuid[])[];
   readonly rack: string | null;
   readonly listeners: readonly ListenerImage[];
   readonly nodePort: { readonly host: string; readonly port: number }; // dialled for proof of death

@@ -54,7 +54,9 @@ function apply(image: ClusterImage, record: MetadataRecord, position: Position, 
       assert(broker?.fenced === true, "a broker is fenced before its registration ends");
       changes.brokers.add(record.id);
       const { kind: _, ...facts } = endedRegistration(broker, record.secret);
-      return image.withBroker({ ...facts, epoch: record.epoch ?? position, fenced: true, stopping: false });
+      const { formerDirectories } = broker;
+      const kept = { ...facts, ...(formerDirectories && { formerDirectories }) };
+      return image.withBroker({ ...kept, epoch: record.epoch ?? position, fenced: true, stopping: false });
     }
 
     case "broker-changed": {

@@ -2,7 +2,7 @@
  * What a replica's disk can do, as its broker has reported it. It is stored in place of the replica's directory id, as one of the ids that Kafka reserves (KIP-858): builds that
  * do not know these ids keep them and ignore them. A registration of the broker clears them.
  */
-import { uuid, type NodeId, type Uuid } from "../../platform/base/ids.js";
+import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "./image.js";
 
 /** "full": it can be read, and has no room for records. "offline": its disk has failed. */
@@ -12,8 +12,9 @@ const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ"); // (0,1), Kafka's UNASSIGNED: ne
 const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
 
 /**
- * An id with this prefix continues with a letter for the condition and the last 62 bits of a directory id. It records
- * that the directory disappeared from the broker's registration while this replica was the only eligible one.
+ * An id with this prefix continues with a letter for the condition and the last 62 bits of a `digestOf`. It records
+ * which directories the broker had before one disappeared while this replica was eligible. The mark remains until the
+ * broker confirms that it has the log, or the replica rejoins the ISR.
  */
 const AWAITING = "AAAAAAAAAA";
 const LETTERS = { online: "N", full: "F", offline: "O" } as const;
@@ -45,26 +46,54 @@ export function isConditionId(directory: Uuid): boolean {
 /** The row's directories with this replica's condition. @param own a directory of its broker, which stands for "online" */
 export function withCondition(row: Row, id: NodeId, condition: ReplicaCondition, own: Uuid): readonly Uuid[] {
   if (conditionOf(row, id) === condition) return row.directories;
-  const awaited = awaitedDirectory(row, id);
+  const awaited = awaitedDigest(row, id);
   if (awaited !== null) return withAwaited(row, id, condition, awaited);
   return withSlot(row, id, condition === "offline" ? OFFLINE : condition === "full" ? FULL : own);
 }
 
-/** An id that ends like the directory that `withAwaited` has recorded; null if there is none. */
-export function awaitedDirectory(row: Row, id: NodeId): Uuid | null {
+/** An id that ends like the digest that `withAwaited` has recorded; null if there is none. */
+export function awaitedDigest(row: Row, id: NodeId): Uuid | null {
   const slot = slotOf(row, id);
   return slot !== undefined && awaitingCondition(slot) !== null ? slot : null;
 }
 
-export function withAwaited(row: Row, id: NodeId, condition: ReplicaCondition, directory: Uuid): readonly Uuid[] {
-  return withSlot(row, id, uuid(`${AWAITING}${LETTERS[condition]}${tailOf(directory)}`));
+export function withAwaited(row: Row, id: NodeId, condition: ReplicaCondition, digest: Uuid): readonly Uuid[] {
+  return withSlot(row, id, uuid(`${AWAITING}${LETTERS[condition]}${tailOf(digest)}`));
+}
+
+/** @param own as in `withCondition` */
+export function withoutAwaited(row: Row, id: NodeId, own: Uuid): readonly Uuid[] {
+  if (awaitedDigest(row, id) === null) return row.directories;
+  return withCondition({ replicas: row.replicas, directories: withSlot(row, id, own) }, id, conditionOf(row, id), own);
+}
+
+/** Identifies a set of directories. Their ids are random, so the exclusive or is unique enough. */
+export function digestOf(directories: readonly Uuid[]): Uuid {
+  const digest = new Uint8Array(16);
+  for (const id of directories) uuidToBytes(id).forEach((byte, i) => (digest[i] = (digest[i] ?? 0) ^ byte));
+  return uuidFromBytes(digest);
 }
 
 /**
- * Whether this was the last eligible replica, and its broker runs without a directory that it had then. Any log that
- * it has now may be an older copy from another disk.
+ * Whether the replica's complete log may be in a directory that its broker no longer has.
+ *
+ * @param found the directory in which the broker has found a log for it, if any
  */
-export function lacksAwaitedDirectory(image: MetadataImage, p: PartitionImage, id: NodeId): boolean {
-  const awaited = p.lastKnownElr.includes(id) ? awaitedDirectory(p, id) : null;
-  return awaited !== null && image.broker(id)?.directories.some((one) => tailOf(one) === tailOf(awaited)) !== true;
+export function mayLackLog(image: MetadataImage, p: PartitionImage, id: NodeId, found: Uuid | null = null): boolean {
+  const digest = awaitedDigest(p, id);
+  if (digest === null) return false;
+  const { directories = [], formerDirectories = [] } = image.broker(id) ?? {};
+  const awaited = [directories, ...formerDirectories].find((set) => tailOf(digestOf(set)) === tailOf(digest));
+  if (awaited === undefined) return true;
+  return !(found !== null && awaited.includes(found)) && !awaited.every((one) => directories.includes(one));
+}
+
+/** Whether this was the last eligible replica, and any log that it has now may be an older copy from another disk. */
+export function lacksAwaitedDirectory(
+  image: MetadataImage,
+  p: PartitionImage,
+  id: NodeId,
+  found: Uuid | null = null,
+): boolean {
+  return p.lastKnownElr.includes(id) && mayLackLog(image, p, id, found);
 }

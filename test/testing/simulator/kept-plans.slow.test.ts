@@ -76,7 +76,7 @@ test("a disk that is lost during a power loss of the others is replaced, unless 
   }));
   const { violations, lines } = await runPlan({ ...plan, topics }, PARTS, { text: true });
   expect(violations).toMatchObject([{ rule: "healed-liveness" }]);
-  expect(lines.join("\n")).toMatch(/the operator is refused: .* has the last complete copy of kept-/);
+  expect(lines.join("\n")).toMatch(/the operator is refused: .* may have the last complete copy of kept-/);
 });
 
 test("a partition whose last in-sync replica is wiped during an outage resumes once the loss is accepted", async () => {

@@ -178,5 +178,5 @@ test("replacing a disk that had the last copy is refused, and names the partitio
   await stage.write();
   await stage.until("it has no leader", () => stage.leaderOf("only", partition ?? 0) === null);
   stage.cluster.node(2).machine.disk.replaceVolume("/b");
-  await expect(replace(2, "/b")).rejects.toThrow(`has the last complete copy of only-${partition}:`);
+  await expect(replace(2, "/b")).rejects.toThrow(`may have the last complete copy of only-${partition}:`);
 });

@@ -2,8 +2,14 @@
 import type { ConditionReport, TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import { mustLeave } from "../../../controller/coordination/decide/replica-conditions.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
-import { conditionOf, type ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
+import {
+  awaitedDigest,
+  conditionOf,
+  lacksAwaitedDirectory,
+  type ReplicaCondition,
+} from "../../../controller/metadata/replica-condition.js";
 import { effectiveMinIsr } from "../../../controller/metadata/topic-settings.js";
+import type { Uuid } from "../../../platform/base/ids.js";
 import { Signal } from "../../../platform/world/signal.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ReplicaManagerParts } from "../parts.js";
@@ -20,11 +26,15 @@ export class ConditionReports {
   #running = false;
   #closed = false;
 
-  /** @param actual the condition of a replica on this broker, by key */
+  /**
+   * @param actual the condition of a replica on this broker, by key
+   * @param directoryOf the directory of its log; null if it has none
+   */
   constructor(
     readonly world: World,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "nodeId" | "defaults">,
     readonly actual: (key: string) => ReplicaCondition,
+    readonly directoryOf: (key: string) => Uuid | null,
   ) {
     this.#news = new Signal(world);
   }
@@ -54,6 +64,8 @@ export class ConditionReports {
     const p = known ?? image.topicById(which.topicId)?.partition(which.partition);
     if (p?.replicas.includes(nodeId) !== true) return null;
     const condition = this.actual(key);
+    const found = condition === "offline" || awaitedDigest(p, nodeId) === null ? null : this.directoryOf(key);
+    if (found !== null && !lacksAwaitedDirectory(image, p, nodeId, found)) return { ...which, condition, hasLog: true };
     const minIsr = () => effectiveMinIsr(image, image.topicById(p.topicId)?.name ?? "", replicationFactor(p), defaults);
     return condition !== conditionOf(p, nodeId) || mustLeave(image, p, nodeId, minIsr) ? { ...which, condition } : null;
   }

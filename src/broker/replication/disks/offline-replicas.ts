@@ -24,7 +24,8 @@ export interface OfflineReplica extends TopicIdPartition {
 export function isLastCopy(p: PartitionImage, self: NodeId): boolean {
   const eligible = [...p.isr, ...p.elr];
   if (p.replicas.length === 1) return !wasGivenUp(p);
-  return wasLastEligible(p, self) || (eligible.length === 1 && eligible[0] === self);
+  const hasOther = eligible.some((id) => id !== self && conditionOf(p, id) !== "offline");
+  return wasLastEligible(p, self) || (eligible.includes(self) && !hasOther);
 }
 
 /** As decide/give-up.ts leaves it where no other broker can take it; a loss would name this broker in `lastKnownElr`. */
@@ -59,7 +60,7 @@ export function nextStep(
  * resume without committed records that may still be on another disk.
  *
  * A log is also missing if the broker crashed before creating it, so there must be evidence that a directory is gone:
- * the broker's own list, or the controller's mark if all directories are new (decide/brokers.ts).
+ * the broker's own list, or the controller's marks (decide/missing-directories.ts).
  */
 export function mustAwaitLog(p: PartitionImage, self: NodeId, hasRemovedDirectory: boolean): boolean {
   return wasLastEligible(p, self) && (hasRemovedDirectory || conditionOf(p, self) === "offline");

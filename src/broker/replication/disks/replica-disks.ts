@@ -4,7 +4,12 @@ import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
-import { lacksAwaitedDirectory, type ReplicaCondition } from "../../../controller/metadata/replica-condition.js";
+import {
+  lacksAwaitedDirectory,
+  mayLackLog,
+  type ReplicaCondition,
+} from "../../../controller/metadata/replica-condition.js";
+import { MISSING_LOGS_LEVEL } from "../../../controller/metadata/records.js";
 import type { World } from "../../../platform/world/world.js";
 import { folderName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
@@ -52,7 +57,12 @@ export class ReplicaDisks {
     readonly fetchers: FetcherManager,
     readonly assignments: Assignments,
   ) {
-    this.reports = new ConditionReports(world, parts, (key) => this.#condition(key));
+    this.reports = new ConditionReports(
+      world,
+      parts,
+      (key) => this.#condition(key),
+      (key) => replicas.directoryOf(key),
+    );
     parts.directories.onOnline((directory) => directory.room.onChange(() => this.#onRoom(directory)));
     parts.directories.onFailure((slot) => this.#onFailure(slot));
     replicas.onWaitForRoom = (which) => this.reports.check(which);
@@ -73,6 +83,12 @@ export class ReplicaDisks {
     return paths.length > 0;
   }
 
+  /** At startup, for a replica whose log was found: whether a directory that is now missing may have a newer one. */
+  mayBeOutdated(image: MetadataImage, { topicId, partition }: TopicIdPartition): boolean {
+    const p = image.topicById(topicId)?.partition(partition) ?? null;
+    return p !== null && mayLackLog(image, p, this.parts.nodeId, this.replicas.directoryOf(keyOf(topicId, partition)));
+  }
+
   /** The broker has registered, with all that it had lost. */
   begin(image: MetadataImage): void {
     this.#awaitMissingLogs(image);
@@ -86,9 +102,18 @@ export class ReplicaDisks {
     await this.#saving;
   }
 
-  /** It is no longer assigned to this broker. */
+  /**
+   * It is no longer assigned to this broker. If it returns, a failed disk has an outdated log of it, so that disk must
+   * leave the registration first.
+   */
   forget(key: string): void {
+    const { coordination, directories, nodeId } = this.parts;
+    const one = this.#offline.get(key);
+    if (one === undefined) return;
     this.#offline.delete(key);
+    const registered = coordination.image.broker(nodeId)?.directories ?? [];
+    const hasFailed = (id: Uuid) => directories.online.every(({ directoryId }) => directoryId !== id);
+    if (coordination.image.featureLevel >= MISSING_LOGS_LEVEL && registered.some(hasFailed)) this.#reportLost(one);
   }
 
   forgetTopic(topicId: Uuid): void {
@@ -127,7 +152,9 @@ export class ReplicaDisks {
     const last = this.#lastCopies(directories.byPath(path) === null ? directories.pathOf(path) : null);
     if (last.length > 0) {
       const names = someNames(last, NAMED_MAX);
-      const message = `the disk of ${path} has the last complete copy of ${names}: mount it and restart the node. If the disk is permanently lost, first run "kontiki topics give-up" for each of these partitions`;
+      const { removed } = directories;
+      const other = removed.length === 0 ? "" : `, or add ${removed.join(", ")} to log.dirs again,`;
+      const message = `the disk of ${path} may have the last complete copy of ${names}: mount it${other} and restart the node. If the disk is permanently lost, first run "kontiki topics give-up" for each of these partitions`;
       return { ok: false, error: "INVALID_REQUEST", message };
     }
     const outcome = await directories.replace(path);
@@ -139,6 +166,8 @@ export class ReplicaDisks {
       if (one.paths.length === 0) one.replacement = outcome.path;
     }
     this.#reconsiderOffline();
+    // The controller must know the new directory even if no replica was lost, or its logs could count as outdated.
+    if (this.#lost.length === 0 && coordination.image.featureLevel >= MISSING_LOGS_LEVEL) coordination.reportLost([]);
     const [replicas, leaderless]: [Named[], Named[]] = [[], []];
     for (const { topicId, partition, replacement } of affected) {
       const topic = coordination.image.topicById(topicId);
@@ -156,7 +185,8 @@ export class ReplicaDisks {
       for (let partition = 0; partition < topic.partitionCount; partition++) {
         if (this.replicas.hasFound(topic.id, partition) || this.isOffline(topic.id, partition)) continue;
         const p = topic.partition(partition);
-        if (p?.replicas.includes(nodeId) !== true || !mustAwaitLog(p, nodeId, removed.length > 0)) continue;
+        if (p?.replicas.includes(nodeId) !== true) continue;
+        if (!mustAwaitLog(p, nodeId, removed.length > 0 || lacksAwaitedDirectory(image, p, nodeId))) continue;
         this.#add({ topicId: topic.id, partition }, []);
         names.push(`${topic.name}-${partition}`);
       }
@@ -177,7 +207,8 @@ export class ReplicaDisks {
     for (const topic of image.topics())
       for (let partition = 0; partition < topic.partitionCount; partition++) {
         const p = this.replicas.hasFound(topic.id, partition) ? topic.partition(partition) : null;
-        if (p !== null && lacksAwaitedDirectory(image, p, this.parts.nodeId)) names.push(`${topic.name}-${partition}`);
+        if (p?.lastKnownElr.includes(this.parts.nodeId) !== true) continue;
+        if (this.mayBeOutdated(image, { topicId: topic.id, partition })) names.push(`${topic.name}-${partition}`);
       }
     if (names.length === 0) return;
     this.world.logger.error(
@@ -234,6 +265,12 @@ export class ReplicaDisks {
     }
   }
 
+  /** Reports all losses of this tick with one registration. */
+  #reportLost({ topicId, partition }: TopicIdPartition): void {
+    if (this.#lost.push({ topicId, partition }) === 1)
+      this.world.clock.soon(() => this.parts.coordination.reportLost(this.#lost.splice(0)));
+  }
+
   #advance(key: string, one: OfflineReplica, p: PartitionImage): void {
     const { coordination, nodeId, directories } = this.parts;
     if (one.paths.length === 0 && one.replacement === null) {
@@ -244,8 +281,7 @@ export class ReplicaDisks {
     const step = nextStep(one, p, nodeId, image.broker(nodeId)?.epoch === brokerEpoch ? brokerEpoch : null);
     if (step === "report-lost") {
       one.reportedIn = brokerEpoch;
-      if (this.#lost.push({ topicId: one.topicId, partition: one.partition }) === 1)
-        this.world.clock.soon(() => coordination.reportLost(this.#lost.splice(0))); // all with one registration
+      this.#reportLost(one);
     } else if (step === "create") {
       this.#offline.delete(key);
       if (one.replacement === null) return;

@@ -9,7 +9,7 @@ import type { PartitionImage } from "../../metadata/image.js";
 import { replay } from "../../metadata/replay.js";
 import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
-import type { MetadataRecord } from "../../metadata/records.js";
+import { MISSING_LOGS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Refusal, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
@@ -94,7 +94,8 @@ function isSameDisk(old: BrokerState, ask: Registering): boolean {
 
 /** The same incarnation that comes again keeps its registration: it has lost the controller, not itself. */
 export function keepsRegistration(known: BrokerState | null, ask: Registering): known is BrokerState {
-  return known?.incarnation === ask.incarnation && known.unregistered !== true && ask.lost.length === 0;
+  if (known?.incarnation !== ask.incarnation || known.unregistered === true || ask.lost.length > 0) return false;
+  return ask.features.max < MISSING_LOGS_LEVEL || ask.directories.every((id) => known.directories.includes(id));
 }
 
 /**
@@ -145,6 +146,7 @@ export function decideRegister(
     id: ask.nodeId,
     incarnation: ask.incarnation,
     directories: ask.directories,
+    ...(change.former.length === 0 ? {} : { formerDirectories: change.former }),
     rack: ask.rack,
     listeners: ask.listeners,
     nodePort: ask.nodePort,
@@ -191,7 +193,7 @@ function lossBlock(
     (p, rules) => {
       const isLost = isWiped || lost.has(`${p.topicId}/${p.index}`);
       const directoriesIn = (next: Pick<PartitionImage, "isr" | "elr" | "lastKnownElr">) => {
-        const directories = change.directoriesOf(p, next, isLost);
+        const directories = change.directoriesOf(p, next);
         return same(directories, p.directories) ? {} : { directories };
       };
       if (!isLost || (!p.isr.includes(id) && !p.elr.includes(id)))

@@ -61,14 +61,14 @@ export function decideIsr(
     if (row === null)
       return { ok: true, leader: p.leader, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch, isr: p.isr };
     taken.add(key);
-    const last = finished(image, { ...p, isr: row.isr, elr: row.elr, recovering: row.recovering }, rules);
+    const directories = row.directories ?? p.directories;
+    const last = finished(image, { ...p, isr: row.isr, elr: row.elr, recovering: row.recovering, directories }, rules);
     records.push(
       last === null
         ? { kind: "partitions-changed", topicId: ask.topicId, rows: [row] }
         : { kind: "partitions-reassigned", topicId: ask.topicId, rows: [last] },
     );
-    const next =
-      last === null ? handedOver(image, { ...p, ...row, leader: p.leader, directories: p.directories }, rules) : null;
+    const next = last === null ? handedOver(image, { ...p, ...row, leader: p.leader, directories }, rules) : null;
     if (next !== null) records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [next] });
     const { leader, leaderEpoch, partitionEpoch, isr: settled } = next ?? last ?? row;
     return { ok: true, leader, leaderEpoch, partitionEpoch, isr: settled };

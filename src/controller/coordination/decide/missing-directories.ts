@@ -10,8 +10,9 @@ import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import { MISSING_LOGS_LEVEL } from "../../metadata/records.js";
 import {
-  awaitedDirectory,
+  awaitedDigest,
   conditionOf,
+  digestOf,
   isConditionId,
   withAwaited,
   withCondition,
@@ -21,14 +22,17 @@ import { wasLastEligible } from "./elections.js";
 
 type Registering = BrokerRegistration & { readonly features: { readonly max: number } };
 
+/** A partition that awaits an older set of directories resumes only with exactly that set, or with data loss accepted. */
+const FORMER_SETS_MAX = 16;
+
 /** How a registration's directories differ from those of the broker's previous one. */
 export class DirectoryChange {
   /** No previous directory remains. */
   readonly isWiped: boolean;
-  /** One of the directories that have disappeared; null if none has, or if older builds may read the metadata. */
+  /** The digest of the previous directories if one has disappeared; null if none has, or below feature level 6. */
   readonly gone: Uuid | null;
-  readonly #hasAdded: boolean;
-  readonly #isRestart: boolean;
+  /** For `BrokerImage.formerDirectories`. */
+  readonly former: readonly (readonly Uuid[])[];
   readonly #marksOffline: boolean;
 
   constructor(
@@ -39,9 +43,10 @@ export class DirectoryChange {
     const before = old?.directories ?? [];
     const gone = before.filter((id) => !ask.directories.includes(id));
     this.isWiped = old !== null && gone.length === before.length;
-    this.gone = image.featureLevel >= MISSING_LOGS_LEVEL ? (gone[0] ?? null) : null;
-    this.#hasAdded = ask.directories.some((id) => !before.includes(id));
-    this.#isRestart = old?.incarnation !== ask.incarnation;
+    const isRecorded = image.featureLevel >= MISSING_LOGS_LEVEL && before.length > 0;
+    this.gone = isRecorded && gone.length > 0 ? digestOf(before) : null;
+    const sets = isRecorded ? [before, ...(old?.formerDirectories ?? [])] : [];
+    this.former = sets.filter((set) => digestOf(set) !== digestOf(ask.directories)).slice(0, FORMER_SETS_MAX);
     // A broker that a takeover excluded has never had a directory, and its loss was accepted then.
     this.#marksOffline = ask.features.max >= MISSING_LOGS_LEVEL && before.length > 0;
   }
@@ -51,12 +56,12 @@ export class DirectoryChange {
    * build now, which would never withdraw them. The exception is the last eligible replica. A new disk may be an empty
    * mount point or a mistyped path, so that replica is offline until the broker finds a log or the loss is accepted.
    */
-  directoriesOf(p: PartitionImage, next: Parameters<typeof wasLastEligible>[0], isLost: boolean): readonly Uuid[] {
+  directoriesOf(p: PartitionImage, next: Parameters<typeof wasLastEligible>[0]): readonly Uuid[] {
     const id = this.ask.nodeId;
     const [own = NO_UUID] = this.ask.directories;
     const mayBeMissing = this.isWiped || conditionOf(p, id) === "offline";
     const condition = this.#marksOffline && mayBeMissing && wasLastEligible(next, id) ? "offline" : "online";
-    const awaited = this.#awaited(p, isLost);
+    const awaited = this.#awaited(p);
     if (awaited !== null) return withAwaited(p, id, condition, awaited);
     const directories = p.directories.map((old, i) =>
       p.replicas[i] === id && (this.isWiped || isConditionId(old)) ? own : old,
@@ -64,15 +69,12 @@ export class DirectoryChange {
     return withCondition({ replicas: p.replicas, directories }, id, condition, own);
   }
 
-  #awaited(p: PartitionImage, isLost: boolean): Uuid | null {
+  /** Each eligible replica is marked, because it becomes the last one if the others lose their logs first. */
+  #awaited(p: PartitionImage): Uuid | null {
     const id = this.ask.nodeId;
-    const recorded = awaitedDirectory(p, id);
-    // A log that was lost without an added directory is in a previous one, and has only lost its tail.
-    const gone = isLost && !this.#hasAdded ? null : this.gone;
-    if (wasLastEligible(p, id)) return recorded ?? (conditionOf(p, id) === "offline" || !this.#hasAdded ? null : gone);
-    const eligible = [...p.isr, ...p.elr];
-    if (eligible.length !== 1 || eligible[0] !== id) return null;
-    // A broker reports missing logs with a second registration, once it has the metadata.
-    return (this.#isRestart ? null : recorded) ?? gone;
+    const isEligible = p.isr.includes(id) || p.elr.includes(id);
+    if (!isEligible && !wasLastEligible(p, id)) return null;
+    // An offline last replica without a mark had lost its log before the previous registration.
+    return awaitedDigest(p, id) ?? (isEligible || conditionOf(p, id) !== "offline" ? this.gone : null);
   }
 }

@@ -1,10 +1,10 @@
 /** Changes of one partition, and who may lead it. Pure; KIP-497, 841, 903, 966. */
-import { epoch, type NodeId, type Uuid } from "../../../platform/base/ids.js";
+import { epoch, NO_UUID, type NodeId, type Uuid } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { awaitsFirstStart, replicationFactor, type PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
 import type { RowFacts } from "../../metadata/partition-columns.js";
-import { conditionOf } from "../../metadata/replica-condition.js";
+import { conditionOf, withoutAwaited } from "../../metadata/replica-condition.js";
 import { effectiveMinIsr, topicSettingText } from "../../metadata/topic-settings.js";
 import type { DecideContext } from "./context.js";
 
@@ -41,9 +41,18 @@ export function changed(p: PartitionImage, next: NextPartition): PartitionChange
     leaderEpoch: next.leader === p.leader ? p.leaderEpoch : epoch(p.leaderEpoch + 1),
     partitionEpoch: p.partitionEpoch + 1,
     recovering,
-    directories: next.directories ?? null,
+    directories: directoriesAfter(p, next),
     unclean: next.unclean ?? false,
   };
+}
+
+/** A replica that becomes eligible does so with the log that it has now, so it no longer awaits a directory. */
+function directoriesAfter(p: PartitionImage, next: NextPartition): readonly Uuid[] | null {
+  let directories = next.directories ?? p.directories;
+  for (const id of next.isr)
+    if (!p.isr.includes(id) && !p.elr.includes(id))
+      directories = withoutAwaited({ replicas: p.replicas, directories }, id, NO_UUID);
+  return next.directories === undefined && directories === p.directories ? null : directories;
 }
 
 export function same<T>(a: readonly T[], b: readonly T[]): boolean {

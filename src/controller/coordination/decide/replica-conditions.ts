@@ -7,7 +7,7 @@ import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf, withCondition } from "../../metadata/replica-condition.js";
+import { conditionOf, withCondition, withoutAwaited } from "../../metadata/replica-condition.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { ConditionReport } from "../coordination.js";
 import { isAlive, type DecideContext } from "./context.js";
@@ -55,10 +55,12 @@ function reported(
   image: ClusterImage,
   before: PartitionImage,
   from: NodeId,
-  { condition }: ConditionReport,
+  { condition, hasLog }: ConditionReport,
   rules: TopicRules,
 ): PartitionChange | null {
-  const directories = withCondition(before, from, condition, image.broker(from)?.directories[0] ?? NO_UUID);
+  const own = image.broker(from)?.directories[0] ?? NO_UUID;
+  const row = hasLog === true ? { ...before, directories: withoutAwaited(before, from, own) } : before;
+  const directories = withCondition(row, from, condition, own);
   const minIsr = rules.minIsr(before);
   let p = { ...before, directories };
   for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };

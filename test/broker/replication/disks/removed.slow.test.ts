@@ -1,5 +1,7 @@
 /** A broker starts without a log directory that it used before: it was removed from `log.dirs`, renamed or not mounted. */
 import { afterEach, describe, expect, test } from "vitest";
+import { alterPartitionReassignments } from "../../../../src/client/admin/reassignments.js";
+import { SeededRandom } from "../../../../src/testing/sim-host/seeded-random.js";
 import { status } from "../../../../src/tools/cluster/status.js";
 import { explainPartition } from "../../../../src/tools/explain/explain.js";
 import { giveUp } from "../../../../src/tools/give-up/give-up.js";
@@ -17,6 +19,11 @@ const restartWith = (id: number, paths: readonly string[]) => stage.restart(id, 
 async function expectLeaderless(partitions: readonly number[], topic = "t"): Promise<void> {
   await stage.sim.sleep(5_000);
   expect(leaderless(topic)).toEqual(partitions);
+}
+
+async function reassign(replicas: readonly number[]): Promise<void> {
+  const moves = stage.partitions().map(({ index }) => ({ topic: "t", partition: index, replicas }));
+  await stage.withClient(1, (client) => alterPartitionReassignments(client, moves));
 }
 
 async function acceptLoss(topic = "t"): Promise<void> {
@@ -146,6 +153,131 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     },
   );
 
+  async function expectRecoveryWith(paths: readonly string[]): Promise<void> {
+    await restartWith(2, paths);
+    await stage.inSync();
+    await stage.expectAllRecords();
+  }
+
+  test("an outdated log does not lead after a start in which the current directory was offline", async () => {
+    stage = await DiskCluster.make(3, { "kontiki.coordination": coordination, ...SETTINGS });
+    stage.cluster.node(2).machine.disk.tree.mount("/c", 2 ** 30);
+    await stage.create("t", 6, 2);
+    await stage.write();
+    await restartWith(2, ["/a", "/c"]);
+    await stage.inSync();
+    const alone = await leaveLastReplicasOnBroker2();
+    const mount = stage.unmount(2, "/c");
+    await stage.start();
+    await expectLeaderless(alone);
+    mount();
+    await restartWith(2, ["/a", "/b"]);
+    await expectLeaderless(alone);
+    await expectRecoveryWith(["/a", "/b", "/c"]);
+  });
+
+  test("an old directory's own list does not make its outdated logs current", async () => {
+    await start(3, 2, SETTINGS);
+    await restartWith(2, ["/data/x", "/data/y"]);
+    await stage.inSync();
+    const inY = stage.held(2, "/data/y");
+    const alone = await leaveLastReplicasOnBroker2();
+    expect(alone.filter((partition) => inY.includes(partition))).not.toEqual([]);
+    stage.setLogDirs(2, ["/b", "/data/x"]);
+    await stage.start();
+    await expectLeaderless(alone.filter((partition) => inY.includes(partition)));
+    await expectRecoveryWith(["/b", "/data/x", "/data/y"]);
+  });
+
+  test("of several missing directories, each brings back its own partitions and no others", async () => {
+    await start(3, 2, SETTINGS);
+    await restartWith(2, ["/data/x", "/data/y"]);
+    await stage.inSync();
+    const inX = stage.held(2, "/data/x");
+    const alone = await leaveLastReplicasOnBroker2();
+    stage.setLogDirs(2, ["/b"]);
+    await stage.start();
+    await expectLeaderless(alone);
+    await restartWith(2, ["/b", "/data/y"]);
+    await expectLeaderless(alone.filter((partition) => inX.includes(partition)));
+    await expectRecoveryWith(["/b", "/data/x", "/data/y"]);
+  });
+
+  test("a replica that becomes the last one during a cold start does not lead with an outdated log", async () => {
+    await start(3, 3, { "min.insync.replicas": "2", "cordoned.log.dirs": "/a" });
+    const restartAll = async (paths: readonly string[]) => {
+      for (const id of [1, 2, 3]) stage.down(id);
+      for (const id of [1, 2, 3]) stage.setLogDirs(id, paths);
+      await stage.start();
+    };
+    for (const id of [1, 2, 3]) await restartWith(id, ["/a", "/data/typo"]).then(() => stage.inSync());
+    await stage.write();
+    for (const paths of [["/a"], ["/a", "/b"]]) {
+      await restartAll(paths);
+      await expectLeaderless([0, 1, 2, 3, 4, 5]);
+    }
+    await restartAll(["/a", "/b", "/data/typo"]);
+    await stage.inSync();
+    await stage.expectAllRecords();
+  });
+
+  test("no disk is replaced while all eligible replicas are offline", async () => {
+    await start(3, 3, { "min.insync.replicas": "2", "cordoned.log.dirs": "/a" });
+    for (const id of [1, 2, 3]) stage.down(id);
+    for (const id of [1, 2, 3]) stage.unmount(id, "/b");
+    await stage.start();
+    await expectLeaderless([0, 1, 2, 3, 4, 5]);
+    const eligible = new Set(stage.partitions().flatMap((p) => [...p.isr, ...p.elr]));
+    expect(eligible.size).toBeGreaterThan(1);
+    for (const id of eligible) expect(await stage.replicas(id).replaceDirectory("/b")).toMatchObject({ ok: false });
+  });
+
+  test("a replacement disk is registered even if the failed disk had no replicas", async () => {
+    await start(1, 1, { "cordoned.log.dirs": "/b" });
+    await stage.restart(1, () => stage.unmount(1, "/b"));
+    expect(await stage.replicas(1).replaceDirectory("/b")).toMatchObject({ ok: true });
+    await stage.until(
+      "the new directory is registered",
+      () => stage.image.broker(1 as never)?.directories.length === 2,
+    );
+  });
+
+  test("a failed disk's log is outdated after its replica was moved away and back", async () => {
+    await start(2, 2, SETTINGS);
+    stage.volume(2, "/b").failed = true;
+    await stage.write();
+    await stage.until("the disk is offline", () => stage.withCondition(2, "offline").length === 6);
+    for (const replicas of [[1], [2]]) {
+      await reassign(replicas);
+      await stage.until("they have moved", () =>
+        stage.partitions().every((p) => p.replicas.join() === replicas.join()),
+      );
+    }
+    await stage.write();
+    await stage.restart(2, () => {
+      stage.volume(2, "/b").failed = false;
+      stage.setLogDirs(2, ["/b"]);
+    });
+    await expectLeaderless([0, 1, 2, 3, 4, 5]);
+    await expectRecoveryWith(["/a", "/b"]);
+  });
+
+  test.each([1, 2])("random changes of log.dirs lose no acknowledged record: seed %i", async (seed) => {
+    const random = SeededRandom.from(`${coordination} ${seed}`);
+    const all = ["/a", "/b", "/data/x", "/data/y"];
+    await start(3, 2, { "min.insync.replicas": "1" });
+    const draw = () => [...new Set([random.pick(all), random.pick(all)])];
+    for (let round = 0; round < 2; round++) {
+      await restartWith(2, draw());
+      await stage.inSync();
+      await leaveLastReplicasOnBroker2();
+      stage.setLogDirs(2, draw());
+      await stage.start();
+      for (let i = 0; i < 3; i++) await restartWith(2, draw()).then(() => stage.sim.sleep(random.pick([0, 3_000])));
+      await expectRecoveryWith(all);
+    }
+  });
+
   test("a disk that returns after its loss was accepted leads only if that is accepted too", async () => {
     await start(1, 1, SETTINGS);
     await restartWith(1, ["/data/typo"]);
@@ -168,7 +300,7 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
       stage.volume(2, "/b").failed = true;
     });
     stage.unmount(2, "/b");
-    expect(JSON.stringify(await stage.replicas(2).replaceDirectory("/b"))).toContain("has the last complete copy");
+    expect(JSON.stringify(await stage.replicas(2).replaceDirectory("/b"))).toContain("may have the last complete copy");
     await expectLeaderless(alone);
     await acceptLoss();
     expect(await stage.replicas(2).replaceDirectory("/b")).toMatchObject({ ok: true });
