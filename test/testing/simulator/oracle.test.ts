@@ -717,9 +717,27 @@ const TALES: { readonly [rule: string]: Tales } = {
         t.write(w, 1, { keys: [{ key: "a", tombstone: true }] });
         t.final([v(w, 0)], { end: 2 });
       },
+      (t) => {
+        const w = t.writer();
+        t.end(t.begin(w, { keys: [{ key: "a", tombstone: true }] }), "info");
+        t.write(w, 1, { keys: [{ key: "a", tombstone: false }] });
+        t.end(t.begin(w, { keys: [{ key: "a", tombstone: true }] }), "fail");
+        t.end(t.begin(w, { keys: [{ key: "a", tombstone: false }] }), "info");
+        t.end(t.begin(w, { keys: [{ key: "b", tombstone: true }] }), "info");
+        t.final([], { end: 4 });
+      },
     ],
     holds: [],
     excused: [
+      [
+        { isCompacted: () => true, hasRetention: () => true },
+        (t) => {
+          const w = t.writer();
+          t.write(w, 0, { keys: [{ key: "a", tombstone: false }] });
+          t.end(t.begin(w, { keys: [{ key: "a", tombstone: true }] }), "info");
+          t.final([], { start: 2, end: 2 });
+        },
+      ],
       [
         { isCompacted: () => true, hasRetention: () => true },
         (t) => {

@@ -187,6 +187,20 @@ export const lastValue: Rule = {
     /** The newest of the records that were acknowledged or read. */
     const newest = new Map<Partition, Map<string, Newest>>();
 
+    /** Writes whose outcome the producer never learned. */
+    const unknown: Write[] = [];
+
+    /** A tombstone that timed out may have been appended, and removed again before any consumer read it. */
+    function mayBeDeleted(key: string, value: Write): boolean {
+      return unknown.some(
+        ({ partition, keys, places, endedMs }) =>
+          partition === value.partition &&
+          places.length === 0 &&
+          endedMs > value.invokedMs &&
+          keys?.some((one) => one.key === key && one.tombstone),
+      );
+    }
+
     function note(write: Write, base: number): void {
       if (write.keys === undefined) return;
       const keys = getOrInsert(newest, write.partition, () => new Map());
@@ -205,7 +219,7 @@ export const lastValue: Rule = {
       }
       for (const [key, { offset, tombstone, write }] of newest.get(partition) ?? []) {
         const at = last.get(key) ?? -1;
-        if (at >= offset || (at < 0 && tombstone)) continue;
+        if (at >= offset || (at < 0 && (tombstone || mayBeDeleted(key, write)))) continue;
         return violate(
           `${partition.text}: ${tombstone ? "the deletion" : "the value"} of ${key} at offset ${offset} is gone, and ${at < 0 ? "the key has no record" : `the key's last record is at ${at}`}: ${writeText(write)}`,
         );
@@ -215,6 +229,8 @@ export const lastValue: Rule = {
     return (entry) => {
       if (entry.f === "write" && entry.type === "ok" && entry.write.transaction === undefined)
         note(entry.write, entry.write.offset);
+      else if (entry.f === "write" && entry.type === "info" && entry.write.transaction === undefined)
+        unknown.push(entry.write);
       else if (entry.f === "transaction" && entry.type === "ok" && entry.transaction.asked === "commit") {
         for (const write of entry.transaction.writes) if (write.outcome === "ok") note(write, write.offset);
       } else if (entry.f === "poll") {
