@@ -60,6 +60,7 @@ export class LocalReplicas {
   readonly #maintainLater: DeferredTask;
   /** The partitions of a topic are opened and configured together. */
   #lastRules: { readonly image: MetadataImage; readonly topic: string; readonly rules: TopicRules } | null = null;
+  #isUpdatingDirectories = false;
   #closed = false;
 
   constructor(
@@ -219,7 +220,7 @@ export class LocalReplicas {
     const { topic, partition } = log;
     this.world.logger.warn({ topic, partition }, why);
     this.lanes.leave(keyOf(log.topicId, partition), topic, async () => {
-      await directories.attend(
+      await this.#discard(
         log,
         log.close().then(() => directories.of(log).moveToStray(topic, partition)),
       );
@@ -272,6 +273,7 @@ export class LocalReplicas {
     slot.opening--;
     this.#waitingForRoom.delete(key);
     if (slot.failure === null) return log;
+    this.onLeftBehind();
     return isWanted() ? this.#create(key, which, isWanted) : null;
   }
 
@@ -281,7 +283,7 @@ export class LocalReplicas {
     const { log } = replica;
     this.drop(replica);
     log.stopWaiting();
-    await directories.attend(
+    await this.#discard(
       log,
       replica
         .idle()
@@ -296,10 +298,29 @@ export class LocalReplicas {
     if (log === undefined) return;
     this.#found.delete(key);
     const { directories } = this.parts;
-    await directories.attend(
+    await this.#discard(
       log,
       this.lanes.pace().then(() => directories.of(log).deleteLog(log)),
     );
+  }
+
+  async #discard(log: PartitionLog, removal: Promise<unknown>): Promise<void> {
+    const { directories } = this.parts;
+    await directories.attend(log, removal);
+    if (directories.slotOf(log).failure !== null) this.onLeftBehind();
+  }
+
+  /** A failed disk may still have a log that was to be removed. It must leave the registration, or that log could count as current. */
+  onLeftBehind(): void {
+    const { coordination, directories, nodeId } = this.parts;
+    const registered = coordination.image.broker(nodeId)?.directories ?? [];
+    const hasFailed = (id: Uuid) => directories.online.every(({ directoryId }) => directoryId !== id);
+    if (this.#closed || this.#isUpdatingDirectories || !registered.some(hasFailed)) return;
+    this.#isUpdatingDirectories = true;
+    this.world.clock.soon(() => {
+      this.#isUpdatingDirectories = false;
+      coordination.reportLost([]);
+    });
   }
 
   /** Applies the topic's settings. Unsynced records are acknowledged only once the replica is listed in non-durable-replicas.ts. */

@@ -1,6 +1,7 @@
 /** Moves replicas between the log directories of this broker, one at a time, in the order in which that was asked for (KIP-113). log/move does the work. */
-import type { Uuid } from "../../platform/base/ids.js";
+import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage } from "../../controller/metadata/image.js";
+import { lacksAwaitedDirectory } from "../../controller/metadata/replica-condition.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
@@ -24,7 +25,8 @@ const SLEEP_MAX_MS = 100;
 
 export interface LogMovesParts {
   readonly directories: LogDirectories;
-  readonly replicas: Pick<LocalReplicas, "get" | "lanes">;
+  readonly replicas: Pick<LocalReplicas, "get" | "lanes" | "onLeftBehind">;
+  readonly nodeId: NodeId;
   readonly settings: { number(name: string): number };
   readonly image: () => MetadataImage;
   /** Its disk has failed. */
@@ -120,6 +122,10 @@ export class LogMoves {
     if (exists && isOffline(known.id, partition)) return refuse("KAFKA_STORAGE_ERROR", "the replica's disk has failed");
     const replica = exists ? replicas.get(keyOf(known.id, partition)) : undefined;
     const source = replica === undefined ? null : directories.of(replica.log);
+    const p = source === null || source === target ? null : (known?.partition(partition) ?? null);
+    // In an awaited directory, the log would count as the last complete replica.
+    if (p !== null && lacksAwaitedDirectory(image(), p, this.parts.nodeId, source?.directoryId))
+      return refuse("KAFKA_STORAGE_ERROR", 'the log may be outdated: see "kontiki explain partition"');
     if (source !== target && directories.isCordoned(path))
       return refuse("INVALID_REPLICA_ASSIGNMENT", `${path} is in cordoned.log.dirs`);
     directories.preferred.delete(folderName(topic, partition));
@@ -233,6 +239,8 @@ export class LogMoves {
       await attempt(async () => void (remove = await work.vacate()));
     });
     await attempt(remove);
+    if (work.isSwitched && this.parts.directories.byPath(work.source.directory.path) === null)
+      this.parts.replicas.onLeftBehind();
     if (failure !== null) throw new MoveEnded(failure);
   }
 

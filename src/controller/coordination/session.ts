@@ -55,6 +55,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   readonly #heartbeats: HeartbeatSender;
   readonly #unserved: Reminder;
   #lost: readonly TopicIdPartition[] = [];
+  #updatesDirectories = false;
   #broker: BrokerRegistration | null = null;
   #call: CallStream | null = null;
   /** On that stream. */
@@ -219,9 +220,10 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     return this.#tokens.check(this.image, { from, brokerEpoch, to: this.config.nodeId }, token);
   }
 
-  /** Losses are reported with a registration, so a broker that has registered already registers again. */
+  /** Losses are reported with a registration, so a broker that has registered already registers again. An empty list only updates its directories. */
   reportLost(partitions: readonly TopicIdPartition[]): void {
     this.#lost = [...this.#lost, ...partitions];
+    this.#updatesDirectories ||= partitions.length === 0;
     this.membership.registerAgain();
   }
 
@@ -298,10 +300,11 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
   async #register(call: CallStream): Promise<void> {
     const sentMs = this.world.clock.nowMs();
     const lost = this.#lost;
+    const update = this.#updatesDirectories ? ({ updatesDirectories: true } as const) : {};
     const broker =
       this.#broker === null
         ? null
-        : this.membership.registration({ ...this.#broker, lost, features: { min: 1, max: FEATURE_LEVEL } });
+        : this.membership.registration({ ...this.#broker, ...update, lost, features: { min: 1, max: FEATURE_LEVEL } });
     const applied = this.image.position;
     const withinMs = this.membership.heartbeatMs === null ? REGISTER_MS : this.config.leaseMs;
     const silenceMs = withinMs + lost.length * LOST_PARTITION_MS;

@@ -9,7 +9,6 @@ import {
   mayLackLog,
   type ReplicaCondition,
 } from "../../../controller/metadata/replica-condition.js";
-import { MISSING_LOGS_LEVEL } from "../../../controller/metadata/records.js";
 import type { World } from "../../../platform/world/world.js";
 import { folderName } from "../../log/files/file-names.js";
 import type { LogDirectory } from "../../log/directory/log-directory.js";
@@ -102,18 +101,9 @@ export class ReplicaDisks {
     await this.#saving;
   }
 
-  /**
-   * It is no longer assigned to this broker. If it returns, a failed disk has an outdated log of it, so that disk must
-   * leave the registration first.
-   */
+  /** It is no longer assigned to this broker. */
   forget(key: string): void {
-    const { coordination, directories, nodeId } = this.parts;
-    const one = this.#offline.get(key);
-    if (one === undefined) return;
-    this.#offline.delete(key);
-    const registered = coordination.image.broker(nodeId)?.directories ?? [];
-    const hasFailed = (id: Uuid) => directories.online.every(({ directoryId }) => directoryId !== id);
-    if (coordination.image.featureLevel >= MISSING_LOGS_LEVEL && registered.some(hasFailed)) this.#reportLost(one);
+    if (this.#offline.delete(key)) this.replicas.onLeftBehind();
   }
 
   forgetTopic(topicId: Uuid): void {
@@ -167,7 +157,7 @@ export class ReplicaDisks {
     }
     this.#reconsiderOffline();
     // The controller must know the new directory even if no replica was lost, or its logs could count as outdated.
-    if (this.#lost.length === 0 && coordination.image.featureLevel >= MISSING_LOGS_LEVEL) coordination.reportLost([]);
+    if (this.#lost.length === 0) coordination.reportLost([]);
     const [replicas, leaderless]: [Named[], Named[]] = [[], []];
     for (const { topicId, partition, replacement } of affected) {
       const topic = coordination.image.topicById(topicId);
@@ -265,12 +255,6 @@ export class ReplicaDisks {
     }
   }
 
-  /** Reports all losses of this tick with one registration. */
-  #reportLost({ topicId, partition }: TopicIdPartition): void {
-    if (this.#lost.push({ topicId, partition }) === 1)
-      this.world.clock.soon(() => this.parts.coordination.reportLost(this.#lost.splice(0)));
-  }
-
   #advance(key: string, one: OfflineReplica, p: PartitionImage): void {
     const { coordination, nodeId, directories } = this.parts;
     if (one.paths.length === 0 && one.replacement === null) {
@@ -281,7 +265,8 @@ export class ReplicaDisks {
     const step = nextStep(one, p, nodeId, image.broker(nodeId)?.epoch === brokerEpoch ? brokerEpoch : null);
     if (step === "report-lost") {
       one.reportedIn = brokerEpoch;
-      this.#reportLost(one);
+      if (this.#lost.push({ topicId: one.topicId, partition: one.partition }) === 1)
+        this.world.clock.soon(() => coordination.reportLost(this.#lost.splice(0))); // all with one registration
     } else if (step === "create") {
       this.#offline.delete(key);
       if (one.replacement === null) return;

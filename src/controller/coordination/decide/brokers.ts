@@ -9,7 +9,7 @@ import type { PartitionImage } from "../../metadata/image.js";
 import { replay } from "../../metadata/replay.js";
 import { isConditionId } from "../../metadata/replica-condition.js";
 import { isInternalTopic } from "../../metadata/topic-name.js";
-import { MISSING_LOGS_LEVEL, type MetadataRecord } from "../../metadata/records.js";
+import type { MetadataRecord } from "../../metadata/records.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Refusal, AdminReply, AdminResult } from "../admin.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
@@ -33,6 +33,8 @@ export interface Registering extends BrokerRegistration {
   /** Feature levels that the broker's build can read. */
   readonly features: { readonly min: number; readonly max: number };
   readonly lost: readonly TopicIdPartition[];
+  /** A registration of this incarnation with other directories must be replaced. Older builds ignore the field. */
+  readonly updatesDirectories?: true;
   /** This is given where ZooKeeper numbers the registrations. */
   readonly epoch?: bigint;
   /** How long it may be silent before others lead in its place. */
@@ -95,7 +97,7 @@ function isSameDisk(old: BrokerState, ask: Registering): boolean {
 /** The same incarnation that comes again keeps its registration: it has lost the controller, not itself. */
 export function keepsRegistration(known: BrokerState | null, ask: Registering): known is BrokerState {
   if (known?.incarnation !== ask.incarnation || known.unregistered === true || ask.lost.length > 0) return false;
-  return ask.features.max < MISSING_LOGS_LEVEL || ask.directories.every((id) => known.directories.includes(id));
+  return ask.updatesDirectories !== true || same(known.directories, ask.directories);
 }
 
 /**

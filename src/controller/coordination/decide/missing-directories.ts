@@ -72,9 +72,7 @@ export class DirectoryChange {
   /** Each eligible replica is marked, because it becomes the last one if the others lose their logs first. */
   #awaited(p: PartitionImage): Uuid | null {
     const id = this.ask.nodeId;
-    const isEligible = p.isr.includes(id) || p.elr.includes(id);
-    if (!isEligible && !wasLastEligible(p, id)) return null;
-    // An offline last replica without a mark had lost its log before the previous registration.
-    return awaitedDigest(p, id) ?? (isEligible || conditionOf(p, id) !== "offline" ? this.gone : null);
+    const isComplete = p.isr.includes(id) || p.elr.includes(id) || wasLastEligible(p, id);
+    return isComplete ? (awaitedDigest(p, id) ?? this.gone) : null;
   }
 }

@@ -27,10 +27,13 @@ export async function start(world: SimWorld, settings: Partial<LogSettings> = {}
   const options = { nodeId: nodeId(1), clusterId: "c", paths: PATHS, cordoned: () => [given.cordoned] };
   const directories = await openLogDirectories(world, options);
   const held = new Map<string, Replica>();
-  const image = { topic: (name: string) => (name === topic ? { id: TOPIC_ID, partition: () => ({}) } : null) };
+  const image = {
+    topic: (name: string) => (name === topic ? { id: TOPIC_ID, partition: () => ({ lastKnownElr: [] }) } : null),
+  };
   const moves = new LogMoves(world, {
     directories,
-    replicas: { get: (key) => held.get(key), lanes: new Lanes(world) },
+    replicas: { get: (key) => held.get(key), lanes: new Lanes(world), onLeftBehind: () => undefined },
+    nodeId: options.nodeId,
     settings: { number: () => given.rate },
     image: () => image as unknown as MetadataImage,
     isOffline: () => false,

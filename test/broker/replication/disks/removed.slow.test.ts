@@ -173,6 +173,8 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     mount();
     await restartWith(2, ["/a", "/b"]);
     await expectLeaderless(alone);
+    const move = { topic: "t", partition: alone[0] ?? -1, path: "/a" };
+    expect((await stage.replicas(2).moves.move(move)).message).toContain("may be outdated");
     await expectRecoveryWith(["/a", "/b", "/c"]);
   });
 
@@ -260,6 +262,17 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     });
     await expectLeaderless([0, 1, 2, 3, 4, 5]);
     await expectRecoveryWith(["/a", "/b"]);
+  });
+
+  test("a disk that fails while a log is created on it leaves the registration", async () => {
+    await start(1, 1, { "cordoned.log.dirs": "/a" });
+    const { directories } = stage.replicas(1);
+    const place = directories.place.bind(directories);
+    directories.place = (name) => place(name).finally(() => (stage.volume(1, "/b").failed = true));
+    await stage.create("u", 1, 1);
+    await stage.until("it is not registered", () => stage.image.broker(1 as never)?.directories.length === 1);
+    await stage.write("u");
+    await stage.expectAllRecords("u");
   });
 
   test.each([1, 2])("random changes of log.dirs lose no acknowledged record: seed %i", async (seed) => {
