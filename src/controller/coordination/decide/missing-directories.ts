@@ -20,6 +20,7 @@ import {
 import type { BrokerRegistration } from "../coordination.js";
 import { wasLastEligible } from "./elections.js";
 
+type Eligible = Parameters<typeof wasLastEligible>[0];
 type Registering = BrokerRegistration & { readonly features: { readonly max: number } };
 
 /** A partition that awaits an older set of directories resumes only with exactly that set, or with data loss accepted. */
@@ -56,12 +57,12 @@ export class DirectoryChange {
    * build now, which would never withdraw them. The exception is the last eligible replica. A new disk may be an empty
    * mount point or a mistyped path, so that replica is offline until the broker finds a log or the loss is accepted.
    */
-  directoriesOf(p: PartitionImage, next: Parameters<typeof wasLastEligible>[0]): readonly Uuid[] {
+  directoriesOf(p: PartitionImage, next: Eligible): readonly Uuid[] {
     const id = this.ask.nodeId;
     const [own = NO_UUID] = this.ask.directories;
     const mayBeMissing = this.isWiped || conditionOf(p, id) === "offline";
     const condition = this.#marksOffline && mayBeMissing && wasLastEligible(next, id) ? "offline" : "online";
-    const awaited = this.#awaited(p);
+    const awaited = this.#awaited(p, next);
     if (awaited !== null) return withAwaited(p, id, condition, awaited);
     const directories = p.directories.map((old, i) =>
       p.replicas[i] === id && (this.isWiped || isConditionId(old)) ? own : old,
@@ -70,9 +71,9 @@ export class DirectoryChange {
   }
 
   /** Each eligible replica is marked, because it becomes the last one if the others lose their logs first. */
-  #awaited(p: PartitionImage): Uuid | null {
+  #awaited(p: PartitionImage, next: Eligible): Uuid | null {
     const id = this.ask.nodeId;
-    const isComplete = p.isr.includes(id) || p.elr.includes(id) || wasLastEligible(p, id);
+    const isComplete = next.isr.includes(id) || next.elr.includes(id) || wasLastEligible(next, id);
     return isComplete ? (awaitedDigest(p, id) ?? this.gone) : null;
   }
 }
