@@ -1,6 +1,6 @@
 /**
  * What a replica's disk can do, as its broker has reported it. It is stored in place of the replica's directory id, as one of the ids that Kafka reserves (KIP-858): builds that
- * do not know these ids keep them and ignore them. A registration of the broker clears them.
+ * do not know these ids keep them and ignore them. A registration clears them, with the exceptions in decide/missing-directories.ts.
  */
 import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "./image.js";
