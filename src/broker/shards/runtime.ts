@@ -31,7 +31,9 @@ import { CoordinatorMemory, ShardMemory } from "./memory.js";
 import type { CoordinatorShard } from "./shard.js";
 
 /** What coordinators need of the replicas on their broker. */
-export type CoordinatorReplicas = Pick<ReplicaManager, "onLeadership" | "leaderLog" | "onTransactionEnd">;
+export type CoordinatorReplicas = Pick<ReplicaManager, "onLeadership" | "leaderLog" | "onTransactionEnd"> & {
+  readonly parts: Pick<ReplicaManager["parts"], "nodeId">;
+};
 
 export interface RuntimeOptions<Shard extends CoordinatorShard> extends ContextOptions {
   readonly topic: string;
@@ -142,12 +144,22 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     read: (shard: Shard) => Value | Promise<Value>,
   ): Promise<Outcome<readonly Value[], Unavailable>> {
     const contexts = this.contexts();
-    if (contexts.some(({ loaded }) => !loaded)) return { ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" };
+    if (contexts.some(({ loaded }) => !loaded) || this.#isAwaitingLeadership())
+      return { ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" };
     const values: Value[] = [];
     for (const { shard } of contexts) values.push(await read(shard));
     const errors = await Promise.all(contexts.map((context) => this.confirm(context)));
     if (errors.includes("COORDINATOR_NOT_AVAILABLE")) return { ok: false, error: "COORDINATOR_NOT_AVAILABLE" };
     return { ok: true, value: values.filter((_, i) => errors[i] === null) };
+  }
+
+  /** Whether the metadata names this broker as the leader of a partition whose log it has not opened yet. */
+  #isAwaitingLeadership(): boolean {
+    const topic = this.coordination.image.topic(this.options.topic);
+    for (let i = 0; i < (topic?.partitionCount ?? 0); i++)
+      if (topic?.partition(i)?.leader === this.replicas.parts.nodeId && this.#contexts.get(i)?.leading !== true)
+        return true;
+    return false;
   }
 
   /** Null once all that the shard has applied is committed, and this broker is known to lead it still. */

@@ -1,6 +1,7 @@
 /** What must not happen when the coordinator changes, or when its log is unwilling. */
 import { describe, expect, test } from "vitest";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { errorCode } from "../../../src/protocol/wire/errors.js";
 import { endMarker } from "../../protocol/records/control-batches.js";
 import { offsetRecord } from "../../../src/broker/groups/group-records.js";
 import { assign, Consumer, fetchOffset, stable, state } from "./consumer.js";
@@ -68,6 +69,19 @@ describe("failover", () => {
     sim.partition.auto = true;
     await sim.clock.advance(20);
     expect(await fetchOffset(sim, "g")).toBe(99);
+  });
+
+  test("a broker that is the leader in its metadata lists no groups until it has opened the log", async () => {
+    const sim = await GroupSim.started();
+    await stable(sim, [new Consumer(sim)]);
+    sim.resign();
+    sim.groups.close();
+    sim.make();
+    const list = () => sim.now(sim.api.listGroups({ statesFilter: [], typesFilter: [] }, context(5)));
+    expect(await list()).toMatchObject({ errorCode: errorCode("COORDINATOR_LOAD_IN_PROGRESS") });
+    sim.lead();
+    await sim.clock.advance(50);
+    expect(await list()).toMatchObject({ errorCode: 0, groups: [{ groupId: "g" }] });
   });
 
   test("nothing is served before the high watermark has reached what was read", async () => {

@@ -161,6 +161,7 @@ export class GroupSim {
 
   #replicas(): CoordinatorReplicas {
     return {
+      parts: { nodeId: nodeId(1) },
       onTransactionEnd: (_topic, write) => void (this.#endTransaction = write),
       onLeadership: (_topic, listener) => void (this.#listener = listener),
       leaderLog: (_topic, _partition, at) => (this.#log?.epoch === at ? this.#log : null),

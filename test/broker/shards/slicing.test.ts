@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Deadlines } from "../../../src/broker/shards/deadlines.js";
 import { CoordinatorRuntime, type CoordinatorReplicas } from "../../../src/broker/shards/runtime.js";
-import { epoch } from "../../../src/platform/base/ids.js";
+import { epoch, nodeId } from "../../../src/platform/base/ids.js";
 import { SLICE_STEPS } from "../../../src/platform/world/slices.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { GroupSim } from "../groups/sim.js";
@@ -22,6 +22,7 @@ test("fifty shards load with four read buffers and one slice per turn, even afte
   };
   let lead: Parameters<CoordinatorReplicas["onLeadership"]>[1] = () => undefined;
   const replicas: CoordinatorReplicas = {
+    parts: { nodeId: nodeId(1) },
     onLeadership: (_, listener) => void (lead = listener),
     onTransactionEnd: () => undefined,
     leaderLog: (_, index) => ({ ...log, read: index < 0 ? () => new Promise(() => undefined) : read }),
