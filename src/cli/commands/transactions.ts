@@ -3,6 +3,7 @@ import { type Command, integerBetween, numberFromZero, parsed, repeatable, repea
 import { UsageError } from "../../client/cluster/errors.js";
 import { duration } from "../options.js";
 import { confirmation } from "../output/confirm.js";
+import { note } from "../output/note.js";
 import type { TransactionFilters } from "../../client/admin/transactions.js";
 
 /** Producer ids and offsets are longs. */
@@ -26,7 +27,7 @@ export function transactionsCommands(program: Command): void {
     .option("--pattern <regex>", "Only transactional ids that fully match this regular expression")
     .examples("kontiki transactions list --open-for 5m")
     .onCluster("read", async (client, filters: TransactionFilters) =>
-      (await import("../../tools/transactions/list.js")).listAll(client, filters),
+      (await import("../../tools/transactions/list.js")).listAll(client, filters, note),
     );
 
   transactions

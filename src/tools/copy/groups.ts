@@ -7,6 +7,7 @@ import { partitionKey, type TopicPartition } from "../../client/cluster/topic-pa
 import { awaitCoordinator } from "./await-coordinator.js";
 import type { Sides } from "./partition.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { GROUPS, listAtCoordinators } from "../../client/cluster/coordinator-lists.js";
 import { describeGroup, type GroupDescription, isAbsent, listGroups } from "../../client/admin/groups.js";
 import { alterShareGroupOffsets, fetchStartOffsets } from "../../client/admin/share-groups.js";
 import { commitOffsets, type CommittedOffset, fetchOffsets } from "../../client/admin/committed-offsets.js";
@@ -104,10 +105,12 @@ async function requireCoordinator({ target, warn }: Both, group: string): Promis
 function allGroups(source: ClusterClient): Promise<readonly string[]> {
   return source.anyBroker(async () => {
     await source.lookUp([], 0);
-    const lists = source.brokers.map((broker) =>
-      source.atBroker(broker, (client) => listGroups(client, `groups of broker ${broker}`)),
+    const clients = await Promise.all(source.brokers.map(async (id) => [id, await source.connection(id)] as const));
+    const { found, offline } = await listAtCoordinators(new Map(clients), GROUPS, (client, broker) =>
+      listGroups(client, `groups of broker ${broker}`),
     );
-    return (await Promise.all(lists)).flat().map(({ group }) => group);
+    if (offline !== null) throw new Retriable(`${offline}, or use --no-groups to copy only the records`);
+    return found.map(({ group }) => group);
   });
 }
 

@@ -153,6 +153,6 @@ async function committedByGroups(client: KafkaClient) {
 
 function openTransactions(client: KafkaClient, connections: ClusterConnections) {
   return retryWhileMoving(client, async () =>
-    describeTransactions(connections.clients, (await listTransactions(connections)).filter(isOpen)),
+    describeTransactions(connections.clients, (await listTransactions(connections)).found.filter(isOpen)),
   );
 }

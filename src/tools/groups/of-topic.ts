@@ -2,10 +2,10 @@
 import { type CommittedOffset, fetchOffsetsOfGroups } from "../../client/admin/committed-offsets.js";
 import { listGroups } from "../../client/admin/groups.js";
 import { fetchStartOffsets } from "../../client/admin/share-groups.js";
-import { withConnections } from "../../client/cluster/cluster-client.js";
+import { withAllBrokers } from "../../client/cluster/cluster-client.js";
+import { GROUPS, listAtCoordinators } from "../../client/cluster/coordinator-lists.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
-import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 
 export interface OffsetsInTopic {
@@ -16,14 +16,17 @@ export interface OffsetsInTopic {
 }
 
 export async function offsetsInTopic(client: KafkaClient, topic: string): Promise<OffsetsInTopic> {
-  const asking = withConnections(client, async (connections) => {
-    const found = await gather(connections.clients, async ([, broker]) => [await answered(offsetsAt(broker))]);
+  const asking = withAllBrokers(client, async (connections) => {
+    const { found, offline } = await listAtCoordinators(connections.clients, GROUPS, async (broker) => [
+      await answered(offsetsAt(broker)),
+    ]);
     const all = found.flatMap((ofBroker) => ofBroker ?? []).sort(([a], [b]) => (a < b ? -1 : 1));
     const offsets = all.flatMap(([group, committed]) => {
       const own = committed?.filter((one) => one.topic === topic && one.offset >= 0) ?? [];
       return own.length === 0 ? [] : [[group, new Map(own.map((one) => [one.partition, one.offset]))] as const];
     });
-    const isComplete = silenceText(connections) === null && !found.includes(null) && all.every(([, some]) => some);
+    const isComplete =
+      (silenceText(connections) ?? offline) === null && !found.includes(null) && all.every(([, some]) => some);
     return { offsets: new Map(offsets), isComplete };
   });
   return (await answered(asking)) ?? { offsets: new Map(), isComplete: false };

@@ -11,9 +11,9 @@ import {
 } from "../../client/admin/groups.js";
 import { isAuthorized } from "../../client/cluster/authorized-operations.js";
 import { withAllBrokers, withCoordinator } from "../../client/cluster/cluster-client.js";
+import { GROUPS, listAtCoordinators } from "../../client/cluster/coordinator-lists.js";
 import { answered, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
-import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { byPartition, partitionKey, partitionOf, type TopicPartition } from "../../client/cluster/topic-partition.js";
@@ -27,7 +27,7 @@ import { membersData, membersTable } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
 import { describeShareGroup, withReleasedName } from "./show-share.js";
 
-/** @param note names brokers that do not answer */
+/** @param note reports brokers that do not answer, and offline coordinators */
 export async function listGroups(
   client: KafkaClient,
   note: (text: string) => void = () => undefined,
@@ -41,11 +41,11 @@ export async function listGroups(
 
 export function allGroups(client: KafkaClient) {
   return withAllBrokers(client, async (connections) => {
-    const found = await gather(connections.clients, async ([coordinator, broker]) => {
+    const { found, offline } = await listAtCoordinators(connections.clients, GROUPS, async (broker, coordinator) => {
       const listed = await listGroupsAt(broker, `groups of broker ${coordinator}`);
       return listed.map(({ group, state, type }) => ({ group, state, coordinator, type }));
     });
-    const silence = silenceText(connections, "and may coordinate groups that are not listed");
+    const silence = silenceText(connections, "and may coordinate groups that are not listed") ?? offline;
     return { groups: [...found].sort((a, b) => (a.group < b.group ? -1 : 1)), silence };
   });
 }

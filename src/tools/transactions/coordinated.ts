@@ -8,6 +8,7 @@ import {
   type TransactionFilters,
 } from "../../client/admin/transactions.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
+import { type CoordinatorList, listAtCoordinators, TRANSACTIONS } from "../../client/cluster/coordinator-lists.js";
 import { isRefusedWith, Retriable, UsageError, UserError } from "../../client/cluster/errors.js";
 import { silenceText } from "../../client/cluster/fault-text.js";
 import { gather } from "../../client/cluster/gather.js";
@@ -18,22 +19,26 @@ const STATES = "Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and 
 
 const byId = (a: ListedTransaction, b: ListedTransaction): number => (a.transactionalId < b.transactionalId ? -1 : 1);
 
-/** @throws UserError; Retriable where a broker does not answer, since it may coordinate some */
+/** @throws UserError; Retriable where a broker does not answer, since it may coordinate some, or a coordinator moves */
 export async function listTransactions(
   connections: ClusterConnections,
   filters: TransactionFilters = {},
-): Promise<readonly ListedTransaction[]> {
+): Promise<CoordinatorList<ListedTransaction>> {
   const silence = silenceText(connections, "and may coordinate transactions");
   if (silence !== null) throw new Retriable(silence);
-  const found = await gather(connections.clients, async ([coordinator, client]) => {
-    const { transactions, unknownStates } = await listAt(client, coordinator, filters).catch((error: unknown) => {
-      if (!isRefusedWith(error, "INVALID_REGULAR_EXPRESSION")) throw error;
-      throw new UsageError(`--pattern: ${filters.pattern} is not a regular expression`, error.fault);
-    });
-    if (unknownStates.length === 0) return transactions;
-    throw new UsageError(`--state: unknown state ${unknownStates.join(", ")}; the states are ${STATES}`);
-  });
-  return found.toSorted(byId);
+  const { found, offline } = await listAtCoordinators(
+    connections.clients,
+    TRANSACTIONS,
+    async (client, coordinator) => {
+      const { transactions, unknownStates } = await listAt(client, coordinator, filters).catch((error: unknown) => {
+        if (!isRefusedWith(error, "INVALID_REGULAR_EXPRESSION")) throw error;
+        throw new UsageError(`--pattern: ${filters.pattern} is not a regular expression`, error.fault);
+      });
+      if (unknownStates.length === 0) return transactions;
+      throw new UsageError(`--state: unknown state ${unknownStates.join(", ")}; the states are ${STATES}`);
+    },
+  );
+  return { found: found.toSorted(byId), offline };
 }
 
 /** Ids that have expired meanwhile are left out. */

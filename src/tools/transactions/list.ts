@@ -12,9 +12,14 @@ import type { CommandResult } from "../common/result.js";
 import { describeTransactions, findTransaction, listTransactions } from "./coordinated.js";
 import { hangingTransactions, type OpenTransaction, openTransactions, partitionsOf } from "./open-in-partitions.js";
 
-export function listAll(client: KafkaClient, filters: TransactionFilters): Promise<CommandResult> {
+/** @param note reports offline coordinators */
+export function listAll(
+  client: KafkaClient,
+  filters: TransactionFilters,
+  note: (text: string) => void = () => undefined,
+): Promise<CommandResult> {
   return withAllBrokers(client, async (connections) => {
-    const listed = await listTransactions(connections, filters);
+    const { found: listed, offline } = await listTransactions(connections, filters);
     const described = await describeTransactions(connections.clients, listed.filter(isOpen));
     const open = new Map(described.map((one) => [one.transactionalId, one]));
     const transactions = listed.map((one) => {
@@ -22,6 +27,7 @@ export function listAll(client: KafkaClient, filters: TransactionFilters): Promi
       return { ...one, startedMs, partitions: partitions.length };
     });
     const hanging = await hangingOnes(client, connections, filters);
+    if (offline !== null) note(offline);
     const nowMs = client.reach.clock.wallMs();
     const rows = transactions.map((one) => [
       one.transactionalId,

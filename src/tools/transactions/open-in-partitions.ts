@@ -59,7 +59,8 @@ export async function hangingTransactions(
   if (before.length === 0) return [];
   const producerIds = [...new Set(before.map((one) => one.producerId))];
   const coordinators = await coordinatorsOf(client);
-  const theirs = await listTransactions(connections, { producerId: producerIds });
+  const { found: theirs, offline } = await listTransactions(connections, { producerId: producerIds });
+  if (offline !== null) throw new Retriable(offline);
   const known = new Set(
     (await describeTransactions(clients, theirs.filter(isOpen))).flatMap((one) =>
       one.partitions.map((place) => `${one.producerId} ${partitionKey(place)}`),
