@@ -239,8 +239,9 @@ export class LogMoves {
       await attempt(async () => void (remove = await work.vacate()));
     });
     await attempt(remove);
-    if (work.isSwitched && this.parts.directories.byPath(work.source.directory.path) === null)
-      this.parts.replicas.onLeftBehind();
+    if (failure !== null) await this.world.clock.yield(); // a disk that has just failed is offline by then
+    const left = work.isSwitched ? work.source : work.target;
+    if (this.parts.directories.byPath(left.directory.path) === null) this.parts.replicas.onLeftBehind();
     if (failure !== null) throw new MoveEnded(failure);
   }
 

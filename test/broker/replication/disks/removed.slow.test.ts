@@ -275,6 +275,46 @@ describe.each(["raft", "zookeeper"])("with %s", (coordination) => {
     await stage.expectAllRecords("u");
   });
 
+  test("the copy on a disk that fails at the end of a move is outdated", async () => {
+    await start(1, 1);
+    const [partition = -1] = stage.held(1, "/a");
+    const { directories, moves } = stage.replicas(1);
+    const checkpoints = directories.byPath("/b")?.services.checkpoints;
+    if (checkpoints === undefined) throw new Error("/b is offline");
+    const save = checkpoints.saveLogStart.bind(checkpoints);
+    checkpoints.saveLogStart = (...what) => {
+      stage.volume(1, "/b").failed = true; // the copy has its final name, and the original is still in use
+      return save(...what);
+    };
+    await moves.move({ topic: "t", partition, path: "/b" });
+    await stage.until("the disk is offline", () => stage.withCondition(1, "offline").length === 3);
+    await stage.sim.sleep(5_000);
+    expect(leaderless()).not.toContain(partition);
+    await stage.restart(1, () => {
+      stage.volume(1, "/b").failed = false;
+      stage.setLogDirs(1, ["/b"]);
+    });
+    await stage.sim.sleep(5_000);
+    expect(leaderless()).toContain(partition);
+    await restartWith(1, ["/a", "/b"]);
+    await stage.inSync();
+    await stage.expectAllRecords();
+  });
+
+  test("a disk that fails while a log is deleted from it leaves the registration", async () => {
+    await start(2, 2, SETTINGS);
+    const directory = stage.replicas(2).directories.byPath("/b");
+    if (directory === null) throw new Error("/b is offline");
+    const deleteLog = directory.deleteLog.bind(directory);
+    directory.deleteLog = (log) => {
+      stage.volume(2, "/b").failed = true;
+      return deleteLog(log);
+    };
+    await reassign([1]);
+    await stage.until("it is not registered", () => stage.image.broker(2 as never)?.directories.length === 1);
+    await stage.expectAllRecords();
+  });
+
   test.each([1, 2])("random changes of log.dirs lose no acknowledged record: seed %i", async (seed) => {
     const random = SeededRandom.from(`${coordination} ${seed}`);
     const all = ["/a", "/b", "/data/x", "/data/y"];
