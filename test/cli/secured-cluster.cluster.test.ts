@@ -13,6 +13,7 @@ import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { check } from "../../src/tools/cluster/check.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { createTopic, listTopics } from "../../src/tools/cluster/topics.js";
+import { abortHanging } from "../../src/tools/transactions/abort.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../src/protocol/wire/internal/give-up-partition.js";
 import { clientWorld } from "../broker/server/client.js";
@@ -161,6 +162,18 @@ test("only who may alter the cluster sees what a partition has lost, or gives it
     client.askOwn(GiveUpPartitionRequest, GiveUpPartitionResponse, { topic: "none", partition: 0 });
   expect((await as("frank", "one", "PLAIN", look))?.errorCode).toBe(errorCode("CLUSTER_AUTHORIZATION_FAILED"));
   expect((await asAdmin(look))?.errorCode).toBe(errorCode("UNKNOWN_TOPIC_OR_PARTITION"));
+});
+
+test("only a user who may describe all transactional ids can tell that a transaction is hanging", async () => {
+  await give("grace", "new", "one");
+  const abort = (client: KafkaClient) =>
+    abortHanging(client, { topic: "none", partition: 0 }, 0, () => Promise.resolve(true));
+  const allow = (id: string) =>
+    asAdmin((client) => addAcls(client, rulesOf({ allow: ["grace"], transactionalId: [id], operation: ["describe"] })));
+  await allow("own");
+  await expect(as("grace", "one", "PLAIN", abort)).rejects.toThrow("without DESCRIBE on all transactional ids");
+  await allow("*");
+  await expect(as("grace", "one", "PLAIN", abort)).rejects.toThrow("partition none-0 does not exist");
 });
 
 test("check warns of a listener that bypasses authentication, and fails on it with --require-auth", async () => {

@@ -5,7 +5,7 @@
 import { counted } from "../../platform/base/counted.js";
 import { durationText } from "../../platform/format/durations.js";
 import { initProducerId } from "../../client/admin/producers.js";
-import { writeAbortMarker } from "../../client/admin/transactions.js";
+import { describeTransactions, writeAbortMarker } from "../../client/admin/transactions.js";
 import { type ClusterConnections, withAllBrokers } from "../../client/cluster/cluster-client.js";
 import { refusalIn, Retriable, UserError } from "../../client/cluster/errors.js";
 import { CHECK_ADVICE } from "../../client/cluster/fault-text.js";
@@ -75,6 +75,15 @@ async function fence(client: KafkaClient, transactionalId: string, coordinator: 
   );
 }
 
+/** Coordinators omit the ids that a user may not describe, so a live transaction would look like a hanging one. */
+async function requireAllIdsVisible(client: KafkaClient, where: string): Promise<void> {
+  const [wildcard] = await describeTransactions(client, -1, ["*"]); // only an ACL for all ids matches this name
+  if (wildcard?.error === "TRANSACTIONAL_ID_AUTHORIZATION_FAILED")
+    throw new UserError(
+      `cannot verify that the transaction in ${where} is hanging without DESCRIBE on all transactional ids; ${NOTHING}`,
+    );
+}
+
 export async function abortHanging(
   client: KafkaClient,
   place: TopicPartition,
@@ -101,6 +110,7 @@ export async function abortHanging(
       );
     return one;
   };
+  await requireAllIdsVisible(client, where);
   const { producerId } = await withAllBrokers(client, find);
   const isConfirmed = await ask(
     `The transaction in ${where}, of producer ${producerId}, is unknown to every coordinator. read_committed consumers will never see its records in this partition, even if it was committed in others.`,
