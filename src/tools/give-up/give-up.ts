@@ -115,19 +115,24 @@ async function factsOf(
   const hasClients = partitions.some(({ topic }) => !internal.has(topic));
   const groups = hasClients ? await answered(committedByGroups(client)) : null;
   const open = hasClients ? await answered(openTransactions(client, connections)) : null;
+  const incomplete = [
+    ...(groups?.isComplete === false ? (["groups"] as const) : []),
+    ...(open?.isComplete === false ? (["transactions"] as const) : []),
+  ];
   return found.map((one) => {
     const key = partitionKey(one);
     return {
       ...one,
       isInternal: internal.has(one.topic),
+      ...(incomplete.length === 0 ? {} : { incomplete }),
       groups:
-        groups?.flatMap(({ group, committed }) => {
+        groups?.found.flatMap(({ group, committed }) => {
           const at = committed.get(key);
           return at === undefined ? [] : [{ group, committed: at }];
         }) ?? null,
       transactions:
-        open
-          ?.filter((its) => its.partitions.some((place) => partitionKey(place) === key))
+        open?.found
+          .filter((its) => its.partitions.some((place) => partitionKey(place) === key))
           .map((its) => its.transactionalId) ?? null,
     };
   });
@@ -147,12 +152,19 @@ async function copiesOf({ clients, cluster }: ClusterConnections, { topic, parti
 }
 
 async function committedByGroups(client: KafkaClient) {
-  const { groups } = await allGroups(client);
-  return gather(groups, async ({ group }) => [{ group, committed: (await lookUpGroup(client, group)).committed }]);
+  const { groups, silence } = await allGroups(client);
+  const found = await gather(groups, async ({ group }) => [
+    { group, committed: (await lookUpGroup(client, group)).committed },
+  ]);
+  return { found, isComplete: silence === null };
 }
 
 function openTransactions(client: KafkaClient, connections: ClusterConnections) {
-  return retryWhileMoving(client, async () =>
-    describeTransactions(connections.clients, (await listTransactions(connections)).found.filter(isOpen)),
-  );
+  return retryWhileMoving(client, async () => {
+    const { found, offline } = await listTransactions(connections);
+    return {
+      found: await describeTransactions(connections.clients, found.filter(isOpen)),
+      isComplete: offline === null,
+    };
+  });
 }

@@ -18,10 +18,12 @@ export interface Facts extends TopicPartition {
   readonly groups: readonly { readonly group: string; readonly committed: number }[] | null;
   /** Ids of open transactions that have written here. */
   readonly transactions: readonly string[] | null;
+  /** Set for a list that lacks the entries of an unavailable coordinator. */
+  readonly incomplete?: readonly ("groups" | "transactions")[];
 }
 
 /** Plain data: `--json` prints it. */
-export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups" | "transactions"> {
+export interface Plan extends TopicPartition, Pick<Facts, "isInternal" | "groups" | "transactions" | "incomplete"> {
   readonly partitionEpoch: number;
   readonly replicas: readonly {
     readonly broker: number;
@@ -53,6 +55,7 @@ export function planGiveUp(facts: Facts, firstOffset: number | null): Plan {
   const kept = keep === null ? undefined : copies.get(keep);
   const plan: Plan = {
     ...{ topic, partition, isInternal, groups, transactions, keep },
+    ...(facts.incomplete === undefined ? {} : { incomplete: facts.incomplete }),
     partitionEpoch: state.partitionEpoch,
     replicas: state.replicas.map((replica) => {
       const copy = replica.state === "up" ? copies.get(replica.broker) : undefined;

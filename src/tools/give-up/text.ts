@@ -66,13 +66,17 @@ function effectOn(committed: number, { lostFrom, damaged, firstNewOffset }: Plan
   return committed > lostFrom ? "has read some of the lost records, and misses the rest" : "misses all lost records";
 }
 
-function clientLines({ groups, transactions }: Plan): readonly string[] {
+function clientLines({ groups, transactions, incomplete = [], firstNewOffset }: Plan): readonly string[] {
   return [
     ...(groups === null
       ? ["The groups could not be listed."]
-      : groups.length === 0
+      : groups.length === 0 && !incomplete.includes("groups")
         ? ["No group has a committed offset in this partition."]
         : []),
+    ...incomplete.map((what) => `Some ${what} could not be listed, because their coordinator is unavailable.`),
+    ...(incomplete.includes("groups") && firstNewOffset !== null
+      ? [`If this partition's offsets may have reached ${firstNewOffset}, specify a higher --first-offset.`]
+      : []),
     ...(transactions === null ? ["The open transactions could not be listed."] : []),
     ...(transactions === null || transactions.length === 0
       ? []

@@ -52,7 +52,7 @@ export function allGroups(client: KafkaClient) {
 
 /** @returns "; did you mean ...?", or "" */
 export async function similarGroup(client: KafkaClient, group: string): Promise<string> {
-  const known = (await allGroups(client)).groups.map((one) => one.group);
+  const known = (await answered(allGroups(client)))?.groups.map((one) => one.group) ?? [];
   return didYouMean(group, known);
 }
 

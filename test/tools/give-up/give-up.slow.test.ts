@@ -49,6 +49,20 @@ async function gone(id: number): Promise<void> {
   await stage.run((client) => unregisterBroker(client, id));
 }
 
+test("the plan does not claim that no group has offsets while their coordinator is offline", async () => {
+  stage = await DamagedCluster.make(3, {
+    "offsets.topic.replication.factor": "1",
+    "offsets.topic.num.partitions": "3",
+  });
+  const [only = 0] = await stage.create(1);
+  await commit("shop", 0);
+  await gone(only);
+  const text = await givenUp();
+  expect(text).toContain("Some groups could not be listed");
+  expect(text).toContain(`may have reached ${FIRST / 2}, specify a higher --first-offset`);
+  expect(text).not.toContain("No group has");
+});
+
 test.each(["raft", "zookeeper"] as const)(
   "%s: without any copy a new log begins, where consumers go on",
   async (coordination) => {

@@ -17,7 +17,8 @@ export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic)
   const id = await idOf(client, topic);
   const { data } = await deleteAfterAsking(client, topic, { dryRun: true, ask: () => Promise.resolve(false) });
   const { schemaLoss, ...loss } = data as TopicLoss & { readonly schemaLoss?: string }; // the released form of --json
-  const groups = [...(await offsetsInTopic(client, topic)).offsets].map(([group]) => group);
+  const { offsets, isComplete } = await offsetsInTopic(client, topic);
+  const groups = [...offsets.keys()];
   return {
     summary: `Topic ${topic} will be deleted, with ${lossText([loss])}. It has ${counted(loss.partitions, "partition")}.`,
     columns: [],
@@ -27,6 +28,7 @@ export async function previewDelete(client: KafkaClient, { topic }: DeleteTopic)
       ...(groups.length === 0
         ? []
         : [`These groups will lose their committed offsets for the topic: ${someNames(groups)}.`]),
+      ...(isComplete ? [] : ["Some groups could not be checked, and may lose committed offsets for the topic."]),
       "Records that arrive before you confirm are also deleted.",
     ],
     command: commandText("topics delete", topic, schemaLoss === undefined ? [] : [["--delete-schemas", true]]),
