@@ -95,7 +95,15 @@ export class AclAuthorizer implements Authorizer {
     const asking = { principals, host };
     const made: AccessCache = { principal, asking, rank, among: this.#remembered, known: new Map() };
     this.#remembered.add(made);
+    if (found === undefined) who.onClose?.(() => this.#release(who));
+    else this.#release(who);
     return (who.verdicts = made);
+  }
+
+  #release({ verdicts }: Requester): void {
+    if (verdicts === undefined) return;
+    verdicts.known.clear();
+    this.#remembered.delete(verdicts);
   }
 
   #remember(verdicts: AccessCache, question: number, name: string, verdict: boolean): boolean {

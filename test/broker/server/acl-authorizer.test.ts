@@ -186,3 +186,20 @@ describe("rules have limits", () => {
     expect(decideSecurity(ClusterImage.empty, [some(count)]).results[0]?.error).toBe("POLICY_VIOLATION");
   });
 });
+
+test("the authorizer keeps no cache of a closed connection, even after a change of principal", () => {
+  const cluster = new Cluster();
+  const closers: (() => void)[] = [];
+  const connection: { -readonly [Key in keyof Requester]: Requester[Key] } = {
+    principal: ANONYMOUS,
+    remoteHost: "10.0.0.1",
+    onClose: (callback) => closers.push(callback),
+  };
+  cluster.authorizer.allows(connection, "read", "topic", "orders");
+  connection.principal = ALICE.principal;
+  cluster.authorizer.allows(connection, "read", "topic", "orders");
+  expect(connection.verdicts?.among.size).toBe(1);
+  expect(closers).toHaveLength(1);
+  closers[0]?.();
+  expect(connection.verdicts?.among.size).toBe(0);
+});
