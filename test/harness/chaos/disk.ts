@@ -2,9 +2,12 @@
  * The disk of one node: a file system in an image, so that it can lose power by itself (what was not synced is gone), be wiped, and fill up. Where images
  * cannot be mounted it is a folder.
  */
-import { existsSync, mkdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { command, within } from "./commands.js";
+
+/** File sizes that fill a disk, and the most files of each size in one pass. */
+const FILLERS = Object.entries({ "64MiB": 4_096, "4MiB": 16, "256KiB": 16, "16KiB": 16, "4KiB": 16 });
 
 export type FileSystem = "ext4" | "xfs";
 
@@ -69,19 +72,18 @@ export class Disk {
 
   /** @returns how to make room again */
   async fill(): Promise<() => void> {
-    const filler = join(this.path, "filler");
-    for (const size of ["64MiB", "1MiB", "4KiB"]) {
-      for (let i = 0; ; i++) {
-        const full = await command("fallocate", ["-l", size, `${filler}-${size}-${i}`]).then(
-          () => false,
-          () => true,
-        );
-        if (full) break;
-      }
-    }
-    return () => {
-      for (const size of ["64MiB", "1MiB", "4KiB"])
-        for (let i = 0; existsSync(`${filler}-${size}-${i}`); i++) rmSync(`${filler}-${size}-${i}`);
+    const files: string[] = [];
+    const allocate = (size: string) => {
+      const file = join(this.path, `filler-${files.length}`);
+      files.push(file);
+      return command("fallocate", ["-l", size, file]).then(
+        () => true,
+        () => false,
+      );
     };
+    // A running node keeps freeing space, so small files alone might never catch up.
+    for (let pass = 0; pass < 2; pass++)
+      for (const [size, most] of FILLERS) for (let i = 0; i < most; i++) if (!(await allocate(size))) break;
+    return () => files.forEach((file) => rmSync(file, { force: true }));
   }
 }
