@@ -16,7 +16,7 @@ export interface Requester {
   readonly remoteHost: string;
   /** The authorizer's cache for this client. */
   verdicts?: AccessCache;
-  onClose?(callback: () => void): unknown;
+  onClose?(callback: () => void): () => void;
 }
 
 /** The cached results of one connection. */

@@ -193,7 +193,7 @@ test("the authorizer keeps no cache of a closed connection, even after a change 
   const connection: { -readonly [Key in keyof Requester]: Requester[Key] } = {
     principal: ANONYMOUS,
     remoteHost: "10.0.0.1",
-    onClose: (callback) => closers.push(callback),
+    onClose: (callback) => (closers.push(callback), () => undefined),
   };
   cluster.authorizer.allows(connection, "read", "topic", "orders");
   connection.principal = ALICE.principal;
