@@ -242,7 +242,8 @@ export class Producers {
     if (stored === undefined && history !== null) this.#expireHistory(nowMs, history.producerExpirationMs);
     const known = stored ?? newProducer();
     this.#advanceLogTime(header.maxTimestamp, nowMs);
-    known.historyMs = history === null ? -1 : this.#logTimeMs;
+    // The log time ignores future timestamps, so it is arbitrarily old if this broker's clock is behind the producers'.
+    known.historyMs = history === null ? -1 : Math.max(this.#logTimeMs, Math.min(header.maxTimestamp, nowMs));
     const aborted = this.#update(known, header, marker, nowMs);
     this.set(header.producerId, known);
     return aborted;
