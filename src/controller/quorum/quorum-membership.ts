@@ -71,7 +71,7 @@ export class QuorumMembership implements Membership {
   /** The broker is registered with it. */
   #controller: NodeId | null = null;
   #answeredMs = -Infinity;
-  /** The same, without responses that were unconfirmed. */
+  /** The same, counting only confirmed responses that report this broker as unfenced. */
   #confirmedMs = -Infinity;
   #attempt = 0;
   #redial: Timer | null = null;
@@ -178,7 +178,8 @@ export class QuorumMembership implements Membership {
       this.#mayHurry = true;
       this.#controller = id;
       this.#search.found();
-      this.#answeredMs = this.#confirmedMs = sentMs;
+      this.#answeredMs = sentMs;
+      if (!response.fenced) this.#confirmedMs = sentMs;
       // Any other controller could fall silent without this broker's noticing.
       this.feed.changeTo(this.config.controllers.find((own) => own.id === this.config.nodeId) ?? target);
       this.#session?.epochChanged(BigInt(response.epoch ?? -1n));
@@ -206,7 +207,7 @@ export class QuorumMembership implements Membership {
   onHeartbeat(response: HeartbeatResponse, sentMs: number): void {
     this.#search.learn(response.controllers);
     this.#answeredMs = sentMs; // the lease counts from when the heartbeat was sent
-    if (response.unconfirmed !== true) this.#confirmedMs = sentMs;
+    if (!response.fenced && response.unconfirmed !== true) this.#confirmedMs = sentMs;
     this.feed.watch(response.position);
   }
 
