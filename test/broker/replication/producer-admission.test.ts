@@ -27,14 +27,18 @@ async function start(brokers: number[], topics: Record<string, number[]> = { t: 
   return ids;
 }
 
-async function send(id: number, { sequence = 0, topic = "t", on = 1, clientId = "app", ageMs = 0 } = {}) {
+async function send(
+  id: number,
+  { sequence = 0, topic = "t", on = 1, clientId = "app", ageMs = 0, retriesInOrder = true } = {},
+) {
   const record = { key: null, value: Buffer.from("x"), timestamp: cluster.wallMs(on) - ageMs };
   const records = buildBatch([record], { producer: { id: BigInt(id), epoch: 0, sequence } });
   const sender = { memoryClient: { principal: "User:a", host: "10.0.0.1", clientId } };
   const options = { acks: -1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
   const items = [{ ref: { topic, partition: 0 }, records }];
-  const [outcome] = await cluster.broker(on).manager.produce(items, clientId === "" ? options : { ...options, sender })
-    .done;
+  const [outcome] = await cluster
+    .broker(on)
+    .manager.produce(items, clientId === "" ? options : { ...options, sender, retriesInOrder }).done;
   return outcome?.error === "NONE" ? outcome.baseOffset : outcome?.error;
 }
 
@@ -85,6 +89,15 @@ test.each([0, 2 * REMEMBERED_MS])(
     expect(await send(1, { sequence: 40 }), "an expired producer continues").toBe(count + 3);
   },
 );
+
+test("another client's leak costs an expired producer one retry at most, and none if it cannot retry safely", async () => {
+  await start([1]);
+  const count = await leak();
+  expect(await send(1, { sequence: 40, retriesInOrder: false })).toBe(count);
+  expect(await send(2, { sequence: 40 })).toBe(REJECTED);
+  await sleep(2 * REMEMBERED_MS);
+  expect(await send(2, { sequence: 40 })).toBe(count + 1);
+});
 
 test("a follower of three leaders holds what they accepted", async () => {
   const topics = { t: [1, 4], u: [2, 4], v: [3, 4], a: [1], b: [1], c: [2], d: [2], e: [3], f: [3] };

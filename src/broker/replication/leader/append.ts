@@ -186,11 +186,21 @@ export class Appender {
    * Returns an error message if no memory is available for a new producer's state, otherwise null. The message is sent
    * with NOT_ENOUGH_REPLICAS, because all clients then retry the same batch on the same leader.
    */
-  #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, { sender }: ProduceOptions) {
+  #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, options: ProduceOptions) {
+    const { sender } = options;
     if (sender === undefined || header === null || header.producerId < 0n) return null;
     if (replica.log.parts.state.producers.has(header.producerId)) return null;
-    const isRetry = this.#rejectedSequences.before(item, replica.topicId) !== null;
-    return this.#producers.check(replica, header, sender.memoryClient, isRetry);
+    return this.#producers.check(replica, header, sender.memoryClient, () => this.#claimRetry(replica, item, options));
+  }
+
+  /** Whether to reject an unknown producer's batch once, so that the client retries its batches in sequence order. */
+  #claimRetry({ topicId, role }: Replica, item: ProduceItem, options: ProduceOptions): boolean {
+    return (
+      options.retriesInOrder === true &&
+      role.name === "leader" &&
+      this.#rejectedSequences.before(item, topicId) === null &&
+      this.#rejectedSequences.claimRejection(item, topicId, role.since)
+    );
   }
 
   #rules(replica: Replica, options: ProduceOptions): ProduceRules {
@@ -264,11 +274,9 @@ export class Appender {
     const { producers } = replica.log.parts.state;
     const refused = this.#rejectedSequences.before(item, replica.topicId);
     if (
-      refused === null &&
-      options.retriesInOrder === true &&
       mayOvertake(header, role, this.world.clock) &&
       !producers.has(header.producerId) &&
-      this.#rejectedSequences.claimRejection(item, replica.topicId, role.since)
+      this.#claimRetry(replica, item, options)
     )
       return rejected("NOT_LEADER_OR_FOLLOWER", "the leader changed and lacks this producer's earlier batches, retry");
     const countBefore = producers.size;

@@ -67,10 +67,10 @@ export class ProducerAdmission {
 
   /**
    * @param header a batch of a producer that is new to this partition
-   * @param isRetry whether a batch of this producer is remembered as rejected in this partition
+   * @param mayReject whether the batch may be rejected as a precaution; called only if it would be
    * @returns the reason why the batch has to be retried later; null if it may be appended
    */
-  check(replica: Replica, header: BatchHeader, client: MemoryClient, isRetry: boolean): string | null {
+  check(replica: Replica, header: BatchHeader, client: MemoryClient, mayReject: () => boolean): string | null {
     const { producers } = replica.log.parts.state;
     const nowMs = this.world.clock.nowMs();
     const pressure = this.#pressure(replica);
@@ -83,7 +83,7 @@ export class ProducerAdmission {
     }
     // RefusedSequences may have forgotten an earlier batch of this producer. After one more rejection the client
     // retries in order, beginning with its oldest batch.
-    if (header.baseSequence > 0 && !isRetry && nowMs - this.#rejectedMs < IN_FLIGHT_MS)
+    if (header.baseSequence > 0 && nowMs - this.#rejectedMs < IN_FLIGHT_MS && mayReject())
       return "an earlier batch from this producer may have been rejected at the memory limit: retry the batches in sequence";
     return null;
   }

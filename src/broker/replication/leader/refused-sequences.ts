@@ -52,7 +52,7 @@ interface Refused {
 export class RefusedSequences {
   /** The oldest first. */
   readonly #refused = new Map<string, Refused>();
-  /** When each producer was rejected because of `mayOvertake`, the oldest first. */
+  /** When each producer was rejected as a precaution, the oldest first. */
   readonly #overtakingMs = new Map<string, number>();
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
@@ -85,7 +85,7 @@ export class RefusedSequences {
   }
 
   /**
-   * Returns true once per producer, partition and leadership, however long the client's retry backoff is. Returns false
+   * Returns true once a minute per producer, partition and leadership, which exceeds a retry backoff. Returns false
    * if too many rejections are remembered, so that the batch is accepted as in Kafka.
    */
   claimRejection({ ref, records }: ProduceItem, topicId: Uuid, leaderEpoch: number): boolean {
