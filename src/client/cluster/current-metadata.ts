@@ -52,8 +52,8 @@ export async function requireCurrentMetadata(cluster: ClusterClient, topics: rea
 }
 
 /**
- * Verifies that the broker that serves lookups knows every topic that another broker knows. It is asked last, so topics
- * that are created meanwhile do not fail the check.
+ * Verifies that the broker that serves lookups knows every partition that another broker knows. It is asked last, so
+ * topics that are created meanwhile do not fail the check.
  * @param names the topics to compare, or null for all topics
  * @throws Retriable until the outdated broker has caught up or is fenced
  */
@@ -62,10 +62,13 @@ export async function requireCurrentTopics(cluster: ClusterClient, names: readon
   if (brokers.length === 1) return;
   const responses = await Promise.all(brokers.map((id) => cluster.atBroker(id, (broker) => broker.metadata(names))));
   const { topics: own } = await cluster.anyBroker((broker) => broker.metadata(names), 0);
-  const ids = new Map(own.filter(({ errorCode }) => errorCode === 0).map(({ name, topicId }) => [name, topicId]));
-  for (const { name, topicId, errorCode } of responses.flatMap(({ topics }) => topics))
-    if (errorCode === 0 && (!ids.has(name) || isRecreated(ids.get(name), topicId)))
+  const byName = new Map(own.filter(({ errorCode }) => errorCode === 0).map((topic) => [topic.name, topic]));
+  for (const { name, topicId, errorCode, partitions } of responses.flatMap(({ topics }) => topics)) {
+    if (errorCode !== 0) continue;
+    const known = byName.get(name);
+    if (known === undefined || isRecreated(known.topicId, topicId) || known.partitions.length < partitions.length)
       throw unverified(cluster, `the brokers disagree about topic ${name}`);
+  }
 }
 
 /**

@@ -71,9 +71,13 @@ export async function survey(side: ClusterClient, scope: Scope): Promise<Survey>
 
 export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
   const { clock } = side;
+  // Comparing the topics of all brokers prolongs the hold, so it normally follows the point. That fails if a topic was
+  // created meanwhile, and the next attempt then compares them during the hold.
+  let hasComparisonFailed = false;
   return retryFor(clock, { ...LONG, everyMs: RETRY_MS }, async () => {
+    const comparesDuringHold = hasComparisonFailed;
+    hasComparisonFailed = false;
     const before = await survey(side, scope); // commits are not held for a partition that does not answer
-    await requireCurrentTopics(side, scope.topics);
     const { brokers } = side;
     await Promise.all(brokers.map((broker) => checkBuild(side, broker)));
     const holders = await Promise.all(brokers.map((id) => side.connection(id, HOLD_LANE)));
@@ -82,6 +86,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       const beganMs = clock.nowMs();
       const held = await hold(holders, HOLD_MS);
       const pointMs = clock.wallMs();
+      if (comparesDuringHold) await requireCurrentTopics(side, scope.topics);
       const topics = await topicsOf(side, scope);
       const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
       const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
@@ -91,6 +96,11 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       // After the point: a leader that had been replaced by then has returned an outdated end offset.
       const names = topics.map(({ name }) => name);
       await requireCurrentMetadata(side, names);
+      if (!comparesDuringHold && brokers.length > 1)
+        await requireAllPartitions(side, scope, topics).catch((error: unknown) => {
+          hasComparisonFailed = true;
+          throw error;
+        });
       for (const one of partitionsOf(topics.filter(({ name }) => name === OFFSETS_TOPIC)))
         if (positionOf(before.ends, one).epoch !== positionOf(ends, one).epoch)
           throw new Retriable("a group coordinator has moved"); // its groups may be in no broker's list
@@ -104,6 +114,14 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       for (const one of holders) one.close();
     }
   });
+}
+
+/** @throws Retriable if a broker knows a partition that is not listed, which may hold part of a transaction */
+async function requireAllPartitions(side: ClusterClient, scope: Scope, listed: Survey["topics"]): Promise<void> {
+  await requireCurrentTopics(side, scope.topics);
+  const counts = new Map(listed.map(({ id, partitions }) => [id, partitions]));
+  const added = (await topicsOf(side, scope)).find(({ id, partitions }) => partitions > (counts.get(id) ?? 0));
+  if (added !== undefined) throw new Retriable(`topic ${added.name} has new partitions`);
 }
 
 /** The end of the schemas is read last. So the backup has the schema of each of its records, and a restored registry does not give that id to another. */

@@ -143,6 +143,33 @@ test("a backup includes a topic that its bootstrap broker did not know", async (
   expect(await countsOf(target, "late")).toHaveLength(1);
 });
 
+test("a backup includes a topic that its bootstrap broker learns of only after the consistent point", async () => {
+  const { source, store, target } = await clusters();
+  await source.createTopics({ late: { partitions: 1 } });
+  let isKnown = false;
+  rewriteMetadata(source, (broker, response, names) => {
+    isKnown ||= broker === 2 && names?.includes("orders") === true; // the comparison of leaders
+    return isKnown ? response : { ...response, topics: response.topics.filter(({ name }) => name !== "late") };
+  });
+  await backedUp(source, store);
+  await restored(target, store);
+  expect(await countsOf(target, "late")).toHaveLength(1);
+});
+
+test("a backup completes although a topic is created after every consistent point", async () => {
+  const { source, store, target } = await clusters();
+  const hidden = ["a", "b", "c", "d"];
+  await source.createTopics(Object.fromEntries(hidden.map((name) => [name, { partitions: 1 }])));
+  rewriteMetadata(source, (broker, response, names) => {
+    if (broker === 2 && names?.includes("orders") === true) hidden.shift();
+    return { ...response, topics: response.topics.filter(({ name }) => !hidden.includes(name ?? "")) };
+  });
+  await backedUp(source, store);
+  expect(hidden).toEqual(["c", "d"]);
+  await restored(target, store);
+  expect(await countsOf(target, "a")).toHaveLength(1);
+});
+
 test("metadata is unverified if another broker reports that the topic was recreated", async () => {
   const kafka = await cluster({ nodes: 3 });
   const topicId = uuid("topic0000000000000000w");
