@@ -129,8 +129,10 @@ const packr = new Packr({ useRecords: false, variableMapSize: true, copyBuffers:
  */
 export function encodeBatch(records: readonly MetadataRecord[], image: ClusterImage | null = null): Uint8Array {
   assert(records.length > 0, "a batch holds at least one record");
-  if (image === null || image.featureLevel >= OWN_RECORDS_LEVEL) return packr.pack(records.map(toWire));
-  return packr.pack(records.map((record) => toWire(toOlder(record, image))));
+  const isCurrent = image === null || image.featureLevel >= OWN_RECORDS_LEVEL;
+  const packed = packr.pack(records.map((record) => toWire(isCurrent ? record : toOlder(record, image))));
+  // The log and the publisher retain thousands of batches. A view would also retain msgpackr's shared output buffer.
+  return new Uint8Array(packed);
 }
 
 /** @throws InvariantError for a kind or version that this build does not know */
