@@ -24,6 +24,10 @@ const hasLaterLeader = (facts: PartitionFacts, { epoch }: BatchFact): boolean =>
 const isLost = ({ facts, fact }: TransactionDecision): boolean =>
   hasLaterLeader(facts, fact) && facts.committed[facts.committedFrom(fact.base)] !== fact;
 
+/** A marker that was never committed may have been truncated. The coordinator then has to write it again. */
+const isInLog = (replica: LogReplica, marker: BatchFact): boolean =>
+  replica.holds(marker) || replica.facts.committed[replica.facts.committedFrom(marker.base)] === marker;
+
 /**
  * This is checked when the leader writes the marker. If the coordinator has failed by then, its high watermark is
  * unknown.
@@ -34,14 +38,14 @@ export const markersDecided: Invariant = {
   says: "A transaction marker is written only after its coordinator's decision is committed, matches that decision, and does not end a later transaction.",
   watch(run, { logs, transactions, brokers }, violate) {
     const due: Marker[] = [];
-    /** Partition → producer → whether it has written since its last marker, and the decision of that marker. */
+    /** Partition → producer → whether it has written since its last marker, that marker's decision, and its copies. */
     const producers = new WeakMap<
       PartitionFacts,
-      Map<number, { wrote: boolean; decision: TransactionDecision | null }>
+      Map<number, { wrote: boolean; decision: TransactionDecision | null; markers: BatchFact[] }>
     >();
     const stateOf = (facts: PartitionFacts, producerId: number) => {
       const known = getOrInsert(producers, facts, () => new Map());
-      return getOrInsert(known, producerId, () => ({ wrote: false, decision: null }));
+      return getOrInsert(known, producerId, () => ({ wrote: false, decision: null, markers: [] }));
     };
     logs.onFirstWritten.on(({ replica, fact }) => {
       if (!fact.transactional) return;
@@ -60,8 +64,10 @@ export const markersDecided: Invariant = {
         if (transactions.everDecided(fact.producerId, fact.producerEpoch, fact.end)) return null;
       if (decision.end !== fact.end) return `its coordinator decided to ${decision.end} it`;
       const state = stateOf(replica.facts, fact.producerId);
-      const isLate = endsData && state.decision === decision;
+      if (state.decision !== decision) state.markers = [];
+      const isLate = endsData && state.markers.some((marker: BatchFact) => isInLog(replica, marker));
       state.decision = decision;
+      state.markers.push(fact);
       if (isLate) return "that decision was for an earlier transaction, whose marker is already here";
       if (facts.committedEnd <= written.last) for (const node of run.cluster.nodes) brokers.look(node);
       const led = brokers.ledRow(run.cluster.node(node), facts.topic, facts.partition);
