@@ -137,9 +137,9 @@ export const foundByTime: Rule = {
         if (offset >= 0) return at;
         // No record was returned: only records that this leader had acknowledged by then were certainly there.
         const write = observed.write(log.values[at - log.start] ?? -1);
-        // The client may have known only an older epoch.
-        const takenIn = log.epochs?.[at - log.start] ?? write?.epoch ?? -1;
-        if (write?.outcome === "ok" && write.acks === -1 && write.endedMs < invokedMs && takenIn <= epoch) return at;
+        // The client may have known only an older epoch, and a later leader may have acknowledged a retry.
+        const ackedIn = Math.max(log.epochs?.[at - log.start] ?? -1, write?.epoch ?? -1);
+        if (write?.outcome === "ok" && write.acks === -1 && write.endedMs < invokedMs && ackedIn <= epoch) return at;
       }
       return null;
     }
