@@ -132,7 +132,7 @@ async function examine(mutant) {
     broken = playersOf(builder.mutant(mutant), 1);
     const quiet = quietSeed === null ? null : await play(broken, quietSeed, "none", on);
     // Leaks are counted after the clients have finished, and no client can see them.
-    if (quiet !== null && quiet.rule !== "back-at-rest")
+    if (quiet !== null && !(quiet.rule === "back-at-rest" && seenBy.includes(quiet.rule)))
       return { ...result, verdict: "fails without faults", seed: quietSeed, rule: quiet.rule, text: quiet.text };
     const before = flags.known && measured.has(name) ? [String(measured.get(name).seeds)] : [];
     const all = [
