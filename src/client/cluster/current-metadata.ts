@@ -55,11 +55,12 @@ export async function requireCurrentMetadata(cluster: ClusterClient, topics: rea
  * Verifies that the broker that serves lookups knows every partition that another broker knows. It is asked last, so
  * topics that are created meanwhile do not fail the check.
  * @param names the topics to compare, or null for all topics
+ * @returns the verified topics; none if there is only one broker
  * @throws Retriable until the outdated broker has caught up or is fenced
  */
-export async function requireCurrentTopics(cluster: ClusterClient, names: readonly string[] | null): Promise<void> {
+export async function requireCurrentTopics(cluster: ClusterClient, names: readonly string[] | null) {
   const { brokers } = cluster;
-  if (brokers.length === 1) return;
+  if (brokers.length === 1) return [];
   const responses = await Promise.all(brokers.map((id) => cluster.atBroker(id, (broker) => broker.metadata(names))));
   const { topics: own } = await cluster.anyBroker((broker) => broker.metadata(names), 0);
   const byName = new Map(own.filter(({ errorCode }) => errorCode === 0).map((topic) => [topic.name, topic]));
@@ -69,6 +70,7 @@ export async function requireCurrentTopics(cluster: ClusterClient, names: readon
     if (known === undefined || isRecreated(known.topicId, topicId) || known.partitions.length < partitions.length)
       throw unverified(cluster, `the brokers disagree about topic ${name}`);
   }
+  return [...byName.values()];
 }
 
 /**

@@ -1,10 +1,10 @@
 /**
  * Takes the point of a backup: the offsets of groups, and where each partition ends.
  *
- *   hold commits on every broker ──▶ topics ──▶ offsets of groups ──▶ ends ──▶ release, and see that the hold was unbroken
+ *   hold commits on every broker ──▶ offsets of groups ──▶ topics ──▶ ends ──▶ release, and see that the hold was unbroken
  *
  * While commits are held and none is under way, no commit marker is written. So each transaction has all its markers below the ends, with the offsets that it commits, or
- * none. Offsets are read before ends, so whatever a group had read, or written before it committed, is below the ends too. No clock takes part.
+ * none. Offsets are read before topics and ends, so whatever a group had read, or written before it committed, is below the ends too. No clock takes part.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { errorName } from "../../protocol/wire/errors.js";
@@ -86,10 +86,9 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       const beganMs = clock.nowMs();
       const held = await hold(holders, HOLD_MS);
       const pointMs = clock.wallMs();
-      if (comparesDuringHold) await requireCurrentTopics(side, scope.topics);
-      const topics = await topicsOf(side, scope);
       const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
       const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
+      const topics = await (comparesDuringHold ? currentTopics : topicsOf)(side, scope);
       const ends = await endsOf(side, partitionsOf(topics));
       if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
       const heldMs = clock.nowMs() - beganMs;
@@ -116,11 +115,21 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
   });
 }
 
+/** The topics, including all that any broker knows. @throws Retriable */
+async function currentTopics(side: ClusterClient, scope: Scope): Promise<Survey["topics"]> {
+  const verified = await requireCurrentTopics(side, scope.topics);
+  // After a lost connection, another broker than the verified one may respond.
+  const topics = await topicsOf(side, scope);
+  const counts = new Map(topics.map(({ id, partitions }) => [id, partitions]));
+  const missing = verified.find((one) => !one.isInternal && one.partitions.length > (counts.get(one.topicId) ?? 0));
+  if (missing !== undefined) throw new Retriable(`the brokers disagree about topic ${missing.name}`);
+  return topics;
+}
+
 /** @throws Retriable if a broker knows a partition that is not listed, which may hold part of a transaction */
 async function requireAllPartitions(side: ClusterClient, scope: Scope, listed: Survey["topics"]): Promise<void> {
-  await requireCurrentTopics(side, scope.topics);
   const counts = new Map(listed.map(({ id, partitions }) => [id, partitions]));
-  const added = (await topicsOf(side, scope)).find(({ id, partitions }) => partitions > (counts.get(id) ?? 0));
+  const added = (await currentTopics(side, scope)).find(({ id, partitions }) => partitions > (counts.get(id) ?? 0));
   if (added !== undefined) throw new Retriable(`topic ${added.name} has new partitions`);
 }
 

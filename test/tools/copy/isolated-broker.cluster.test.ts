@@ -156,6 +156,21 @@ test("a backup includes a topic that its bootstrap broker learns of only after t
   expect(await countsOf(target, "late")).toHaveLength(1);
 });
 
+test("a backup includes a topic that is missing from the lookup that follows its verification", async () => {
+  const { source, store, target } = await clusters();
+  await source.createTopics({ late: { partitions: 1 } });
+  let [comparisons, lookups] = [0, 0];
+  rewriteMetadata(source, (broker, response, names) => {
+    if (broker === 2 && names?.includes("orders") === true) comparisons++;
+    if (broker === 1 && names === null && comparisons === 1) lookups++;
+    const isKnown = broker !== 1 || comparisons > 1 || (lookups > 0 && lookups !== 3);
+    return isKnown ? response : { ...response, topics: response.topics.filter(({ name }) => name !== "late") };
+  });
+  await backedUp(source, store);
+  await restored(target, store);
+  expect(await countsOf(target, "late")).toHaveLength(1);
+});
+
 test("a backup completes although a topic is created after every consistent point", async () => {
   const { source, store, target } = await clusters();
   const hidden = ["a", "b", "c", "d"];
