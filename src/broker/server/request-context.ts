@@ -42,6 +42,8 @@ export interface ConnectionContext extends Requester, Addressed {
   /** From ApiVersions v3+ (KIP-511). */
   softwareName: string;
   softwareVersion: string;
+  /** The version of the latest ApiVersions request, if there was one. */
+  apiVersionsVersion?: number;
   /** A Fetch has shown that it is another broker's: it may send the reports of a tail. */
   isFollower?: boolean;
   /** Calls back when the connection ends; returns how to unsubscribe. */

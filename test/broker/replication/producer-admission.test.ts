@@ -82,20 +82,20 @@ test.each([0, 2 * REMEMBERED_MS])(
     await start([1]);
     const count = await leak();
     memory().share.limitBytes *= 2;
-    await sleep(ms);
-    for (const sequence of [1, 2]) expect(await send(nextId, { sequence })).toBeTypeOf("string");
+    for (const sequence of [1, 2]) {
+      await sleep(ms);
+      expect(await send(nextId, { sequence, retriesInOrder: false })).toBeTypeOf("string");
+    }
     for (const sequence of [0, 1, 2]) expect(await send(nextId, { sequence })).toBe(count + sequence);
     await send(1, { sequence: 40 });
     expect(await send(1, { sequence: 40 }), "an expired producer continues").toBe(count + 3);
   },
 );
 
-test("another client's leak costs an expired producer one retry at most, and none if it cannot retry safely", async () => {
+test("another client's leak costs an expired producer no retry", async () => {
   await start([1]);
   const count = await leak();
   expect(await send(1, { sequence: 40, retriesInOrder: false })).toBe(count);
-  expect(await send(2, { sequence: 40 })).toBe(REJECTED);
-  await sleep(2 * REMEMBERED_MS);
   expect(await send(2, { sequence: 40 })).toBe(count + 1);
 });
 

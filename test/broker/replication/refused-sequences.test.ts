@@ -3,13 +3,15 @@ import { afterEach, expect, test } from "vitest";
 import { NO_UUID, nodeId, type NodeId, uuid, type Uuid } from "../../../src/platform/base/ids.js";
 import {
   idempotentHeader,
+  IN_FLIGHT_MS,
   mayOvertake,
-  NEW_LEADER_MS,
   REMEMBERED_MAX,
   REMEMBERED_MS,
   RefusedSequences,
 } from "../../../src/broker/replication/leader/refused-sequences.js";
 import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/replicas.js";
+import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
+import { requestContext } from "../server/request-context.js";
 import { HandCluster } from "./brokers.js";
 import { batchOf } from "./transactional-clients.js";
 
@@ -109,7 +111,7 @@ test("after a leader change, an expired producer continues with one retry and a 
 test("a leader expects batches in flight to its predecessor for a limited time", () => {
   const header = idempotentHeader(batchOf({ sequence: 1, transactional: false }));
   const after = (ms: number) => header !== null && mayOvertake(header, { since: 1, sinceMs: 0 }, { nowMs: () => ms });
-  expect([-1, 0, 1].map((ms) => after(NEW_LEADER_MS + ms))).toEqual([true, false, false]);
+  expect([-1, 0, 1].map((ms) => after(IN_FLIGHT_MS + ms))).toEqual([true, false, false]);
 });
 
 test("a new leader accepts an expired producer immediately if its client cannot retry safely", async () => {
@@ -117,20 +119,56 @@ test("a new leader accepts an expired producer immediately if its client cannot 
   expect(await send(BY_NAME, 500, 7n, false)).toBe("NONE");
 });
 
-test("a new leader rejects a producer only once, even if its retry is late", () => {
-  const { refused, topicId, item, pass } = remembering();
-  expect(refused.claimRejection(item(5), topicId, 1)).toBe(true);
-  pass(NEW_LEADER_MS - 1);
-  expect(refused.claimRejection(item(5), topicId, 1)).toBe(false);
-  expect(refused.claimRejection(item(5), topicId, 3)).toBe(true);
+test.each([
+  ["KafkaJS", false, 7, { apiVersionsVersion: 2 }],
+  ["a later connection of KafkaJS", false, 7, {}],
+  ["librdkafka 1.3", true, 7, { apiVersionsVersion: 0 }],
+  ["librdkafka 2.0", true, 7, { apiVersionsVersion: 3 }],
+  ["a newer client", true, 8, {}],
+])("%s can be asked to retry as a precaution: %s", (_, expected, version, connection) => {
+  expect(retriesInOrder(requestContext({ version }, connection))).toBe(expected);
 });
 
-test("a new leader rejects no more producers than it can remember", () => {
+const sleep = (ms: number) => cluster?.broker(1).world.clock.sleep(ms);
+
+test("a new leader rejects late batches in flight, but accepts a late retry", async () => {
+  await takeOverLeadership();
+  for (const sequence of [500, 501, 502]) {
+    expect(await send(BY_NAME, sequence)).toBe("NOT_LEADER_OR_FOLLOWER");
+    await sleep(2 * REMEMBERED_MS);
+  }
+  for (const sequence of [500, 501, 502]) expect(await send(BY_NAME, sequence)).toBe("NONE");
+});
+
+test.each([0, 2])("after a rejection, late batches wait until the client retries from sequence %i", async (oldest) => {
+  const made = (cluster = await HandCluster.make([1]));
+  const sendOld = (sequence: number) => send(BY_NAME, sequence, 7n, false);
+  expect(await sendOld(0)).toBe("UNKNOWN_TOPIC_OR_PARTITION");
+  await lead(made);
+  for (const sequence of [1, 2]) {
+    await sleep(2 * REMEMBERED_MS);
+    expect(await sendOld(sequence)).toBe("NOT_ENOUGH_REPLICAS");
+  }
+  await sleep(2 * REMEMBERED_MS);
+  for (const sequence of [oldest, oldest + 1]) expect(await sendOld(sequence)).toBe("NONE");
+});
+
+test("a rejected batch is not overtaken if the broker has too many to remember", async () => {
+  const made = (cluster = await HandCluster.make([1]));
+  const last = BigInt(REMEMBERED_MAX);
+  for (let id = 0n; id <= last; id++) await send(BY_NAME, 0, id);
+  await lead(made);
+  for (const sequence of [1, 2]) expect(await send(BY_NAME, sequence, last)).toBe("NOT_ENOUGH_REPLICAS");
+  for (const sequence of [0, 1, 2]) expect(await send(BY_NAME, sequence, last)).toBe("NONE");
+});
+
+test("a rejection is remembered for as long as later batches can be in flight", () => {
   const { refused, topicId, item, pass } = remembering();
-  const claim = (i: number) => refused.claimRejection(item(5, BigInt(i)), topicId, 1);
-  expect(Array.from({ length: REMEMBERED_MAX + 1 }, (_, i) => claim(i)).indexOf(false)).toBe(REMEMBERED_MAX);
-  pass(NEW_LEADER_MS);
-  expect(claim(REMEMBERED_MAX)).toBe(true);
+  refused.settle(item(4), topicId, "NOT_ENOUGH_REPLICAS");
+  pass(IN_FLIGHT_MS - 1);
+  expect([3, 4, 5].map((at) => refused.requiresRetry(item(at), topicId, at, false))).toEqual([false, false, true]);
+  pass(1);
+  expect(refused.requiresRetry(item(5), topicId, 5, false)).toBe(false);
 });
 
 /** Judged by the memory alone. */
@@ -164,10 +202,18 @@ test("the first refused one is waited for, in its own partition, topic and epoch
   expect(refused.before(item(9), topicId)).toBeNull();
 });
 
-test("so many producers are remembered; the longest refused makes room", () => {
-  const { refused, topicId, item } = remembering();
-  for (let id = 0; id < REMEMBERED_MAX; id++) refused.settle(item(1, BigInt(id)), topicId, "NOT_LEADER_OR_FOLLOWER");
-  expect(refused.before(item(2, 0n), topicId)).toBe(1);
-  refused.settle(item(1, BigInt(REMEMBERED_MAX)), topicId, "NOT_LEADER_OR_FOLLOWER");
-  expect([0n, 1n].map((id) => refused.before(item(2, id), topicId))).toEqual([null, 1]);
+test.each([
+  [REMEMBERED_MS - 1, [1, null]],
+  [REMEMBERED_MS, [null, 1]],
+])("at the size limit, only an entry that has had time for its retry is evicted: %i ms", (ageMs, expected) => {
+  const { refused, topicId, item, pass } = remembering();
+  const last = BigInt(REMEMBERED_MAX);
+  for (let id = 0n; id < last; id++) refused.settle(item(1, id), topicId, "NOT_LEADER_OR_FOLLOWER");
+  expect(refused.isIncomplete).toBe(false);
+  pass(ageMs);
+  refused.settle(item(1, last), topicId, "NOT_LEADER_OR_FOLLOWER");
+  expect([0n, last].map((id) => refused.before(item(2, id), topicId, IN_FLIGHT_MS))).toEqual(expected);
+  expect(refused.isIncomplete).toBe(true);
+  pass(IN_FLIGHT_MS);
+  expect(refused.isIncomplete).toBe(false);
 });

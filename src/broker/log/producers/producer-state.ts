@@ -104,6 +104,16 @@ export class Producers {
     return this.table.rows.has(producerKey(id));
   }
 
+  /** Whether there is no previous batch with which to compare the sequence of this idempotent batch. */
+  acceptsAnySequence({ producerId, producerEpoch }: BatchHeader): boolean {
+    if (producerId < 0n) return false;
+    const { table } = this;
+    const row = table.rows.get(producerKey(producerId));
+    if (row === undefined) return true;
+    const hasBatches = table.page(row).getUint8(table.position(row) + ROW.batchCount) > 0;
+    return !hasBatches && table.read(row).epoch === producerEpoch;
+  }
+
   /** A copy of the producer's state. */
   get(id: bigint): Producer | undefined {
     return this.table.get(producerKey(id));

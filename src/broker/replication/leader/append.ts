@@ -173,7 +173,7 @@ export class Appender {
       if (outcome !== undefined) return { ok: false, error: outcome.error, message: outcome.message ?? "" };
       // Check memory first: verification can add the partition to the transaction, and the transaction marker would
       // then create the producer state regardless of the limit.
-      const message = this.#lacksMemory(leader.replica, item, idempotentHeader(records), options);
+      const message = this.#lacksMemory(leader.replica, idempotentHeader(records), options);
       if (message !== null) return { ok: false, error: "NOT_ENOUGH_REPLICAS", message };
       return this.gate.admit(leader.replica, records, options);
     });
@@ -186,21 +186,20 @@ export class Appender {
    * Returns an error message if no memory is available for a new producer's state, otherwise null. The message is sent
    * with NOT_ENOUGH_REPLICAS, because all clients then retry the same batch on the same leader.
    */
-  #lacksMemory(replica: Replica, item: ProduceItem, header: BatchHeader | null, options: ProduceOptions) {
-    const { sender } = options;
+  #lacksMemory(replica: Replica, header: BatchHeader | null, { sender }: ProduceOptions) {
     if (sender === undefined || header === null || header.producerId < 0n) return null;
     if (replica.log.parts.state.producers.has(header.producerId)) return null;
-    return this.#producers.check(replica, header, sender.memoryClient, () => this.#claimRetry(replica, item, options));
+    return this.#producers.check(replica, header, sender.memoryClient);
   }
 
-  /** Whether to reject an unknown producer's batch once, so that the client retries its batches in sequence order. */
-  #claimRetry({ topicId, role }: Replica, item: ProduceItem, options: ProduceOptions): boolean {
-    return (
-      options.retriesInOrder === true &&
-      role.name === "leader" &&
-      this.#rejectedSequences.before(item, topicId) === null &&
-      this.#rejectedSequences.claimRejection(item, topicId, role.since)
-    );
+  /** Rejects the batch of an unknown producer if it could overtake an earlier one. The client then retries in order. */
+  #checkOrder({ topicId, role }: Replica, item: ProduceItem, header: BatchHeader, options: ProduceOptions) {
+    const isNewLeader = role.name === "leader" && mayOvertake(header, role, this.world.clock);
+    const ifUntracked = options.retriesInOrder === true && (isNewLeader || this.#rejectedSequences.isIncomplete);
+    if (!this.#rejectedSequences.requiresRetry(item, topicId, header.baseSequence, ifUntracked)) return null;
+    return isNewLeader
+      ? rejected("NOT_LEADER_OR_FOLLOWER", "the leader changed and lacks this producer's earlier batches, retry")
+      : rejected("NOT_ENOUGH_REPLICAS", "an earlier batch of this producer may have been rejected, retry in sequence");
   }
 
   #rules(replica: Replica, options: ProduceOptions): ProduceRules {
@@ -269,16 +268,13 @@ export class Appender {
       : (checked ?? validateProduce(item.records, this.#rules(replica, options)));
     if (!validated.ok) return rejected(validated.error, validated.message, validated.recordErrors);
     const { batch, header } = validated;
-    const memoryError = this.#lacksMemory(replica, item, header, options);
+    const memoryError = this.#lacksMemory(replica, header, options);
     if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
     const { producers } = replica.log.parts.state;
-    const refused = this.#rejectedSequences.before(item, replica.topicId);
-    if (
-      mayOvertake(header, role, this.world.clock) &&
-      !producers.has(header.producerId) &&
-      this.#claimRetry(replica, item, options)
-    )
-      return rejected("NOT_LEADER_OR_FOLLOWER", "the leader changed and lacks this producer's earlier batches, retry");
+    const isUnordered = header.baseSequence > 0 && producers.acceptsAnySequence(header);
+    const refused = isUnordered ? this.#rejectedSequences.before(item, replica.topicId) : null;
+    const retry = isUnordered && refused === null ? this.#checkOrder(replica, item, header, options) : null;
+    if (retry !== null) return retry;
     const countBefore = producers.size;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {

@@ -27,8 +27,6 @@ const NEW_PRODUCER_FILL = 0.9;
 /** A client's new producers are rejected once it has taken this fraction of the headroom that is still free. */
 const CLIENT_FRACTION = 0.25;
 const CLIENTS_MAX = 1_024;
-/** Batches that were in flight behind a rejected one have arrived by then, even over a slow link. */
-const IN_FLIGHT_MS = 120_000;
 const EXPIRY_INTERVAL_MS = 5_000;
 const ESTIMATE_INTERVAL_MS = 1_000;
 
@@ -53,7 +51,6 @@ export class ProducerAdmission {
   readonly #taken = new Map<string, { readonly fill: number; readonly sinceMs: number }>();
   readonly #overlaps = new Map<number, Overlap>();
   #estimatedMs = -Infinity;
-  #rejectedMs = -Infinity;
   #nextExpiryMs = 0;
 
   constructor(
@@ -67,24 +64,18 @@ export class ProducerAdmission {
 
   /**
    * @param header a batch of a producer that is new to this partition
-   * @param mayReject whether the batch may be rejected as a precaution; called only if it would be
    * @returns the reason why the batch has to be retried later; null if it may be appended
    */
-  check(replica: Replica, header: BatchHeader, client: MemoryClient, mayReject: () => boolean): string | null {
+  check(replica: Replica, header: BatchHeader, client: MemoryClient): string | null {
     const { producers } = replica.log.parts.state;
     const nowMs = this.world.clock.nowMs();
     const pressure = this.#pressure(replica);
     if (pressure.fill >= OPEN_FILL && nowMs >= this.#nextExpiryMs) this.world.own(this.#expire(), "producer expiry");
     const isExisting = this.#memory.has(producerKey(header.producerId));
     if (producers.size >= PARTITION_ENTRIES_MIN && !this.#fits(replica, pressure.fill, client, isExisting)) {
-      this.#rejectedMs = nowMs;
       this.#memory.share.noteRejection(client);
       return `${pressure.reason}: ${ADVICE}`;
     }
-    // RefusedSequences may have forgotten an earlier batch of this producer. After one more rejection the client
-    // retries in order, beginning with its oldest batch.
-    if (header.baseSequence > 0 && nowMs - this.#rejectedMs < IN_FLIGHT_MS && mayReject())
-      return "an earlier batch from this producer may have been rejected at the memory limit: retry the batches in sequence";
     return null;
   }
 

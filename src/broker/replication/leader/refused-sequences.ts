@@ -1,6 +1,7 @@
 /**
- * Remembers batches that were rejected a moment ago and will be retried. An idempotent producer has up to five in flight. If the first is rejected while its partition is
- * being created, and the second is appended a moment later, the first could never be written (KAFKA-15591). So a producer that is new to the log has to start with that one.
+ * Keeps the order of an idempotent producer that is new to a partition, and has several batches in flight. If the first
+ * is rejected and the second appended, the first can never be written (KAFKA-15591). librdkafka even reports it as
+ * delivered, because it treats an acknowledgement as covering all earlier batches.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { precedes } from "../../log/producers/producer-state.js";
@@ -10,26 +11,23 @@ import type { Clock } from "../../../platform/world/clock.js";
 import { keyOf } from "../replica.js";
 import type { PartitionRef, ProduceItem } from "../replicas.js";
 
-/** Batches that were in flight with the rejected one have arrived by then. Later the producer may have given up the batch. */
+/** For this long, later sequences are out of order. After that, the producer may have discarded the rejected batch. */
 export const REMEMBERED_MS = 5_000;
-/** Producers by partition. The oldest entry makes room for a new one. */
+/** For this long, later sequences have to be retried. It is the maximum of librdkafka's `socket.timeout.ms`. */
+export const IN_FLIGHT_MS = 300_000;
+/** Pairs of producer and partition. */
 export const REMEMBERED_MAX = 10_000;
 
-/** Twice the Java client's request timeout, after which it no longer waits for the previous leader. */
-export const NEW_LEADER_MS = 60_000;
-
 /**
- * Whether an unknown producer's earlier batch may still be in flight to the previous leader. The producer may instead
- * have expired, so its batch is rejected only once. That is sufficient, because clients retry in sequence order.
- * Transactional producers are exempt, because a failed batch aborts all of their transaction.
+ * Whether an unknown producer's earlier batch may still be in flight to the previous leader.
  * @param since the first leader epoch of this broker's current leadership
  */
 export function mayOvertake(
-  { producerId, baseSequence, transactional }: BatchHeader,
+  { producerId, baseSequence }: BatchHeader,
   { since, sinceMs }: { readonly since: number; readonly sinceMs: number },
   clock: Pick<Clock, "nowMs">,
 ): boolean {
-  return since > 0 && producerId >= 0n && baseSequence > 0 && !transactional && clock.nowMs() - sinceMs < NEW_LEADER_MS;
+  return since > 0 && producerId >= 0n && baseSequence > 0 && clock.nowMs() - sinceMs < IN_FLIGHT_MS;
 }
 
 /** Errors after which clients retry the same batch. After others they reset their sequences, or drop the batch. */
@@ -52,52 +50,63 @@ interface Refused {
 export class RefusedSequences {
   /** The oldest first. */
   readonly #refused = new Map<string, Refused>();
-  /** When each producer was rejected as a precaution, the oldest first. */
-  readonly #overtakingMs = new Map<string, number>();
+  /** When the latest batch was rejected that is missing from `#refused` because of its size limit. */
+  #untrackedMs = -Infinity;
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
 
-  /** The first sequence that the batch's producer has to retry; null if there is none. */
-  before({ ref, records }: ProduceItem, topicId: Uuid): number | null {
+  /** The first sequence of the batch's producer that was rejected within `withinMs`; null if there is none. */
+  before({ ref, records }: ProduceItem, topicId: Uuid | null, withinMs = REMEMBERED_MS): number | null {
     this.#forgetOld();
     if (this.#refused.size === 0) return null;
     return this.#keysOf(ref, topicId, records).reduce<number | null>((first, key) => {
-      const sequence = this.#refused.get(key)?.sequence;
-      return sequence === undefined || (first !== null && precedes(first, sequence)) ? first : sequence;
+      const entry = this.#refused.get(key);
+      if (entry === undefined || this.clock.nowMs() - entry.atMs >= withinMs) return first;
+      return first !== null && precedes(first, entry.sequence) ? first : entry.sequence;
     }, null);
   }
 
+  /** Whether a batch in flight may follow a rejected one that is not remembered. */
+  get isIncomplete(): boolean {
+    return this.clock.nowMs() - this.#untrackedMs < IN_FLIGHT_MS;
+  }
+
+  /**
+   * Whether an unknown producer has to retry this batch because an earlier one may be missing. Clients retry in
+   * sequence order, so a batch that does not follow the remembered sequence is the oldest that the client has.
+   * @param ifUntracked the result if no rejection of this producer is remembered
+   */
+  requiresRetry(item: ProduceItem, topicId: Uuid, sequence: number, ifUntracked: boolean): boolean {
+    const rejected = this.before(item, topicId, IN_FLIGHT_MS);
+    return rejected === null ? ifUntracked : precedes(rejected, sequence);
+  }
+
   /** @param topicId null while this broker does not know the topic: then it is remembered by name */
-  settle({ ref, records }: ProduceItem, topicId: Uuid | null, error: ErrorName): void {
+  settle(item: ProduceItem, topicId: Uuid | null, error: ErrorName): void {
+    const { ref, records } = item;
     if (error === "NONE") {
       if (this.#refused.size > 0) for (const key of this.#keysOf(ref, topicId, records)) this.#refused.delete(key);
       return;
     }
     const sequence = RETRIED.has(error) ? idempotentHeader(records)?.baseSequence : undefined;
-    const [key] = this.#keysOf(ref, topicId, records);
-    if (sequence === undefined || key === undefined) return;
-    this.#forgetOld();
-    const before = this.#refused.get(key)?.sequence ?? sequence;
-    this.#refused.delete(key); // so that it becomes the newest
-    const [longest] = this.#refused.size < REMEMBERED_MAX ? [] : this.#refused.keys();
-    if (longest !== undefined) this.#refused.delete(longest);
-    this.#refused.set(key, { sequence: precedes(sequence, before) ? sequence : before, atMs: this.clock.nowMs() });
+    const keys = this.#keysOf(ref, topicId, records);
+    if (sequence === undefined || keys[0] === undefined) return;
+    const before = this.before(item, topicId) ?? sequence;
+    for (const key of keys) this.#refused.delete(key); // so that it becomes the newest
+    this.#add(keys[0], { sequence: precedes(sequence, before) ? sequence : before, atMs: this.clock.nowMs() });
   }
 
-  /**
-   * Returns true once a minute per producer, partition and leadership, which exceeds a retry backoff. Returns false
-   * if too many rejections are remembered, so that the batch is accepted as in Kafka.
-   */
-  claimRejection({ ref, records }: ProduceItem, topicId: Uuid, leaderEpoch: number): boolean {
-    const nowMs = this.clock.nowMs();
-    for (const [key, atMs] of this.#overtakingMs) {
-      if (nowMs - atMs < NEW_LEADER_MS) break;
-      this.#overtakingMs.delete(key);
+  /** Recent entries are never evicted: producers that retry in turn would otherwise evict each other forever. */
+  #add(key: string, entry: Refused): void {
+    const [oldest] = this.#refused.size < REMEMBERED_MAX ? [] : this.#refused;
+    if (oldest !== undefined) {
+      const [oldestKey, { atMs }] = oldest;
+      const isRecent = entry.atMs - atMs < REMEMBERED_MS;
+      this.#untrackedMs = Math.max(this.#untrackedMs, isRecent ? entry.atMs : atMs);
+      if (isRecent) return;
+      this.#refused.delete(oldestKey);
     }
-    const key = `${this.#keysOf(ref, topicId, records)[0]} ${leaderEpoch}`;
-    if (this.#overtakingMs.has(key) || this.#overtakingMs.size >= REMEMBERED_MAX) return false;
-    this.#overtakingMs.set(key, nowMs);
-    return true;
+    this.#refused.set(key, entry);
   }
 
   /** By topic id where it is known: a topic that was deleted and created again has the same name. */
@@ -111,7 +120,7 @@ export class RefusedSequences {
 
   #forgetOld(): void {
     if (this.#refused.size === 0) return;
-    const oldestMs = this.clock.nowMs() - REMEMBERED_MS;
+    const oldestMs = this.clock.nowMs() - IN_FLIGHT_MS;
     for (const [key, { atMs }] of this.#refused) {
       if (atMs > oldestMs) return;
       this.#refused.delete(key);

@@ -29,8 +29,8 @@ import type { HandlerResult } from "../reply.js";
 
 const STORAGE_ERROR_SINCE = 4;
 const ZSTD_SINCE = 7;
-/** KafkaJS, which stops at version 7, reuses the sequences of all partitions in a request if one of them fails. */
-const ORDERED_RETRIES_SINCE = 8;
+/** The newest versions that KafkaJS uses. */
+const KAFKAJS = { produce: 7, apiVersions: 2 };
 const ABORTABLE_SINCE = 11;
 const ADDS_PARTITIONS_SINCE = 12;
 const TOPIC_IDS_SINCE = 13;
@@ -66,7 +66,7 @@ export const produce = handler("Produce", (services, request, context) => {
     timeoutMs: request.timeoutMs,
     zstd: context.version >= ZSTD_SINCE,
     transactionalId,
-    retriesInOrder: context.version >= ORDERED_RETRIES_SINCE,
+    retriesInOrder: retriesInOrder(context),
     knowsAbortable: context.version >= ABORTABLE_SINCE,
     addsPartitions: context.version >= ADDS_PARTITIONS_SINCE,
     internalTopics: context.clientId === ADMIN_CLIENT,
@@ -85,6 +85,15 @@ export const produce = handler("Produce", (services, request, context) => {
   };
   return admitted === null ? respondWhenDone() : Promise.resolve(admitted).then(respondWhenDone);
 });
+
+/**
+ * False if the client may be KafkaJS, which reuses the sequences of all partitions in a request if one of them fails.
+ * Older releases of librdkafka use the same Produce version, but start each connection with ApiVersions 0 or 3.
+ */
+export function retriesInOrder({ version, connection }: RequestContext): boolean {
+  const { apiVersionsVersion = KAFKAJS.apiVersions } = connection;
+  return version > KAFKAJS.produce || apiVersionsVersion !== KAFKAJS.apiVersions;
+}
 
 /** A request that waits for followers must not keep its frame alive. */
 function dropRecords(holder: { records: unknown }): void {

@@ -19,6 +19,7 @@ import { QUORUM_APIS } from "../quorum-apis.js";
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 export const apiVersions = handler("ApiVersions", (services, request, context) => {
+  context.connection.apiVersionsVersion = context.version;
   if (context.version >= 3) {
     if (!SOFTWARE.test(request.clientSoftwareName) || !SOFTWARE.test(request.clientSoftwareVersion))
       return { body: { errorCode: errorCode("INVALID_REQUEST") } };
