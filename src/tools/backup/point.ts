@@ -89,6 +89,7 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       const read = (id: number) => side.atBroker(id, (coordinator) => groupsAt(coordinator, scope));
       const found = scope.groups ? await Promise.all(brokers.map(read)) : [];
       const topics = await (comparesDuringHold ? currentTopics : topicsOf)(side, scope);
+      requireSameIds(before.topics, topics);
       const ends = await endsOf(side, partitionsOf(topics));
       if ((await hold(holders, 0)) !== held) throw new Retriable("a transaction coordinator has moved");
       const heldMs = clock.nowMs() - beganMs;
@@ -113,6 +114,13 @@ export function takePoint(side: ClusterClient, scope: Scope): Promise<Point> {
       for (const one of holders) one.close();
     }
   });
+}
+
+/** @throws Retriable if a topic was recreated: group offsets identify it only by name, and may be the old topic's */
+function requireSameIds(before: Survey["topics"], after: Survey["topics"]): void {
+  const ids = new Map(before.map(({ name, id }) => [name, id]));
+  const recreated = after.find(({ name, id }) => (ids.get(name) ?? id) !== id);
+  if (recreated !== undefined) throw new Retriable(`topic ${recreated.name} was recreated`);
 }
 
 /** The topics, including all that any broker knows. @throws Retriable */
