@@ -28,6 +28,8 @@ export interface ProduceOptions {
   readonly knowsAbortable?: boolean;
   /** The client safely retries one partition's batches in sequence order: Produce 8 and above. */
   readonly retriesInOrder?: boolean;
+  /** When the client's connection was accepted, on the monotonic clock. */
+  readonly connectedMs?: number;
   /** The client may write to internal topics. */
   readonly internalTopics: boolean;
   /** Who is charged for new producer state. The broker's own writes have no sender, and are never rejected for it. */

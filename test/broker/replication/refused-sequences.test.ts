@@ -11,6 +11,7 @@ import {
 } from "../../../src/broker/replication/leader/refused-sequences.js";
 import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/replicas.js";
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { requestContext } from "../server/request-context.js";
 import { HandCluster } from "./brokers.js";
 import { batchOf } from "./transactional-clients.js";
@@ -158,7 +159,10 @@ test("a rejected batch is not overtaken if the broker has too many to remember",
   const last = BigInt(REMEMBERED_MAX);
   for (let id = 0n; id <= last; id++) await send(BY_NAME, 0, id);
   await lead(made);
-  for (const sequence of [1, 2]) expect(await send(BY_NAME, sequence, last)).toBe("NOT_ENOUGH_REPLICAS");
+  expect(await send(BY_NAME, 1, last)).toBe("NOT_ENOUGH_REPLICAS");
+  expect(await send(BY_NAME, 2, last)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  expect(await send(BY_NAME, 500, last + 1n)).toBe("NOT_ENOUGH_REPLICAS");
+  expect(await send(BY_NAME, 500, last + 1n), "an expired producer continues").toBe("NONE");
   for (const sequence of [0, 1, 2]) expect(await send(BY_NAME, sequence, last)).toBe("NONE");
 });
 
@@ -166,9 +170,41 @@ test("a rejection is remembered for as long as later batches can be in flight", 
   const { refused, topicId, item, pass } = remembering();
   refused.settle(item(4), topicId, "NOT_ENOUGH_REPLICAS");
   pass(IN_FLIGHT_MS - 1);
-  expect([3, 4, 5].map((at) => refused.requiresRetry(item(at), topicId, at, false))).toEqual([false, false, true]);
+  expect([3, 4, 5].map((at) => refused.requiresRetry(item(at), topicId, at))).toEqual([false, false, true]);
   pass(1);
-  expect(refused.requiresRetry(item(5), topicId, 5, false)).toBe(false);
+  expect(refused.requiresRetry(item(5), topicId, 5)).toBe(false);
+});
+
+test.each([
+  [1, 2],
+  [2, 1],
+])("copies of a batch on connections %i and %i do not count as a retry", (...connections) => {
+  const { refused, topicId, item, pass } = remembering();
+  refused.settle(item(4), topicId, "NOT_ENOUGH_REPLICAS", 2);
+  pass(REMEMBERED_MS);
+  for (const connectedMs of connections) {
+    expect(refused.requiresRetry(item(5), topicId, 5, { connectedMs })).toBe(true);
+    refused.settle(item(5), topicId, "NOT_ENOUGH_REPLICAS", connectedMs);
+  }
+  expect(refused.requiresRetry(item(4), topicId, 4, { connectedMs: 3 })).toBe(false);
+});
+
+test.each([
+  [1, null],
+  [2, 0],
+])("an oversized batch is remembered only if the client can split it: %i records", (length, expected) => {
+  const { refused, topicId, item } = remembering();
+  const all = Array.from({ length }, () => ({ key: null, value: null, timestamp: 0 }));
+  const records = buildBatch(all, { producer: { id: 7n, epoch: 0, sequence: 0 } });
+  refused.settle({ ref: BY_NAME, records }, topicId, "MESSAGE_TOO_LARGE");
+  expect(refused.before(item(length), topicId)).toBe(expected);
+});
+
+test("a name that is too long for a topic is not remembered", () => {
+  const { refused, item } = remembering();
+  const named = [249, 250].map((length) => ({ ...item(4), ref: { topic: "t".repeat(length), partition: 0 } }));
+  for (const one of named) refused.settle(one, null, "UNKNOWN_TOPIC_OR_PARTITION");
+  expect(named.map((one) => refused.before(one, null))).toEqual([4, null]);
 });
 
 /** Judged by the memory alone. */

@@ -195,8 +195,10 @@ export class Appender {
   /** Rejects the batch of an unknown producer if it could overtake an earlier one. The client then retries in order. */
   #checkOrder({ topicId, role }: Replica, item: ProduceItem, header: BatchHeader, options: ProduceOptions) {
     const isNewLeader = role.name === "leader" && mayOvertake(header, role, this.world.clock);
-    const ifUntracked = options.retriesInOrder === true && (isNewLeader || this.#rejectedSequences.isIncomplete);
-    if (!this.#rejectedSequences.requiresRetry(item, topicId, header.baseSequence, ifUntracked)) return null;
+    const { retriesInOrder = false, connectedMs = 0 } = options;
+    const ifUntracked = retriesInOrder && (isNewLeader || this.#rejectedSequences.isIncomplete);
+    if (!this.#rejectedSequences.requiresRetry(item, topicId, header.baseSequence, { ifUntracked, connectedMs }))
+      return null;
     return isNewLeader
       ? rejected("NOT_LEADER_OR_FOLLOWER", "the leader changed and lacks this producer's earlier batches, retry")
       : rejected("NOT_ENOUGH_REPLICAS", "an earlier batch of this producer may have been rejected, retry in sequence");
@@ -228,7 +230,7 @@ export class Appender {
     // Another broker may have become leader while the batch was validated. The response then names it.
     const current = leader.ok && leader.replica.role.name === "leader" ? leader : this.replicas.findLeader(item.ref);
     if (!current.ok) {
-      this.#rejectedSequences.settle(item, current.topicId, current.error);
+      this.#rejectedSequences.settle(item, current.topicId, current.error, options.connectedMs);
       return rejected(current.error, null, [], current.currentLeader);
     }
     const { traffic, topicId } = current.replica;
@@ -241,7 +243,7 @@ export class Appender {
       if (!this.parts.directories.absorbs(current.replica.log, error)) throw error;
       pending = rejected("KAFKA_STORAGE_ERROR", "the disk that stores this partition has failed");
     }
-    this.#rejectedSequences.settle(item, topicId, pending.outcome.error);
+    this.#rejectedSequences.settle(item, topicId, pending.outcome.error, options.connectedMs);
     traffic.produceRequests++;
     if (isFailure(pending.outcome.error)) traffic.failedProduceRequests++;
     return pending;
@@ -273,7 +275,7 @@ export class Appender {
     const { producers } = replica.log.parts.state;
     const isUnordered = header.baseSequence > 0 && producers.acceptsAnySequence(header);
     const refused = isUnordered ? this.#rejectedSequences.before(item, replica.topicId) : null;
-    const retry = isUnordered && refused === null ? this.#checkOrder(replica, item, header, options) : null;
+    const retry = isUnordered ? this.#checkOrder(replica, item, header, options) : null;
     if (retry !== null) return retry;
     const countBefore = producers.size;
     const nowMs = this.world.clock.wallMs();

@@ -15,7 +15,7 @@ import type { PartitionRef, ProduceItem } from "../replicas.js";
 export const REMEMBERED_MS = 5_000;
 /** For this long, later sequences have to be retried. It is the maximum of librdkafka's `socket.timeout.ms`. */
 export const IN_FLIGHT_MS = 300_000;
-/** Pairs of producer and partition. */
+/** Pairs of producer and partition. As many again are reserved for those that `requiresRetry` adds. */
 export const REMEMBERED_MAX = 10_000;
 
 /**
@@ -42,9 +42,18 @@ const RETRIED: ReadonlySet<ErrorName> = new Set([
   "REQUEST_TIMED_OUT",
 ]);
 
+/** The Java client splits a batch that is too large, and retries the parts with the same sequences. */
+const isRetried = (error: ErrorName, { lastOffsetDelta }: BatchHeader): boolean =>
+  RETRIED.has(error) || (error === "MESSAGE_TOO_LARGE" && lastOffsetDelta > 0);
+
+/** A longer name can never become a topic, and would only use memory. */
+const TOPIC_NAME_MAX = 249;
+
 interface Refused {
   readonly sequence: number;
   readonly atMs: number;
+  /** When the batch's connection was accepted. */
+  readonly connectedMs: number;
 }
 
 export class RefusedSequences {
@@ -74,31 +83,54 @@ export class RefusedSequences {
   /**
    * Whether an unknown producer has to retry this batch because an earlier one may be missing. Clients retry in
    * sequence order, so a batch that does not follow the remembered sequence is the oldest that the client has.
+   * Within REMEMBERED_MS, the log rejects later sequences instead.
    * @param ifUntracked the result if no rejection of this producer is remembered
    */
-  requiresRetry(item: ProduceItem, topicId: Uuid, sequence: number, ifUntracked: boolean): boolean {
+  requiresRetry(
+    item: ProduceItem,
+    topicId: Uuid,
+    sequence: number,
+    { ifUntracked = false, connectedMs = 0 } = {},
+  ): boolean {
     const rejected = this.before(item, topicId, IN_FLIGHT_MS);
-    return rejected === null ? ifUntracked : precedes(rejected, sequence);
+    const keys = this.#keysOf(item.ref, topicId, item.records);
+    if (rejected !== null)
+      return (
+        this.#isAbandoned(keys, connectedMs) || (precedes(rejected, sequence) && this.before(item, topicId) === null)
+      );
+    // The retry must be recognized even while the producers of unavailable partitions occupy all other entries.
+    if (ifUntracked && keys[0] !== undefined)
+      this.#add(keys[0], { sequence, atMs: this.clock.nowMs(), connectedMs }, 2 * REMEMBERED_MAX);
+    return ifUntracked;
   }
 
   /** @param topicId null while this broker does not know the topic: then it is remembered by name */
-  settle(item: ProduceItem, topicId: Uuid | null, error: ErrorName): void {
+  settle(item: ProduceItem, topicId: Uuid | null, error: ErrorName, connectedMs = 0): void {
     const { ref, records } = item;
+    this.#forgetOld();
     if (error === "NONE") {
       if (this.#refused.size > 0) for (const key of this.#keysOf(ref, topicId, records)) this.#refused.delete(key);
       return;
     }
-    const sequence = RETRIED.has(error) ? idempotentHeader(records)?.baseSequence : undefined;
+    const header = idempotentHeader(records);
+    if (header === null || !isRetried(error, header)) return;
     const keys = this.#keysOf(ref, topicId, records);
-    if (sequence === undefined || keys[0] === undefined) return;
-    const before = this.before(item, topicId) ?? sequence;
+    if (keys[0] === undefined || this.#isAbandoned(keys, connectedMs)) return;
+    const before = this.before(item, topicId);
+    const sequence = before === null || precedes(header.baseSequence, before) ? header.baseSequence : before;
+    const limit = keys.some((key) => this.#refused.has(key)) ? Infinity : REMEMBERED_MAX;
     for (const key of keys) this.#refused.delete(key); // so that it becomes the newest
-    this.#add(keys[0], { sequence: precedes(sequence, before) ? sequence : before, atMs: this.clock.nowMs() });
+    this.#add(keys[0], { sequence, atMs: this.clock.nowMs(), connectedMs }, limit);
+  }
+
+  /** A late batch from a connection that the client has replaced says nothing about the order of its retries. */
+  #isAbandoned(keys: readonly string[], connectedMs: number): boolean {
+    return keys.some((key) => connectedMs < (this.#refused.get(key)?.connectedMs ?? -Infinity));
   }
 
   /** Recent entries are never evicted: producers that retry in turn would otherwise evict each other forever. */
-  #add(key: string, entry: Refused): void {
-    const [oldest] = this.#refused.size < REMEMBERED_MAX ? [] : this.#refused;
+  #add(key: string, entry: Refused, limit: number): void {
+    const [oldest] = this.#refused.size < limit ? [] : this.#refused;
     if (oldest !== undefined) {
       const [oldestKey, { atMs }] = oldest;
       const isRecent = entry.atMs - atMs < REMEMBERED_MS;
@@ -115,7 +147,9 @@ export class RefusedSequences {
     if (header === null) return [];
     const producer = `${header.producerId} ${header.producerEpoch}`;
     const known = topicId === null ? [] : [`${producer} ${keyOf(topicId, ref.partition)}`];
-    return "topicId" in ref ? known : [...known, `${producer} ${ref.partition} ${ref.topic}`];
+    return "topicId" in ref || ref.topic.length > TOPIC_NAME_MAX
+      ? known
+      : [...known, `${producer} ${ref.partition} ${ref.topic}`];
   }
 
   #forgetOld(): void {

@@ -67,6 +67,7 @@ export const produce = handler("Produce", (services, request, context) => {
     zstd: context.version >= ZSTD_SINCE,
     transactionalId,
     retriesInOrder: retriesInOrder(context),
+    connectedMs: context.connection.sinceMs,
     knowsAbortable: context.version >= ABORTABLE_SINCE,
     addsPartitions: context.version >= ADDS_PARTITIONS_SINCE,
     internalTopics: context.clientId === ADMIN_CLIENT,
