@@ -59,5 +59,5 @@ function revivedText({ name, state, pid, wasPaused }: Revived): string {
   if (state === "ready" && wasPaused) return `${name} was paused: resumed process ${pid}`;
   if (state === "ready") return `${name} is back as process ${pid}`;
   if (state === "down") return `${name} did not start: see the output of "kontiki dev" for the cause`;
-  return `${name} is running as process ${pid}, but is not ready after ${READY_MAX_MS / 1_000} s: a majority of the nodes must be running`;
+  return `${name} is running as process ${pid}, but is not ready after ${READY_MAX_MS / 1_000} s: check that a majority of the nodes is running, and see the output of "kontiki dev"`;
 }
