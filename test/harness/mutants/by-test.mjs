@@ -5,12 +5,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { applyHunks } from "./patch.mjs";
 
-export const isSeenByTests = ({ seenBy }) => seenBy.every((one) => one.endsWith(".test.ts"));
+const isTestFile = (name) => name.endsWith(".test.ts");
+/** A scenario test is listed together with the invariants that fail in it. */
+export const isSeenByTests = ({ seenBy }) => seenBy.some(isTestFile);
 
 /** Runs the tests in a copy of the sources, without the mutant and with it. @returns the verdict; @throws PatchError */
 export async function examineByTests(root, source, { seenBy, files }) {
   const copy = mkdtempSync(join(tmpdir(), "kontiki-mutant-"));
-  const vitest = ["node_modules/vitest/vitest.mjs", "run", "--config", "test/vitest.config.mts", ...seenBy];
+  const vitest = [
+    "node_modules/vitest/vitest.mjs",
+    "run",
+    "--config",
+    "test/vitest.config.mts",
+    ...seenBy.filter(isTestFile),
+  ];
   const pass = () =>
     new Promise((done) =>
       spawn(process.execPath, vitest, { cwd: copy, stdio: "ignore" }).on("close", (code) => done(code === 0)),
