@@ -26,7 +26,7 @@ export interface ProduceOptions {
   readonly addsPartitions?: boolean;
   /** The client knows the error TRANSACTION_ABORTABLE (KIP-890): Produce 11 and above. */
   readonly knowsAbortable?: boolean;
-  /** The client safely retries one partition's batches in sequence order: Produce 8 and above. */
+  /** The client safely retries one partition's batches in sequence order, which KafkaJS does not. */
   readonly retriesInOrder?: boolean;
   /** When the client's connection was accepted, on the monotonic clock. */
   readonly connectedMs?: number;
