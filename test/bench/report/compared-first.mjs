@@ -29,9 +29,7 @@ const runs = files.map((file) => {
 const conditions = runs.map((run) => run.conditions);
 if (new Set(conditions.map(({ profile }) => profile)).size > 1) throw new Error("the files differ in their profile");
 const faults = runs.flatMap((run) => run.faults);
-const measurements = runs
-  .flatMap((run) => run.measurements)
-  .filter(({ without }) => [null, "nothing"].includes(without));
+const measurements = runs.flatMap((run) => run.measurements).filter(({ without }) => without === null);
 
 const gaps = (fault) => (arm) => gapsMs(faults, fault, arm);
 const times = (metric, isWanted) => (arm) =>
@@ -113,7 +111,7 @@ const days = distinct(({ startedAt }) => new Date(startedAt).toLocaleDateString(
 const software = distinct(({ versions }) => Object.entries(versions).map((one) => one.join(" ")));
 const leases = distinct((one) => one.leases.map(({ negotiatedMs }) => durationText(negotiatedMs)));
 const others = digits(Math.max(...conditions.map(({ othersCores }) => othersCores)));
-const about = `Values are medians, and lower is better. The chart uses a logarithmic scale, and each line extends from the median to the worst result. "Write pause" is the longest time that a partition went without acknowledging a record. Measured on ${days} with ${software}, and a session timeout of ${leases}. The machine had ${distinct(({ machine }) => String(machine.cores))} cores, of which other programs used ${others}.`;
+const about = `Lower is better. Values with a worst result are medians, and the others are single measurements. The chart uses a logarithmic scale, and each line extends from the median to the worst result. "Write pause" is the longest time that a partition went without acknowledging a record. Measured on ${days} with ${software}, and a session timeout of ${leases}. The machine had ${distinct(({ machine }) => String(machine.cores))} cores, of which other programs used ${others}.`;
 
 writeFileSync(image, picture());
 const parts = [

@@ -69,10 +69,12 @@ const software = Object.entries(versions).map(([name, version]) => `${name} ${ve
 const waits = [...new Set(leases.map(({ negotiatedMs }) => durationText(negotiatedMs)))];
 const paragraphs = [
   `Measured on ${day} with \`kontiki compare --full\`, using ${listed(software)}. The machine had ${machine.cores} cores, of which other programs used ${digits(othersCores)}. A write with fsync took ${durationText(disk.p50Ms)}, and the session timeout was ${listed(waits)}.${arms.includes("zookeeper-design") ? ` "${ARM_NAMES["zookeeper-design"]}" is ZooKeeper mode with Kontiki's built-in ZooKeeper server.` : ""}`,
-  `Values are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses. Each experiment is repeated until its medians are stable. A tie is reported only if the ranges overlap. Ranges that do not overlap count as a difference after at least ${DECIDING_ROUNDS} rounds.`,
+  `Values are medians of up to ${rounds} rounds, with the minimum and maximum in parentheses. A tie is reported only if the ranges overlap. Ranges that do not overlap count as a difference after at least ${DECIDING_ROUNDS} rounds.`,
   metrics,
   verdictOf(results, summary).join(" "),
-  "The next table shows the longest write pause during each fault, as the median and the worst result of all rounds. Counts of lost records are totals over all rounds.",
+  faults.some(({ round }) => round > 1)
+    ? "The next table shows the longest write pause during each fault, as the median and the worst result of all rounds. Counts of lost records are totals over all rounds."
+    : "The next table shows the longest write pause during each fault. Each fault was measured once.",
   table(outcomes, false),
   '"Cut off" means isolated by a network partition. "Ends with the fault" means that at least one partition remained unavailable for writes until the fault ended. "Administration stops" means that admin requests did not succeed during the fault.',
 ];
