@@ -180,13 +180,40 @@ export interface LogSurvey {
   readonly highWatermark?: number;
   /** The offset in the cleaner's checkpoint; 0 if the log was never compacted. */
   readonly cleanedTo?: number;
-  /** The producers whose transactions are open in it. */
-  readonly openProducers: readonly bigint[];
+  readonly openTransactions: readonly OpenTransaction[];
+  /** Only of `__transaction_state`: the markers of the most recently completed transactions. */
+  readonly expectedMarkers?: readonly ExpectedMarker[];
   /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
   readonly groups?: number;
 }
 
+export interface OpenTransaction {
+  readonly producerId: bigint;
+  readonly epoch: number;
+  /** From the producer's previous marker in this partition, or -1. */
+  readonly coordinatorEpoch: number;
+}
+
+interface TransactionMarker {
+  readonly producerId: bigint;
+  readonly producerEpoch: number;
+  readonly commit: boolean;
+  readonly timestampMs: number;
+}
+
+export interface ExpectedMarker extends TransactionMarker {
+  readonly topic: string;
+  readonly partition: number;
+  /** The marker's producer epoch is one above that of the transaction's records (KIP-890). */
+  readonly epochRises: boolean;
+}
+
 // ---- The decision
+
+export interface PlannedMarker extends TransactionMarker {
+  readonly coordinatorEpoch: number;
+  readonly leaderEpoch: number;
+}
 
 export interface TakeoverPlan {
   readonly origin: Origin;
@@ -218,7 +245,9 @@ export interface PlannedPartition {
   readonly isr: readonly NodeId[];
   /** Replicas that lack a segment. Their logs are not built, so they fetch the whole partition from the leader. */
   readonly refetched?: readonly NodeId[];
-  /** Above every epoch in the metadata and in the logs. */
+  /** Transaction markers that Kafka did not write. The replicas in `isr` append them. */
+  readonly markers?: readonly PlannedMarker[];
+  /** Above every epoch in the metadata, the logs and `markers`. */
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
 }

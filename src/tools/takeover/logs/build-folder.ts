@@ -137,12 +137,18 @@ function plannedLogs(
   for (const log of found.logs) {
     const { topic: name, partition, topicId, end } = log.survey;
     const topic = topics.get(name);
-    const replicas = topic?.partitions[partition]?.replicas ?? [];
+    const { replicas = [], isr = [], markers = [] } = topic?.partitions[partition] ?? {};
     if (topic === undefined || !replicas.includes(nodeId)) unassigned.push(keyOf(log));
     else if (topicId !== null && topicId !== topic.id) ofOthers.push(keyOf(log));
     else if (topic.partitions[partition]?.refetched?.includes(nodeId) !== true) {
       const committed = replicas.length === 1 ? end : log.linkedTo;
-      logs.push({ log, topic, folder: `${into}/${keyOf(log)}`, committed: links ? committed : -1 });
+      logs.push({
+        log,
+        topic,
+        folder: `${into}/${keyOf(log)}`,
+        committed: links ? committed : -1,
+        markers: isr.includes(nodeId) ? markers : [],
+      });
     }
   }
   const note = (keys: readonly string[], why: string) =>
@@ -160,13 +166,13 @@ function plannedLogs(
 }
 
 async function writeCheckpoints(disk: Disk, into: string, logs: readonly PlannedLog[]): Promise<void> {
-  const write = (name: string, offsetOf: (log: FoundLog) => number) => {
-    const offsets = new Map(logs.map(({ log }) => [keyOf(log), offsetOf(log)]));
+  const write = (name: string, offsetOf: (planned: PlannedLog) => number) => {
+    const offsets = new Map(logs.map((planned) => [keyOf(planned.log), offsetOf(planned)]));
     return writeFileAtomically(disk, `${into}/${name}`, encodeCheckpoint(offsets, { isSealed: name === LOG_STARTS }));
   };
-  await write(LOG_STARTS, ({ survey }) => survey.start);
-  await write(RECOVERY_POINTS, ({ survey }) => survey.end);
-  await write(HIGH_WATERMARKS, ({ highWatermark }) => highWatermark);
+  await write(LOG_STARTS, ({ log }) => log.survey.start);
+  await write(RECOVERY_POINTS, ({ log, markers }) => log.survey.end + markers.length);
+  await write(HIGH_WATERMARKS, ({ log }) => log.highWatermark);
 }
 
 function keyOf({ survey }: FoundLog): string {

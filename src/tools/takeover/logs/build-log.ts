@@ -8,16 +8,16 @@ import {
 import type { PooledFile } from "../../../broker/log/files/file-pool.js";
 import { writeSmallFile } from "../../../broker/log/files/small-files.js";
 import { encodeMark } from "../../../broker/log/compact/compacted-mark.js";
-import { abortedChecksum, encodeAborted } from "../../../broker/log/producers/transactions.js";
 import { copyRange } from "../../../broker/log/recover/quarantine.js";
 import type { Disk, DiskFile } from "../../../platform/world/disk.js";
 import { FIELD_AT } from "../../../protocol/records/batch.js";
-import type { PlannedTopic } from "../types.js";
+import type { PlannedMarker, PlannedTopic } from "../types.js";
 import { copyOfIndexes } from "./kafka-indexes.js";
 import type { FoundSegment } from "./log-walk.js";
+import { withMarkerSegment } from "./marker-segment.js";
 import { readBatches, type Reading } from "./read-batches.js";
 import { mayLink } from "./room.js";
-import { SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
+import { indexFiles, SegmentIndexer, type IndexBytes } from "./segment-indexes.js";
 import type { FoundLog } from "./survey-log.js";
 
 export interface Building extends Reading {
@@ -31,12 +31,13 @@ export interface PlannedLog {
   readonly folder: string;
   /** Segments up to this offset are linked. */
   readonly committed: number;
+  readonly markers: readonly PlannedMarker[];
 }
 
 /** @returns the files that have to be synced */
 export async function buildLog(
   building: Building,
-  { log, topic, folder, committed }: PlannedLog,
+  { log, topic, folder, committed, markers }: PlannedLog,
 ): Promise<readonly string[]> {
   const { disk } = building;
   const written: string[] = [];
@@ -53,18 +54,12 @@ export async function buildLog(
     if (!isLinked) await copySegment(building, segment, path);
     written.push(path); // Kafka may not have synced it
     const known = segment.indexes === "kafka" ? await copyOfIndexes(disk, file, base) : segment.indexes;
-    const { offsets, times } = known ?? (await indexAgain(building, segment));
-    write(segmentName(base, "index"), offsets);
-    write(segmentName(base, "timeindex"), times);
-    if (segment.aborted.length > 0) {
-      const entries = encodeAborted(segment.aborted);
-      write(segmentName(base, "txnindex"), entries);
-      write(segmentName(base, "txnsum"), abortedChecksum(entries));
-    }
+    const indexes = known ?? (await indexAgain(building, segment));
+    for (const { name, bytes } of indexFiles(base, indexes, segment.aborted)) write(name, bytes);
     building.onSegment(segment.bytes, isLinked ? "linked" : "copied");
   }
-  write(segmentName(log.survey.end, "log"), new Uint8Array(0));
-  for (const { name, bytes } of log.files) write(name, bytes);
+  write(segmentName(log.survey.end + markers.length, "log"), new Uint8Array(0));
+  for (const { name, bytes } of withMarkerSegment(log, markers, building.unopened)) write(name, bytes);
   // Only committed records are compacted. A mark at the end would make a follower empty its log for any truncation.
   const mark = log.compactedTo > 0 || topic.isCompacted ? Math.max(log.compactedTo, log.highWatermark) : 0;
   if (mark > 0) write(COMPACTED, encodeMark(mark));

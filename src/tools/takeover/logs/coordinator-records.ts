@@ -16,8 +16,9 @@ import type { BatchHeader } from "../../../protocol/records/batch.js";
 import { CodecError } from "../../../protocol/records/codec-support.js";
 import { RecordFault } from "../../../protocol/records/record.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
-import type { Findings } from "../types.js";
+import type { Findings, LogSurvey } from "../types.js";
 import { WARNING } from "../warnings.js";
+import { CompletedTransactions } from "./completed-transactions.js";
 
 const SHARE_STATE_DECODERS = [decodeSnapshot, decodeUpdate] as const;
 /** The topics of a share group in Kafka 4.0, and of a streams group in 4.1: a copy of the metadata, which later releases dropped. */
@@ -34,6 +35,7 @@ export class CoordinatorRecords implements Replayer {
   readonly #unread = new Map<string, Unread>();
   /** The keys that have a value, by group. */
   readonly #groups = new Map<string, Set<string>>();
+  readonly #completed = new CompletedTransactions();
   #offsets: OffsetRecords | null = null;
 
   /** Null for a topic of no coordinator. */
@@ -45,7 +47,8 @@ export class CoordinatorRecords implements Replayer {
 
   private constructor(private readonly topic: string) {}
 
-  get counts(): { readonly groups?: number } {
+  get summary(): Pick<LogSurvey, "groups" | "expectedMarkers"> {
+    if (this.topic === TRANSACTIONS_TOPIC) return { expectedMarkers: this.#completed.markers };
     return this.topic === OFFSETS_TOPIC ? { groups: this.#groups.size } : {};
   }
 
@@ -93,7 +96,7 @@ export class CoordinatorRecords implements Replayer {
     try {
       if (this.topic === OFFSETS_TOPIC) return this.#readsGroup(record);
       if (this.topic === SHARE_STATE_TOPIC) return readsShareState(record);
-      decodeTransactionRecord(record);
+      this.#completed.add(decodeTransactionRecord(record));
       return true;
     } catch (error) {
       if (error instanceof ProtocolError) return false;

@@ -9,10 +9,11 @@ import { Producers } from "../../../broker/log/producers/producer-state.js";
 import type { AbortedTransaction, Marker } from "../../../broker/log/producers/transactions.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
+import type { OpenTransaction } from "../types.js";
 import type { SegmentFile } from "./segment-files.js";
 
 /** With this time of last use, expiry counts from the start of the broker that loads the snapshot. */
-const UNKNOWN_MS = 0;
+export const UNKNOWN_MS = 0;
 
 export class ProducerReplay {
   highestId = -1n;
@@ -34,8 +35,10 @@ export class ProducerReplay {
     this.#next = log.first;
   }
 
-  get openProducers(): readonly bigint[] {
-    return [...this.#producers.entries()].filter(([, { openSince }]) => openSince !== null).map(([id]) => id);
+  get openTransactions(): readonly OpenTransaction[] {
+    return [...this.#producers.entries()]
+      .filter(([, { openSince }]) => openSince !== null)
+      .map(([producerId, { epoch, coordinatorEpoch }]) => ({ producerId, epoch, coordinatorEpoch }));
   }
 
   /** @returns the aborted transaction that the batch ends */

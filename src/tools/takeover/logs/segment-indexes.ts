@@ -1,5 +1,8 @@
 /** A segment's indexes as a node of ours would have written them. */
+import type { DerivedFile } from "../../../broker/log/files/derived-files.js";
+import { segmentName } from "../../../broker/log/files/file-names.js";
 import { FilePool, type PooledFile } from "../../../broker/log/files/file-pool.js";
+import { abortedChecksum, encodeAborted, type AbortedTransaction } from "../../../broker/log/producers/transactions.js";
 import { Segment } from "../../../broker/log/segment.js";
 import type { Disk } from "../../../platform/world/disk.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
@@ -10,6 +13,14 @@ export const INDEX_INTERVAL_BYTES = 4096;
 export interface IndexBytes {
   readonly offsets: Uint8Array;
   readonly times: Uint8Array;
+}
+
+export function indexFiles(base: number, indexes: IndexBytes, aborted: readonly AbortedTransaction[]): DerivedFile[] {
+  const file = (kind: string, bytes: Uint8Array) => ({ name: segmentName(base, kind), bytes });
+  const files = [file("index", indexes.offsets), file("timeindex", indexes.times)];
+  if (aborted.length === 0) return files;
+  const entries = encodeAborted(aborted);
+  return [...files, file("txnindex", entries), file("txnsum", abortedChecksum(entries))];
 }
 
 /** A Segment wants a file, which indexing never opens. */

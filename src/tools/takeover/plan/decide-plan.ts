@@ -14,6 +14,7 @@ import { FindingsBuilder } from "./findings.js";
 import { firstRetention } from "./first-retention.js";
 import { type FoundLog, logsOf, matchLogs } from "./found-logs.js";
 import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./metadata-copy.js";
+import { withMissingMarkers } from "./missing-markers.js";
 import { PlannedSettings } from "./plan-settings.js";
 import { planTopic } from "./plan-topic.js";
 import { clusterReport } from "./report.js";
@@ -59,7 +60,9 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   const logs = logsOf(surveys);
   const found = matchLogs(cluster, surveys, logs, findings);
   const attendance = { present: surveys.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
-  const topics = found.map((topic) => planTopic(topic, settings.policyOf(topic.name, nowMs), attendance, findings));
+  const planned = found.map((topic) => planTopic(topic, settings.policyOf(topic.name, nowMs), attendance, findings));
+  // In a dry run, the logs may still be growing or belong to followers.
+  const topics = isDryRun ? planned : withMissingMarkers(cluster, found, planned, findings);
   const retention = firstRetention(found, topics, settings, nowMs, findings);
   checkLeftBehind(cluster, without, findings);
   findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));

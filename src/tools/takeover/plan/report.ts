@@ -45,7 +45,9 @@ export function clusterReport(
     users: keys.filter((entry) => entry.type === "user" && entry.keys.some(isScram)).length,
     acls: sum(keys.map((entry) => (entry.type === "acl" ? entry.keys.length : 0))),
     quotas: keys.filter(hasQuota).length,
-    openTransactions: new Set(partitions.flat().flatMap(({ openProducers }) => openProducers)).size,
+    openTransactions: new Set(
+      partitions.flat().flatMap((log) => log.openTransactions.map(({ producerId }) => producerId)),
+    ).size,
     retention,
   };
 }

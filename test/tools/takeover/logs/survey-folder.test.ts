@@ -138,7 +138,7 @@ describe("producers", () => {
       [logName(9, "snapshot")]: snapshotOf(),
     });
     expect((await stage.takeOver()).survey.logs).toMatchObject([
-      { end: 8, openProducers: [3n], highestProducerId: 3n },
+      { end: 8, openTransactions: [{ producerId: 3n }], highestProducerId: 3n },
     ]);
     const { log } = await stage.open();
     expect(log.abortedIn(offset(0), log.end)).toMatchObject([{ producerId: 1n, firstOffset: 0, lastOffset: 2 }]);
@@ -157,7 +157,9 @@ describe("producers", () => {
       [logName(2)]: joined(expired, first, second),
       [logName(8, "snapshot")]: snapshotOf(deleted, second),
     });
-    expect((await stage.takeOver()).survey.logs).toMatchObject([{ openProducers: [7n], highestProducerId: 7n }]);
+    expect((await stage.takeOver()).survey.logs).toMatchObject([
+      { openTransactions: [{ producerId: 7n }], highestProducerId: 7n },
+    ]);
     const { log } = await stage.open();
     expect([...log.producers()].map(({ producerId }) => producerId)).toEqual([7n, 2n]);
     const retry = log.appendAsLeader(sent(0, 2n, 0, false), { epoch: epoch(9), nowMs: NOW, origin: "client" });

@@ -200,7 +200,8 @@ describe("the report", () => {
     ],
   });
   const kafka = { "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" };
-  const logs = [log("orders", { openProducers: [7n] }), log("__consumer_offsets", { groups: 17, openProducers: [7n] })];
+  const openTransactions = [{ producerId: 7n, epoch: 0, coordinatorEpoch: -1 }];
+  const logs = [log("orders", { openTransactions }), log("__consumer_offsets", { groups: 17, openTransactions })];
   const surveys = three(of, { 1: { kafka, logs }, 2: { kafka, stoppedCleanly: false }, 3: { kafka } });
 
   test("of a dry run needs one node alone, and is plain data", () => {

@@ -59,7 +59,7 @@ export function log(name: string, more: Partial<LogSurvey> = {}): LogSurvey {
     highestProducerId: -1n,
     bytes: 1024,
     segments: [{ base: 0, bytes: 1024, newestMs: NOW_MS }],
-    openProducers: [],
+    openTransactions: [],
     ...more,
   };
 }

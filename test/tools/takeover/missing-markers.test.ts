@@ -1,0 +1,111 @@
+/** Transactions that Kafka completed without writing their markers. */
+import { describe, expect, test } from "vitest";
+import { transactionRecord } from "../../../src/broker/transactions/transaction-records.js";
+import type { Transaction } from "../../../src/broker/transactions/transaction.js";
+import { TRANSACTIONS_TOPIC } from "../../../src/broker/transactions/transactions-topic.js";
+import { epoch, offset } from "../../../src/platform/base/ids.js";
+import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { buildFolder } from "../../../src/tools/takeover/logs/build-folder.js";
+import { CompletedTransactions, MARKERS_MAX } from "../../../src/tools/takeover/logs/completed-transactions.js";
+import { NOW } from "../../broker/log/world.js";
+import { batchAt, logName, Stage, stoppedAt } from "./logs/stage.js";
+import { cluster, ids, log, partition, planOf, survey, topic } from "./plan/surveys.js";
+
+/** From text such as "PrepareCommit 5 orders": the status, the producer epoch and the topics. */
+function state(text: string, epochRises: boolean, producerId = 7n): Transaction {
+  const [status, producerEpoch, ...topics] = text.split(" ");
+  return {
+    ...{ producerId, previousProducerId: -1n, nextProducerId: -1n, epochRises, shownEpoch: -1 },
+    ...{ timeoutMs: 60_000, startedMs: NOW, changedMs: NOW },
+    status: status as Transaction["status"],
+    producerEpoch: Number(producerEpoch),
+    partitions: new Map(topics.map((name) => [name, new Set([0])])),
+  };
+}
+
+describe("the plan for a partition with open records of epoch 4", () => {
+  async function planned(history: string, { bumps = true, stoppedCleanly = true, version = "4.4" } = {}) {
+    const records = history
+      .split(", ")
+      .map((text) => ({ ...transactionRecord("id", state(text, bumps)), timestamp: NOW }));
+    const stage = new Stage({ [logName(0).replace("t", TRANSACTIONS_TOPIC)]: buildBatch(records, { leaderEpoch: 0 }) });
+    const expectedMarkers = (await stage.survey()).survey.logs.flatMap((found) => found.expectedMarkers ?? []);
+    const logs = [
+      log("orders", { openTransactions: [{ producerId: 7n, epoch: 4, coordinatorEpoch: 2 }] }),
+      log(TRANSACTIONS_TOPIC, { expectedMarkers }),
+    ];
+    const topics = logs.map((found) => topic(found.topic, partition([1])));
+    return planOf([survey(1, cluster({ version, topics }), { logs, stoppedCleanly })]).topics[0]?.partitions[0];
+  }
+  const COMMIT = "PrepareCommit 5 orders, CompleteCommit 5";
+  const CLASSIC = "PrepareCommit 4 orders, CompleteCommit 4";
+
+  test.each([
+    [COMMIT, {}, true, 5],
+    [COMMIT, { stoppedCleanly: false }, true, 5],
+    ["PrepareAbort 5 orders, CompleteAbort 5", {}, false, 5],
+    [`${COMMIT}, Ongoing 5 orders`, {}, true, 5],
+    [`${COMMIT}, Ongoing 5 other, PrepareAbort 6 other, CompleteAbort 6`, {}, true, 5],
+    [CLASSIC, { bumps: false }, true, 4],
+    [`${CLASSIC}, Ongoing 4 other`, { bumps: false }, true, 4],
+  ])("has a marker after %s %j", async (history, options, commit, producerEpoch) => {
+    expect(await planned(history, options)).toMatchObject({
+      leaderEpoch: 7,
+      markers: [{ producerId: 7n, producerEpoch, commit, coordinatorEpoch: 2, leaderEpoch: 6 }],
+    });
+  });
+
+  test.each([
+    ["PrepareCommit 5 orders", {}],
+    ["PrepareCommit 5 other, CompleteCommit 5", {}],
+    ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", {}],
+    ["PrepareCommit 6 orders, CompleteCommit 6", {}],
+    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false }],
+    [CLASSIC, { bumps: false, stoppedCleanly: false }],
+    [CLASSIC, { bumps: false, version: "3.5" }],
+  ])("has no marker after %s %j", async (history, options) => {
+    expect(await planned(history, options)).toEqual({ replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 });
+  });
+});
+
+test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])("the survey has the latest of %i markers", (count) => {
+  const completed = new CompletedTransactions();
+  for (let id = 1n; id <= count; id++)
+    for (const text of ["PrepareCommit 1 orders", "CompleteCommit 1"])
+      completed.add({ transactionalId: String(id), transaction: state(text, true, id) });
+  expect([completed.markers.length, completed.markers.at(-1)?.producerId]).toEqual([MARKERS_MAX, BigInt(count)]);
+});
+
+describe("the build", () => {
+  const sent = (at: number, id: bigint, producerEpoch = 4) =>
+    batchAt(at, { producer: { id, epoch: producerEpoch, sequence: 0 }, transactional: true });
+
+  /** Broker 1's log, in which the plan commits producer 1, aborts producer 2 and leaves producer 3 open. */
+  async function built(inSync: number) {
+    const stage = new Stage({ ...stoppedAt(6), [logName(0)]: Buffer.concat([sent(0, 1n), sent(2, 2n), sent(4, 3n)]) });
+    const common = { producerEpoch: 5, coordinatorEpoch: 0, leaderEpoch: 8, timestampMs: NOW };
+    const markers = [1n, 2n].map((producerId) => ({ ...common, producerId, commit: producerId === 1n }));
+    const partitions = [{ replicas: ids(1, 2), isr: ids(inSync), leaderEpoch: 9, partitionEpoch: 0, markers }];
+    const { options } = stage;
+    const plan = { ...options.plan, topics: options.plan.topics.map((one) => ({ ...one, partitions })) };
+    const [before, found] = [stage.checksums(), await stage.survey()];
+    await stage.run(() => buildFolder(stage.world, found, { ...options, plan }));
+    stage.machine.powerLoss("none");
+    stage.boot();
+    expect(stage.checksums()).toEqual(before);
+    return (await stage.open()).log;
+  }
+
+  test("ends the transactions, so that their producers can continue", async () => {
+    const opened = await built(1);
+    expect([opened.end, opened.lastEpoch, opened.unstableFrom(opened.end)]).toEqual([8, 8, 4]);
+    expect(opened.abortedIn(offset(0), opened.end)).toMatchObject([{ producerId: 2n, firstOffset: 2, lastOffset: 7 }]);
+    const guard = opened.beginVerification({ producerId: 1n, producerEpoch: 5, epochRises: true });
+    const append = { epoch: epoch(9), nowMs: NOW, origin: "client", guard } as const;
+    expect(opened.appendAsLeader(sent(0, 1n, 5), append)).toMatchObject({ ok: true, base: 8 });
+  });
+
+  test("leaves a replica outside the ISR to fetch the markers", async () => {
+    expect((await built(2)).end).toBe(6);
+  });
+});
