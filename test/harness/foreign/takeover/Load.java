@@ -47,7 +47,12 @@ class Load extends Clients {
 
   static void start() throws Exception {
     producers.add(thread(Load::produce));
-    producers.add(thread(Load::transact));
+    producers.add(thread(() -> transact(alice(), "load-transactions", 10)));
+    // Some of these end a transaction just as Kafka's shutdown leaves the partitions without a leader.
+    for (int i = 0; has("many-transactions") && i < 30; i++) {
+      var id = "load-" + i;
+      producers.add(thread(() -> transact(Map.of("linger.ms", 0, "retry.backoff.ms", 5), id, 0)));
+    }
     for (String protocol : has("consumer-protocol") ? List.of("classic", "consumer") : List.of("classic")) {
       consumed.put(protocol, new ConcurrentLinkedQueue<>());
       consumers.add(thread(() -> consume(protocol)));
@@ -69,14 +74,14 @@ class Load extends Clients {
   }
 
   /** Every fourth is aborted. */
-  static void transact() throws Exception {
-    try (var producer = producer(alice(), Map.of("transactional.id", "load-transactions"))) {
+  static void transact(Map<String, Object> settings, String id, int pauseMs) throws Exception {
+    try (var producer = producer(settings, Map.of("transactional.id", id))) {
       producer.initTransactions();
       for (int number = 0; isProducing; number++) {
         producer.beginTransaction();
-        var values = List.of("t" + number + "a", "t" + number + "b");
+        var values = List.of(id + "/" + number + "a", id + "/" + number + "b");
         for (int i = 0; i < 2; i++) producer.send(new ProducerRecord<>("load-transactions", i, null, values.get(i))).get();
-        Thread.sleep(10);
+        Thread.sleep(pauseMs);
         if (number % 4 == 3) producer.abortTransaction();
         else {
           producer.commitTransaction();

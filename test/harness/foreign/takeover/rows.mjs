@@ -32,5 +32,7 @@ export const ROWS = {
   "4.3-jks-stopped": { version: "4.3.1", brokers: 3, jks: true },
   "4.3-stale-replica-stopped": { version: "4.3.1", brokers: 3, controllers: 1, stale: 3, settings: { "unclean.leader.election.enable": true } },
   "4.4-kraft-stopped": { version: "4.4.0", dynamic: true, controllers: 1, folders: 2 },
+  "4.4-busy-stopped": { version: "4.4.0", controllers: 1, features: ["many-transactions"] },
+  "4.4-busy-replicas-stopped": { version: "4.4.0", brokers: 3, controllers: 1, inTurn: true, features: ["many-transactions"], settings: { "min.insync.replicas": 1, "transaction.state.log.min.isr": 1 } },
   "4.4-kraft-killed": { version: "4.4.0", dynamic: true, brokers: 3 },
 };
