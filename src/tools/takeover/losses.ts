@@ -34,6 +34,11 @@ const CAUSES = {
     what: "the replicas that are eligible to become leader lack committed records that another replica has",
     fix: "Restore the missing segment files, from a backup or from that replica",
   },
+  "transaction-outcome": {
+    kind: "transactions",
+    what: "open records may belong to a transaction that Kafka completed without writing its marker, so they could get the wrong outcome",
+    fix: "Start Kafka again, let the transactional producers end their transactions, and stop them before you shut Kafka down. If the error remains, the transaction is hanging in Kafka: save its records with a read_uncommitted consumer",
+  },
   "delegation-tokens": {
     kind: "credentials",
     what: "Kontiki does not support delegation tokens, so clients that use them cannot authenticate",

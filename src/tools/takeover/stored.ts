@@ -34,6 +34,8 @@ export interface LogEnd {
   readonly bytes: number;
   /** The replica could lead first, so its records above the high watermark count too. Older builds do not write it. */
   readonly isInSync?: boolean;
+  /** The number of transaction markers that the takeover appended at `end`. */
+  readonly markers?: number;
 }
 
 /** @throws TakeoverRefused if it is damaged */

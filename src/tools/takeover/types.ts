@@ -183,6 +183,8 @@ export interface LogSurvey {
   readonly openTransactions: readonly OpenTransaction[];
   /** Only of `__transaction_state`: the markers of the most recently completed transactions. */
   readonly expectedMarkers?: readonly ExpectedMarker[];
+  /** Only of `__transaction_state`: the `recordsKey` of each partition of an incomplete transaction. */
+  readonly pendingMarkers?: readonly string[];
   /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
   readonly groups?: number;
 }
@@ -204,8 +206,10 @@ interface TransactionMarker {
 export interface ExpectedMarker extends TransactionMarker {
   readonly topic: string;
   readonly partition: number;
-  /** The marker's producer epoch is one above that of the transaction's records (KIP-890). */
-  readonly epochRises: boolean;
+  /** The producer epoch of the transaction's records. The marker's is higher if the end bumped it (KIP-890). */
+  readonly recordsEpoch: number;
+  /** An earlier transaction with the same epoch was committed in this partition. */
+  readonly followsCommit: boolean;
 }
 
 // ---- The decision

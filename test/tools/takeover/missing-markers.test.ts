@@ -9,7 +9,7 @@ import { buildFolder } from "../../../src/tools/takeover/logs/build-folder.js";
 import { CompletedTransactions, MARKERS_MAX } from "../../../src/tools/takeover/logs/completed-transactions.js";
 import { NOW } from "../../broker/log/world.js";
 import { batchAt, logName, Stage, stoppedAt } from "./logs/stage.js";
-import { cluster, ids, log, partition, planOf, survey, topic } from "./plan/surveys.js";
+import { cluster, codesOf, ids, log, partition, planOf, survey, topic } from "./plan/surveys.js";
 
 /** From text such as "PrepareCommit 5 orders": the status, the producer epoch and the topics. */
 function state(text: string, epochRises: boolean, producerId = 7n): Transaction {
@@ -24,18 +24,23 @@ function state(text: string, epochRises: boolean, producerId = 7n): Transaction 
 }
 
 describe("the plan for a partition with open records of epoch 4", () => {
-  async function planned(history: string, { bumps = true, stoppedCleanly = true, version = "4.4" } = {}) {
+  async function surveys(
+    history: string,
+    { bumps = true, stoppedCleanly = true, version = "4.4", verifies = true } = {},
+  ) {
     const records = history
       .split(", ")
       .map((text) => ({ ...transactionRecord("id", state(text, bumps)), timestamp: NOW }));
     const stage = new Stage({ [logName(0).replace("t", TRANSACTIONS_TOPIC)]: buildBatch(records, { leaderEpoch: 0 }) });
-    const expectedMarkers = (await stage.survey()).survey.logs.flatMap((found) => found.expectedMarkers ?? []);
+    const surveyed = (await stage.survey()).survey.logs.find((found) => found.topic === TRANSACTIONS_TOPIC);
+    const { expectedMarkers = [], pendingMarkers = [] } = surveyed ?? {};
     const logs = [
       log("orders", { openTransactions: [{ producerId: 7n, epoch: 4, coordinatorEpoch: 2 }] }),
-      log(TRANSACTIONS_TOPIC, { expectedMarkers }),
+      log(TRANSACTIONS_TOPIC, { expectedMarkers, pendingMarkers }),
     ];
     const topics = logs.map((found) => topic(found.topic, partition([1])));
-    return planOf([survey(1, cluster({ version, topics }), { logs, stoppedCleanly })]).topics[0]?.partitions[0];
+    const kafka = { "transaction.partition.verification.enable": String(verifies) };
+    return [survey(1, cluster({ version, topics }), { logs, stoppedCleanly, kafka })];
   }
   const COMMIT = "PrepareCommit 5 orders, CompleteCommit 5";
   const CLASSIC = "PrepareCommit 4 orders, CompleteCommit 4";
@@ -48,23 +53,40 @@ describe("the plan for a partition with open records of epoch 4", () => {
     [`${COMMIT}, Ongoing 5 other, PrepareAbort 6 other, CompleteAbort 6`, {}, true, 5],
     [CLASSIC, { bumps: false }, true, 4],
     [`${CLASSIC}, Ongoing 4 other`, { bumps: false }, true, 4],
+    [`${CLASSIC}, Empty 5, Ongoing 5 orders`, { bumps: false }, true, 4],
+    ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", { bumps: false }, false, 5],
   ])("has a marker after %s %j", async (history, options, commit, producerEpoch) => {
-    expect(await planned(history, options)).toMatchObject({
+    expect(planOf(await surveys(history, options)).topics[0]?.partitions[0]).toMatchObject({
       leaderEpoch: 7,
       markers: [{ producerId: 7n, producerEpoch, commit, coordinatorEpoch: 2, leaderEpoch: 6 }],
     });
   });
 
+  const UNCHANGED = { replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 };
+
   test.each([
     ["PrepareCommit 5 orders", {}],
-    ["PrepareCommit 5 other, CompleteCommit 5", {}],
     ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", {}],
-    ["PrepareCommit 6 orders, CompleteCommit 6", {}],
+    ["Ongoing 4 orders", { bumps: false }],
+    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, version: "3.9" }],
+  ])("leaves the marker to the coordinator after %s %j", async (history, options) => {
+    expect(planOf(await surveys(history, options)).topics[0]?.partitions).toEqual([UNCHANGED]);
+  });
+
+  test.each([
+    ["CompleteCommit 5", {}],
+    ["PrepareCommit 5 other, CompleteCommit 5", {}],
+    [`${COMMIT}, Ongoing 5 orders, PrepareAbort 6 orders, CompleteAbort 6`, {}],
     [`${CLASSIC}, Ongoing 4 orders`, { bumps: false }],
+    [`${CLASSIC}, Ongoing 4 orders, PrepareAbort 4 orders, CompleteAbort 4`, { bumps: false }],
+    [`${CLASSIC}, Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5`, { bumps: false }],
     [CLASSIC, { bumps: false, stoppedCleanly: false }],
+    [CLASSIC, { bumps: false, verifies: false }],
     [CLASSIC, { bumps: false, version: "3.5" }],
-  ])("has no marker after %s %j", async (history, options) => {
-    expect(await planned(history, options)).toEqual({ replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 });
+  ])("requires the operator to accept an unknown outcome after %s %j", async (history, options) => {
+    const all = await surveys(history, options);
+    expect(codesOf(all)).toEqual(["transaction-outcome"]);
+    expect(planOf(all, { acceptLoss: ["transactions:orders"] }).topics[0]?.partitions).toEqual([UNCHANGED]);
   });
 });
 

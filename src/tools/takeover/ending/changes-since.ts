@@ -32,7 +32,9 @@ export interface Written {
 }
 
 export async function writtenSince(disk: Disk, folders: readonly string[], ends: readonly LogEnd[]): Promise<Written> {
-  const before = new Map(ends.map(({ topicId, partition, end }) => [`${topicId}/${partition}`, end]));
+  const before = new Map(
+    ends.map(({ topicId, partition, end, markers = 0 }) => [`${topicId}/${partition}`, end + markers]),
+  );
   const reading = readingOf(disk);
   const topics = new Map<string, number>();
   let isExact = true;

@@ -1,17 +1,32 @@
-/** Collects the markers that a partition of `__transaction_state` claims to have written: see plan/missing-markers.ts. */
+/** Collects the markers that a partition of `__transaction_state` claims were written: see plan/missing-markers.ts. */
 import type { TransactionRecord } from "../../../broker/transactions/transaction-records.js";
-import { completed, eachPartition, isEnding, type Transaction } from "../../../broker/transactions/transaction.js";
+import {
+  completed,
+  eachPartition,
+  isEnding,
+  isOpen,
+  type TopicPartition,
+  type Transaction,
+} from "../../../broker/transactions/transaction.js";
 import type { ExpectedMarker } from "../types.js";
 
 /** The survey reports this many markers. Those that Kafka skips during its shutdown are among the most recent. */
 export const MARKERS_MAX = 10_000;
 
-export const markerKey = (producerId: bigint, where: { readonly topic: string; readonly partition: number }): string =>
-  `${producerId} ${where.topic} ${where.partition}`;
+const producerKey = (producerId: bigint, { topic, partition }: TopicPartition) => `${producerId} ${topic} ${partition}`;
+
+/** Identifies the records that a producer wrote to a partition in one epoch. */
+export const recordsKey = (producerId: bigint, epoch: number, where: TopicPartition): string =>
+  `${epoch} ${producerKey(producerId, where)}`;
+
+interface Pending {
+  readonly transaction: Transaction;
+  readonly recordsEpoch: number;
+}
 
 export class CompletedTransactions {
   /** By transactional id. The record that completes a transaction no longer lists its partitions. */
-  readonly #prepared = new Map<string, Transaction>();
+  readonly #pending = new Map<string, Pending>();
   /** The last marker of each producer in each partition, oldest first. */
   #markers = new Map<string, ExpectedMarker>();
 
@@ -19,31 +34,47 @@ export class CompletedTransactions {
     return [...this.#markers.values()].slice(-MARKERS_MAX);
   }
 
-  add({ transactionalId, transaction }: TransactionRecord): void {
-    const prepared = this.#prepared.get(transactionalId);
-    this.#prepared.delete(transactionalId);
-    if (transaction === null) return;
-    if (prepared !== undefined && transaction.status === completed(prepared.status)) this.#complete(prepared);
-    else if (isEnding(transaction)) this.#prepared.set(transactionalId, transaction);
-    else if (transaction.status === "Ongoing") this.#reopen(transaction);
+  /** The `recordsKey` of each partition to which the coordinator has yet to write a marker. */
+  get pending(): readonly string[] {
+    return [...this.#pending.values()].flatMap(({ transaction: { producerId, partitions }, recordsEpoch }) =>
+      [...eachPartition(partitions)].map((where) => recordsKey(producerId, recordsEpoch, where)),
+    );
   }
 
-  #complete({ producerId, producerEpoch, status, epochRises, changedMs, partitions }: Transaction): void {
+  add({ transactionalId, transaction }: TransactionRecord): void {
+    const before = this.#pending.get(transactionalId);
+    this.#pending.delete(transactionalId);
+    if (transaction === null) return;
+    const { producerEpoch, epochRises, status } = transaction;
+    if (isOpen(transaction)) this.#pending.set(transactionalId, { transaction, recordsEpoch: producerEpoch });
+    else if (isEnding(transaction)) {
+      // A fencing abort bumps the epoch in every transaction version, so the previous record is the better source.
+      const recordsEpoch = before?.recordsEpoch ?? producerEpoch - (epochRises ? 1 : 0);
+      this.#pending.set(transactionalId, { transaction, recordsEpoch });
+    } else if (before !== undefined && isEnding(before.transaction) && status === completed(before.transaction.status))
+      this.#complete(before);
+  }
+
+  #complete({ transaction, recordsEpoch }: Pending): void {
+    const { producerId, producerEpoch, status, changedMs: timestampMs, partitions } = transaction;
     const commit = status === "PrepareCommit";
-    for (const { topic, partition } of eachPartition(partitions)) {
-      const marker = { topic, partition, producerId, producerEpoch, commit, epochRises, timestampMs: changedMs };
-      const key = markerKey(producerId, marker);
+    for (const where of eachPartition(partitions)) {
+      const key = producerKey(producerId, where);
+      const last = this.#markers.get(key);
+      const followsCommit = last?.recordsEpoch === recordsEpoch && (last.commit || last.followsCommit);
+      const { topic, partition } = where;
       this.#markers.delete(key);
-      this.#markers.set(key, marker);
+      this.#markers.set(key, {
+        topic,
+        partition,
+        producerId,
+        producerEpoch,
+        recordsEpoch,
+        commit,
+        followsCommit,
+        timestampMs,
+      });
     }
     if (this.#markers.size >= 2 * MARKERS_MAX) this.#markers = new Map([...this.#markers].slice(-MARKERS_MAX));
-  }
-
-  /** Without an epoch bump, the partition's open records may belong to the new transaction. */
-  #reopen({ producerId, partitions }: Transaction): void {
-    for (const where of eachPartition(partitions)) {
-      const key = markerKey(producerId, where);
-      if (this.#markers.get(key)?.epochRises === false) this.#markers.delete(key);
-    }
   }
 }

@@ -47,8 +47,9 @@ export class CoordinatorRecords implements Replayer {
 
   private constructor(private readonly topic: string) {}
 
-  get summary(): Pick<LogSurvey, "groups" | "expectedMarkers"> {
-    if (this.topic === TRANSACTIONS_TOPIC) return { expectedMarkers: this.#completed.markers };
+  get summary(): Pick<LogSurvey, "groups" | "expectedMarkers" | "pendingMarkers"> {
+    if (this.topic === TRANSACTIONS_TOPIC)
+      return { expectedMarkers: this.#completed.markers, pendingMarkers: this.#completed.pending };
     return this.topic === OFFSETS_TOPIC ? { groups: this.#groups.size } : {};
   }
 

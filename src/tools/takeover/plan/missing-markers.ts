@@ -1,72 +1,114 @@
 /**
- * Kafka 4.3 and 4.4 treat a partition without a leader as deleted, and complete a transaction without writing its marker
+ * Kafka 4 can treat a partition without a leader as deleted, and complete a transaction without writing its marker
  * there. Partitions lose their leaders during a shutdown. The records would stay open until the producer's next marker,
  * which could abort an acknowledged commit. The plan therefore lists the missing markers, and the build appends them.
+ * If the logs do not prove the outcome, the plan reports a loss.
  */
 import { TRANSACTIONS_TOPIC } from "../../../broker/transactions/transactions-topic.js";
-import { markerKey } from "../logs/completed-transactions.js";
-import type { ExpectedMarker, KafkaCluster, PlannedMarker, PlannedPartition, PlannedTopic } from "../types.js";
+import { recordsKey } from "../logs/completed-transactions.js";
+import type {
+  ExpectedMarker,
+  KafkaCluster,
+  NodeSurvey,
+  PlannedMarker,
+  PlannedPartition,
+  PlannedTopic,
+} from "../types.js";
 import type { FindingsBuilder } from "./findings.js";
 import type { FoundLog, FoundTopic } from "./found-logs.js";
+import { VERIFIES_TRANSACTIONS } from "./survey-settings.js";
 
-/** From this release, Kafka rejects records for a partition that is not in the producer's transaction (KIP-890). */
-const VERIFIES_SINCE = 3.6;
+interface Coordinators {
+  /** By `recordsKey`. "Reliable" means that the coordinator's log lists every transaction that wrote records. */
+  readonly expected: ReadonlyMap<string, { readonly marker: ExpectedMarker; readonly isReliable: boolean }>;
+  readonly pending: ReadonlySet<string>;
+  /** By the metadata version. Otherwise, an ongoing transaction is no reason to suspect a skipped marker. */
+  readonly isKafka4: boolean;
+}
 
 export function withMissingMarkers(
-  { version }: Pick<KafkaCluster, "version">,
-  found: readonly FoundTopic[],
+  { cluster, surveys, found }: { cluster: KafkaCluster; surveys: readonly NodeSurvey[]; found: readonly FoundTopic[] },
   topics: readonly PlannedTopic[],
   findings: FindingsBuilder,
 ): readonly PlannedTopic[] {
+  if (cluster.origin !== "kraft") return topics;
+  // Kafka 4 brokers can run with an older metadata version, so every KRaft cluster is checked.
+  const isKafka4 = !(Number.parseFloat(cluster.version ?? "") < 4);
   const logs = new Map(found.map((topic) => [topic.name, topic.logs]));
   // The logs of the planned ISR all end at the same offset.
-  const leaderLog = (topic: string, index: number, { isr }: PlannedPartition) =>
-    logs
-      .get(topic)
-      ?.get(index)
-      ?.find(({ nodeId }) => isr.includes(nodeId));
-  const coordinators = topics.find(({ name }) => name === TRANSACTIONS_TOPIC)?.partitions ?? [];
-  const expected = expectedMarkers(
-    coordinators.flatMap((partition, index) => leaderLog(TRANSACTIONS_TOPIC, index, partition) ?? []),
-    Number.parseFloat(version ?? "") >= VERIFIES_SINCE,
+  const leaderLog = (topic: string, index: number, { isr }: PlannedPartition) => {
+    const inSync = (logs.get(topic)?.get(index) ?? []).filter(({ nodeId }) => isr.includes(nodeId));
+    return inSync.find(({ stoppedCleanly }) => stoppedCleanly) ?? inSync[0];
+  };
+  const settings = [...surveys.map((survey) => survey.settings.kafka), ...cluster.kept.map(({ values }) => values)];
+  const statePartitions = topics.find(({ name }) => name === TRANSACTIONS_TOPIC)?.partitions ?? [];
+  const known = coordinatorsOf(
+    statePartitions.flatMap((partition, index) => leaderLog(TRANSACTIONS_TOPIC, index, partition) ?? []),
+    isKafka4 && settings.every((values) => values[VERIFIES_TRANSACTIONS]?.trim().toLowerCase() !== "false"),
   );
+  const coordinators = { ...known, isKafka4 };
   return topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((partition, index) => {
       const log = leaderLog(topic.name, index, partition);
-      const markers = log === undefined ? [] : missingIn(log, expected, partition.leaderEpoch);
-      if (markers.length === 0) return partition;
-      findings.noteFor(
-        `${topic.name}-${index}`,
-        (names) => `Kafka completed transactions without writing their markers, which the takeover adds: ${names}`,
-      );
-      // The markers have a leader epoch of their own, so other replicas truncate whatever they have at these offsets.
-      return { ...partition, markers, leaderEpoch: partition.leaderEpoch + 1 };
+      return log === undefined ? partition : repair(partition, log, coordinators, findings);
     }),
   }));
 }
 
-function expectedMarkers(coordinators: readonly FoundLog[], verifies: boolean): ReadonlyMap<string, ExpectedMarker> {
-  const expected = new Map<string, ExpectedMarker>();
-  for (const { expectedMarkers: markers = [], stoppedCleanly } of coordinators)
-    for (const marker of markers)
-      // Without an epoch bump, only a complete coordinator log proves that no later transaction wrote the records.
-      if (marker.epochRises || (stoppedCleanly && verifies)) expected.set(markerKey(marker.producerId, marker), marker);
-  return expected;
+function coordinatorsOf(logs: readonly FoundLog[], verifies: boolean): Omit<Coordinators, "isKafka4"> {
+  const expected = logs.flatMap(({ expectedMarkers = [], stoppedCleanly }) =>
+    expectedMarkers.map((marker) => {
+      const key = recordsKey(marker.producerId, marker.recordsEpoch, marker);
+      return [key, { marker, isReliable: verifies && stoppedCleanly }] as const;
+    }),
+  );
+  return { expected: new Map(expected), pending: new Set(logs.flatMap((log) => log.pendingMarkers ?? [])) };
 }
 
-function missingIn(log: FoundLog, expected: ReadonlyMap<string, ExpectedMarker>, leaderEpoch: number): PlannedMarker[] {
-  return log.openTransactions.flatMap(({ producerId, epoch, coordinatorEpoch }) => {
-    const marker = expected.get(markerKey(producerId, log));
-    if (marker === undefined || marker.producerEpoch !== epoch + (marker.epochRises ? 1 : 0)) return [];
-    const { producerEpoch, commit, timestampMs } = marker;
-    return {
+function repair(
+  partition: PlannedPartition,
+  log: FoundLog,
+  coordinators: Coordinators,
+  findings: FindingsBuilder,
+): PlannedPartition {
+  const name = `${log.topic}-${log.partition}`;
+  const { leaderEpoch } = partition;
+  const markers: PlannedMarker[] = [];
+  for (const { producerId, epoch, coordinatorEpoch } of log.openTransactions) {
+    const outcome = outcomeOf(recordsKey(producerId, epoch, log), log, coordinators);
+    if (outcome === "unknown")
+      findings.lose({ cause: "transaction-outcome", subject: log.topic, detail: `${name} (producer ${producerId})` });
+    if (typeof outcome === "string") continue;
+    const { producerEpoch, commit, timestampMs } = outcome;
+    markers.push({
       producerId,
       producerEpoch,
       commit,
       timestampMs,
       leaderEpoch,
       coordinatorEpoch: Math.max(0, coordinatorEpoch),
-    };
-  });
+    });
+  }
+  if (markers.length === 0) return partition;
+  findings.noteFor(
+    name,
+    (names) => `Kafka completed transactions without writing their markers, which the takeover adds: ${names}`,
+  );
+  // The markers have a leader epoch of their own, so other replicas truncate whatever they have at these offsets.
+  return { ...partition, markers, leaderEpoch: leaderEpoch + 1 };
+}
+
+/** Before transaction version 2, transactions share an epoch, so open records can belong to any of them. */
+function outcomeOf(
+  key: string,
+  log: FoundLog,
+  { expected, pending, isKafka4 }: Coordinators,
+): ExpectedMarker | "pending" | "unknown" {
+  const completed = expected.get(key);
+  if (pending.has(key)) return completed === undefined || !isKafka4 ? "pending" : "unknown";
+  if (completed === undefined) return "unknown";
+  const { marker, isReliable } = completed;
+  if (!marker.commit && marker.followsCommit) return "unknown";
+  return marker.producerEpoch > marker.recordsEpoch || (isReliable && log.stoppedCleanly) ? marker : "unknown";
 }

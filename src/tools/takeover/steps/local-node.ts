@@ -174,7 +174,8 @@ export class LocalNode {
       const isTaken = planned?.partitions[partition]?.replicas.includes(nodeId) === true;
       if (!isTaken || (topicId !== null && topicId !== planned.id)) return [];
       const isInSync = planned.partitions[partition]?.isr.includes(nodeId) === true;
-      return [{ topic, topicId: planned.id, partition, start, end, bytes, isInSync }];
+      const markers = planned.partitions[partition]?.markers?.length ?? 0;
+      return [{ topic, topicId: planned.id, partition, start, end, bytes, isInSync, markers }];
     });
     await writeEnds(world.disk, homeOf(setup), ends);
     return directories;
