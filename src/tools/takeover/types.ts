@@ -42,6 +42,8 @@ export interface KafkaCluster extends Findings {
   readonly clusterId: string;
   /** Such as "3.6", as far as the metadata tells it. */
   readonly version: string | null;
+  /** A broker ran Kafka 4 or later, even if the metadata version is older. */
+  readonly ranKafka4?: boolean;
   /** Only a Kontiki on ZooKeeper has one. */
   readonly featureLevel?: number;
   /** The highest of several copies counts. KRaft: the log's last epoch and its end. ZooKeeper: 0 and the last zxid. */

@@ -26,7 +26,7 @@ function state(text: string, epochRises: boolean, producerId = 7n): Transaction 
 describe("the plan for a partition with open records of epoch 4", () => {
   async function surveys(
     history: string,
-    { bumps = true, stoppedCleanly = true, version = "4.4", verifies = true } = {},
+    { bumps = true, stoppedCleanly = true, ranKafka4 = true, verifies = true } = {},
   ) {
     const records = history
       .split(", ")
@@ -40,7 +40,7 @@ describe("the plan for a partition with open records of epoch 4", () => {
     ];
     const topics = logs.map((found) => topic(found.topic, partition([1])));
     const kafka = { "transaction.partition.verification.enable": String(verifies) };
-    return [survey(1, cluster({ version, topics }), { logs, stoppedCleanly, kafka })];
+    return [survey(1, cluster({ ranKafka4, topics }), { logs, stoppedCleanly, kafka })];
   }
   const COMMIT = "PrepareCommit 5 orders, CompleteCommit 5";
   const CLASSIC = "PrepareCommit 4 orders, CompleteCommit 4";
@@ -68,7 +68,7 @@ describe("the plan for a partition with open records of epoch 4", () => {
     ["PrepareCommit 5 orders", {}],
     ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", {}],
     ["Ongoing 4 orders", { bumps: false }],
-    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, version: "3.9" }],
+    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, ranKafka4: false }],
   ])("leaves the marker to the coordinator after %s %j", async (history, options) => {
     expect(planOf(await surveys(history, options)).topics[0]?.partitions).toEqual([UNCHANGED]);
   });
@@ -82,7 +82,6 @@ describe("the plan for a partition with open records of epoch 4", () => {
     [`${CLASSIC}, Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5`, { bumps: false }],
     [CLASSIC, { bumps: false, stoppedCleanly: false }],
     [CLASSIC, { bumps: false, verifies: false }],
-    [CLASSIC, { bumps: false, version: "3.5" }],
   ])("requires the operator to accept an unknown outcome after %s %j", async (history, options) => {
     const all = await surveys(history, options);
     expect(codesOf(all)).toEqual(["transaction-outcome"]);

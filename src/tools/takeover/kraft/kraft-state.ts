@@ -27,6 +27,8 @@ export class KraftState {
   readonly features = new Map<string, number>();
   /** Racks by broker id. */
   readonly brokers = new Map<number, string | null>();
+  /** The highest level of `metadata.version` that any broker has supported. */
+  supportedLevel = 0;
   readonly topics = new Map<Uuid, KraftTopic>();
   /** Topics that were deleted after the snapshot. */
   readonly deleted: Uuid[] = [];
@@ -65,6 +67,8 @@ export class KraftState {
       case "feature":
         return put(this.features, change.name, change.featureLevel === 0 ? undefined : change.featureLevel);
       case "register-broker":
+        for (const { name, maxSupportedVersion } of change.features)
+          if (name === "metadata.version") this.supportedLevel = Math.max(this.supportedLevel, maxSupportedVersion);
         return put(this.brokers, change.brokerId, change.rack);
       case "unregister-broker":
         return put(this.brokers, change.brokerId, undefined);

@@ -22,8 +22,6 @@ interface Coordinators {
   /** By `recordsKey`. "Reliable" means that the coordinator's log lists every transaction that wrote records. */
   readonly expected: ReadonlyMap<string, { readonly marker: ExpectedMarker; readonly isReliable: boolean }>;
   readonly pending: ReadonlySet<string>;
-  /** By the metadata version. Otherwise, an ongoing transaction is no reason to suspect a skipped marker. */
-  readonly isKafka4: boolean;
 }
 
 export function withMissingMarkers(
@@ -31,9 +29,7 @@ export function withMissingMarkers(
   topics: readonly PlannedTopic[],
   findings: FindingsBuilder,
 ): readonly PlannedTopic[] {
-  if (cluster.origin !== "kraft") return topics;
-  // Kafka 4 brokers can run with an older metadata version, so every KRaft cluster is checked.
-  const isKafka4 = !(Number.parseFloat(cluster.version ?? "") < 4);
+  if (cluster.ranKafka4 !== true) return topics;
   const logs = new Map(found.map((topic) => [topic.name, topic.logs]));
   // The logs of the planned ISR all end at the same offset.
   const leaderLog = (topic: string, index: number, { isr }: PlannedPartition) => {
@@ -42,11 +38,10 @@ export function withMissingMarkers(
   };
   const settings = [...surveys.map((survey) => survey.settings.kafka), ...cluster.kept.map(({ values }) => values)];
   const statePartitions = topics.find(({ name }) => name === TRANSACTIONS_TOPIC)?.partitions ?? [];
-  const known = coordinatorsOf(
+  const coordinators = coordinatorsOf(
     statePartitions.flatMap((partition, index) => leaderLog(TRANSACTIONS_TOPIC, index, partition) ?? []),
-    isKafka4 && settings.every((values) => values[VERIFIES_TRANSACTIONS]?.trim().toLowerCase() !== "false"),
+    settings.every((values) => values[VERIFIES_TRANSACTIONS]?.trim().toLowerCase() !== "false"),
   );
-  const coordinators = { ...known, isKafka4 };
   return topics.map((topic) => ({
     ...topic,
     partitions: topic.partitions.map((partition, index) => {
@@ -56,7 +51,7 @@ export function withMissingMarkers(
   }));
 }
 
-function coordinatorsOf(logs: readonly FoundLog[], verifies: boolean): Omit<Coordinators, "isKafka4"> {
+function coordinatorsOf(logs: readonly FoundLog[], verifies: boolean): Coordinators {
   const expected = logs.flatMap(({ expectedMarkers = [], stoppedCleanly }) =>
     expectedMarkers.map((marker) => {
       const key = recordsKey(marker.producerId, marker.recordsEpoch, marker);
@@ -103,10 +98,10 @@ function repair(
 function outcomeOf(
   key: string,
   log: FoundLog,
-  { expected, pending, isKafka4 }: Coordinators,
+  { expected, pending }: Coordinators,
 ): ExpectedMarker | "pending" | "unknown" {
   const completed = expected.get(key);
-  if (pending.has(key)) return completed === undefined || !isKafka4 ? "pending" : "unknown";
+  if (pending.has(key)) return completed === undefined ? "pending" : "unknown";
   if (completed === undefined) return "unknown";
   const { marker, isReliable } = completed;
   if (!marker.commit && marker.followsCommit) return "unknown";
