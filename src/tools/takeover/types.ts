@@ -185,8 +185,8 @@ export interface LogSurvey {
   readonly openTransactions: readonly OpenTransaction[];
   /** Only of `__transaction_state`: the markers of the most recently completed transactions. */
   readonly expectedMarkers?: readonly ExpectedMarker[];
-  /** Only of `__transaction_state`: the `recordsKey` of each partition of an incomplete transaction. */
-  readonly pendingMarkers?: readonly string[];
+  /** Only of `__transaction_state`: the markers of incomplete transactions. */
+  readonly pendingMarkers?: readonly PendingMarker[];
   /** Only of `__consumer_offsets`: the groups that have offsets or members in this partition. */
   readonly groups?: number;
 }
@@ -210,8 +210,13 @@ export interface ExpectedMarker extends TransactionMarker {
   readonly partition: number;
   /** The producer epoch of the transaction's records. The marker's is higher if the end bumped it (KIP-890). */
   readonly recordsEpoch: number;
-  /** An earlier transaction with the same epoch was committed in this partition. */
-  readonly followsCommit: boolean;
+  /** Earlier transactions of the producer may have the same epoch. */
+  readonly sharesEpoch: boolean;
+}
+
+export interface PendingMarker extends Pick<ExpectedMarker, "sharesEpoch"> {
+  /** The `recordsKey` of the records that the marker will end. */
+  readonly key: string;
 }
 
 // ---- The decision

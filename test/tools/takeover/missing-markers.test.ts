@@ -54,7 +54,6 @@ describe("the plan for a partition with open records of epoch 4", () => {
     [CLASSIC, { bumps: false }, true, 4],
     [`${CLASSIC}, Ongoing 4 other`, { bumps: false }, true, 4],
     [`${CLASSIC}, Empty 5, Ongoing 5 orders`, { bumps: false }, true, 4],
-    ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", { bumps: false }, false, 5],
   ])("has a marker after %s %j", async (history, options, commit, producerEpoch) => {
     expect(planOf(await surveys(history, options)).topics[0]?.partitions[0]).toMatchObject({
       leaderEpoch: 7,
@@ -67,7 +66,6 @@ describe("the plan for a partition with open records of epoch 4", () => {
   test.each([
     ["PrepareCommit 5 orders", {}],
     ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", {}],
-    ["Ongoing 4 orders", { bumps: false }],
     [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, ranKafka4: false }],
   ])("leaves the marker to the coordinator after %s %j", async (history, options) => {
     expect(planOf(await surveys(history, options)).topics[0]?.partitions).toEqual([UNCHANGED]);
@@ -75,6 +73,8 @@ describe("the plan for a partition with open records of epoch 4", () => {
 
   test.each([
     ["CompleteCommit 5", {}],
+    ["Ongoing 4 orders", { bumps: false }],
+    ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", { bumps: false }],
     ["PrepareCommit 5 other, CompleteCommit 5", {}],
     [`${COMMIT}, Ongoing 5 orders, PrepareAbort 6 orders, CompleteAbort 6`, {}],
     [`${CLASSIC}, Ongoing 4 orders`, { bumps: false }],

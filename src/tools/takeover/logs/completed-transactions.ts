@@ -8,7 +8,7 @@ import {
   type TopicPartition,
   type Transaction,
 } from "../../../broker/transactions/transaction.js";
-import type { ExpectedMarker } from "../types.js";
+import type { ExpectedMarker, PendingMarker } from "../types.js";
 
 /** The survey reports this many markers. Those that Kafka skips during its shutdown are among the most recent. */
 export const MARKERS_MAX = 10_000;
@@ -22,6 +22,8 @@ export const recordsKey = (producerId: bigint, epoch: number, where: TopicPartit
 interface Pending {
   readonly transaction: Transaction;
   readonly recordsEpoch: number;
+  /** The producer does not use transaction version 2, so its earlier transactions may have the same epoch. */
+  readonly sharesEpoch: boolean;
 }
 
 export class CompletedTransactions {
@@ -34,10 +36,14 @@ export class CompletedTransactions {
     return [...this.#markers.values()].slice(-MARKERS_MAX);
   }
 
-  /** The `recordsKey` of each partition to which the coordinator has yet to write a marker. */
-  get pending(): readonly string[] {
-    return [...this.#pending.values()].flatMap(({ transaction: { producerId, partitions }, recordsEpoch }) =>
-      [...eachPartition(partitions)].map((where) => recordsKey(producerId, recordsEpoch, where)),
+  /** The markers that the coordinator has yet to write. */
+  get pending(): readonly PendingMarker[] {
+    return [...this.#pending.values()].flatMap(
+      ({ transaction: { producerId, partitions }, recordsEpoch, sharesEpoch }) =>
+        [...eachPartition(partitions)].map((where) => ({
+          key: recordsKey(producerId, recordsEpoch, where),
+          sharesEpoch,
+        })),
     );
   }
 
@@ -46,22 +52,25 @@ export class CompletedTransactions {
     this.#pending.delete(transactionalId);
     if (transaction === null) return;
     const { producerEpoch, epochRises, status } = transaction;
-    if (isOpen(transaction)) this.#pending.set(transactionalId, { transaction, recordsEpoch: producerEpoch });
+    if (isOpen(transaction))
+      this.#pending.set(transactionalId, { transaction, recordsEpoch: producerEpoch, sharesEpoch: !epochRises });
     else if (isEnding(transaction)) {
       // A fencing abort bumps the epoch in every transaction version, so the previous record is the better source.
       const recordsEpoch = before?.recordsEpoch ?? producerEpoch - (epochRises ? 1 : 0);
-      this.#pending.set(transactionalId, { transaction, recordsEpoch });
+      this.#pending.set(transactionalId, {
+        transaction,
+        recordsEpoch,
+        sharesEpoch: before?.sharesEpoch ?? !epochRises,
+      });
     } else if (before !== undefined && isEnding(before.transaction) && status === completed(before.transaction.status))
       this.#complete(before);
   }
 
-  #complete({ transaction, recordsEpoch }: Pending): void {
+  #complete({ transaction, recordsEpoch, sharesEpoch }: Pending): void {
     const { producerId, producerEpoch, status, changedMs: timestampMs, partitions } = transaction;
     const commit = status === "PrepareCommit";
     for (const where of eachPartition(partitions)) {
       const key = producerKey(producerId, where);
-      const last = this.#markers.get(key);
-      const followsCommit = last?.recordsEpoch === recordsEpoch && (last.commit || last.followsCommit);
       const { topic, partition } = where;
       this.#markers.delete(key);
       this.#markers.set(key, {
@@ -71,7 +80,7 @@ export class CompletedTransactions {
         producerEpoch,
         recordsEpoch,
         commit,
-        followsCommit,
+        sharesEpoch,
         timestampMs,
       });
     }

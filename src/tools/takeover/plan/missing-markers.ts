@@ -10,6 +10,7 @@ import type {
   ExpectedMarker,
   KafkaCluster,
   NodeSurvey,
+  PendingMarker,
   PlannedMarker,
   PlannedPartition,
   PlannedTopic,
@@ -21,7 +22,7 @@ import { VERIFIES_TRANSACTIONS } from "./survey-settings.js";
 interface Coordinators {
   /** By `recordsKey`. "Reliable" means that the coordinator's log lists every transaction that wrote records. */
   readonly expected: ReadonlyMap<string, { readonly marker: ExpectedMarker; readonly isReliable: boolean }>;
-  readonly pending: ReadonlySet<string>;
+  readonly pending: ReadonlyMap<string, PendingMarker>;
 }
 
 export function withMissingMarkers(
@@ -58,7 +59,8 @@ function coordinatorsOf(logs: readonly FoundLog[], verifies: boolean): Coordinat
       return [key, { marker, isReliable: verifies && stoppedCleanly }] as const;
     }),
   );
-  return { expected: new Map(expected), pending: new Set(logs.flatMap((log) => log.pendingMarkers ?? [])) };
+  const pending = logs.flatMap((log) => log.pendingMarkers ?? []);
+  return { expected: new Map(expected), pending: new Map(pending.map((marker) => [marker.key, marker])) };
 }
 
 function repair(
@@ -101,9 +103,10 @@ function outcomeOf(
   { expected, pending }: Coordinators,
 ): ExpectedMarker | "pending" | "unknown" {
   const completed = expected.get(key);
-  if (pending.has(key)) return completed === undefined ? "pending" : "unknown";
+  if (pending.has(key))
+    return completed === undefined && pending.get(key)?.sharesEpoch === false ? "pending" : "unknown";
   if (completed === undefined) return "unknown";
   const { marker, isReliable } = completed;
-  if (!marker.commit && marker.followsCommit) return "unknown";
-  return marker.producerEpoch > marker.recordsEpoch || (isReliable && log.stoppedCleanly) ? marker : "unknown";
+  // A committed transaction wrote to the partition. An aborted one may have only added it after it lost its leader.
+  return !marker.sharesEpoch || (marker.commit && isReliable && log.stoppedCleanly) ? marker : "unknown";
 }
