@@ -37,7 +37,7 @@ const CAUSES = {
   "transaction-outcome": {
     kind: "transactions",
     what: "open records may belong to a transaction that Kafka completed without writing its marker, so they could get the wrong outcome",
-    fix: "Start Kafka again, let the transactional producers end their transactions, and stop them before you shut Kafka down. If the error remains, the transaction is hanging in Kafka: save its records with a read_uncommitted consumer",
+    fix: `Restarting Kafka does not repair this, and can abort committed records. Search the INFO logs of all Kafka brokers for "Couldn't find leader endpoint for partitions". If no such line names these partitions, Kafka skipped no marker, and you can safely accept the loss. Otherwise accept it, and then compare what read_committed and read_uncommitted consumers return from these offsets`,
   },
   "delegation-tokens": {
     kind: "credentials",

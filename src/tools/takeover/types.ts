@@ -42,8 +42,8 @@ export interface KafkaCluster extends Findings {
   readonly clusterId: string;
   /** Such as "3.6", as far as the metadata tells it. */
   readonly version: string | null;
-  /** A broker ran Kafka 4 or later, even if the metadata version is older. */
-  readonly ranKafka4?: boolean;
+  /** A broker ran Kafka 4.3 or later, even if the metadata version is older: see plan/missing-markers.ts. */
+  readonly maySkipMarkers?: boolean;
   /** Only a Kontiki on ZooKeeper has one. */
   readonly featureLevel?: number;
   /** The highest of several copies counts. KRaft: the log's last epoch and its end. ZooKeeper: 0 and the last zxid. */
@@ -194,6 +194,9 @@ export interface LogSurvey {
 export interface OpenTransaction {
   readonly producerId: bigint;
   readonly epoch: number;
+  readonly firstOffset: number;
+  /** The producer epoch of the batch at `firstOffset`, or null if that batch was deleted. */
+  readonly firstEpoch: number | null;
   /** From the producer's previous marker in this partition, or -1. */
   readonly coordinatorEpoch: number;
 }

@@ -26,7 +26,7 @@ function state(text: string, epochRises: boolean, producerId = 7n): Transaction 
 describe("the plan for a partition with open records of epoch 4", () => {
   async function surveys(
     history: string,
-    { bumps = true, stoppedCleanly = true, ranKafka4 = true, verifies = true } = {},
+    { bumps = true, stoppedCleanly = true, maySkipMarkers = true, firstEpoch = 4 } = {},
   ) {
     const records = history
       .split(", ")
@@ -35,12 +35,13 @@ describe("the plan for a partition with open records of epoch 4", () => {
     const surveyed = (await stage.survey()).survey.logs.find((found) => found.topic === TRANSACTIONS_TOPIC);
     const { expectedMarkers = [], pendingMarkers = [] } = surveyed ?? {};
     const logs = [
-      log("orders", { openTransactions: [{ producerId: 7n, epoch: 4, coordinatorEpoch: 2 }] }),
+      log("orders", {
+        openTransactions: [{ producerId: 7n, epoch: 4, firstOffset: 12, firstEpoch, coordinatorEpoch: 2 }],
+      }),
       log(TRANSACTIONS_TOPIC, { expectedMarkers, pendingMarkers }),
     ];
     const topics = logs.map((found) => topic(found.topic, partition([1])));
-    const kafka = { "transaction.partition.verification.enable": String(verifies) };
-    return [survey(1, cluster({ ranKafka4, topics }), { logs, stoppedCleanly, kafka })];
+    return [survey(1, cluster({ maySkipMarkers, topics }), { logs, stoppedCleanly })];
   }
   const COMMIT = "PrepareCommit 5 orders, CompleteCommit 5";
   const CLASSIC = "PrepareCommit 4 orders, CompleteCommit 4";
@@ -48,12 +49,10 @@ describe("the plan for a partition with open records of epoch 4", () => {
   test.each([
     [COMMIT, {}, true, 5],
     [COMMIT, { stoppedCleanly: false }, true, 5],
-    ["PrepareAbort 5 orders, CompleteAbort 5", {}, false, 5],
+    ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", {}, false, 5],
     [`${COMMIT}, Ongoing 5 orders`, {}, true, 5],
     [`${COMMIT}, Ongoing 5 other, PrepareAbort 6 other, CompleteAbort 6`, {}, true, 5],
-    [CLASSIC, { bumps: false }, true, 4],
-    [`${CLASSIC}, Ongoing 4 other`, { bumps: false }, true, 4],
-    [`${CLASSIC}, Empty 5, Ongoing 5 orders`, { bumps: false }, true, 4],
+    [`${COMMIT}, Ongoing 5 orders, PrepareAbort 6 orders, CompleteAbort 6`, {}, true, 5],
   ])("has a marker after %s %j", async (history, options, commit, producerEpoch) => {
     expect(planOf(await surveys(history, options)).topics[0]?.partitions[0]).toMatchObject({
       leaderEpoch: 7,
@@ -61,12 +60,26 @@ describe("the plan for a partition with open records of epoch 4", () => {
     });
   });
 
+  test.each([
+    [COMMIT, { firstEpoch: 3 }, 5],
+    [CLASSIC, { bumps: false }, 4],
+    [`PrepareAbort 4 orders, CompleteAbort 4, ${CLASSIC}`, { bumps: false }, 4],
+    [`${CLASSIC}, Ongoing 4 other`, { bumps: false }, 4],
+    [`${CLASSIC}, Empty 5, Ongoing 5 orders`, { bumps: false }, 4],
+  ])("commits only if the operator accepts it after %s %j", async (history, options, producerEpoch) => {
+    const all = await surveys(history, options);
+    expect(codesOf(all)).toEqual(["transaction-outcome"]);
+    expect(() => planOf(all)).toThrow("orders-0 (producer 7, from offset 12)");
+    const { topics } = planOf(all, { acceptLoss: ["transactions:orders"] });
+    expect(topics[0]?.partitions[0]?.markers).toMatchObject([{ commit: true, producerEpoch }]);
+  });
+
   const UNCHANGED = { replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 };
 
   test.each([
     ["PrepareCommit 5 orders", {}],
     ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", {}],
-    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, ranKafka4: false }],
+    [`${CLASSIC}, Ongoing 4 orders`, { bumps: false, maySkipMarkers: false }],
   ])("leaves the marker to the coordinator after %s %j", async (history, options) => {
     expect(planOf(await surveys(history, options)).topics[0]?.partitions).toEqual([UNCHANGED]);
   });
@@ -76,12 +89,12 @@ describe("the plan for a partition with open records of epoch 4", () => {
     ["Ongoing 4 orders", { bumps: false }],
     ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", { bumps: false }],
     ["PrepareCommit 5 other, CompleteCommit 5", {}],
-    [`${COMMIT}, Ongoing 5 orders, PrepareAbort 6 orders, CompleteAbort 6`, {}],
+    ["PrepareAbort 5 orders, CompleteAbort 5", {}],
+    ["PrepareCommit 4 orders, CompleteCommit 4, Ongoing 4 orders", { firstEpoch: 3 }],
+    ["Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5", { firstEpoch: 3 }],
     [`${CLASSIC}, Ongoing 4 orders`, { bumps: false }],
     [`${CLASSIC}, Ongoing 4 orders, PrepareAbort 4 orders, CompleteAbort 4`, { bumps: false }],
     [`${CLASSIC}, Ongoing 4 orders, PrepareAbort 5 orders, CompleteAbort 5`, { bumps: false }],
-    [CLASSIC, { bumps: false, stoppedCleanly: false }],
-    [CLASSIC, { bumps: false, verifies: false }],
   ])("requires the operator to accept an unknown outcome after %s %j", async (history, options) => {
     const all = await surveys(history, options);
     expect(codesOf(all)).toEqual(["transaction-outcome"]);
@@ -97,10 +110,34 @@ test.each([MARKERS_MAX, MARKERS_MAX + 1, 2 * MARKERS_MAX + 1])("the survey has t
   expect([completed.markers.length, completed.markers.at(-1)?.producerId]).toEqual([MARKERS_MAX, BigInt(count)]);
 });
 
-describe("the build", () => {
-  const sent = (at: number, id: bigint, producerEpoch = 4) =>
-    batchAt(at, { producer: { id, epoch: producerEpoch, sequence: 0 }, transactional: true });
+const sent = (at: number, id: bigint, producerEpoch = 4) =>
+  batchAt(at, { producer: { id, epoch: producerEpoch, sequence: 0 }, transactional: true });
 
+test.each([
+  ["correct", 1],
+  ["too far ahead", 2],
+  ["inside a batch", 1.5],
+  ["beyond the segment", 9],
+  ["preallocated", 0],
+])("the survey finds the first epoch of open records if the index entry is %s", async (_, batches) => {
+  const index = Buffer.alloc(8);
+  index.writeInt32BE(Math.floor(batches * batchAt(0).length), 4);
+  const stage = new Stage({
+    ...stoppedAt(10),
+    [logName(0)]: Buffer.concat([batchAt(0), sent(2, 1n, 3), sent(4, 2n, 5)]),
+    [logName(0, "index")]: index,
+    [logName(0, "timeindex")]: "",
+    [logName(6)]: Buffer.concat([sent(6, 3n, 6), sent(8, 1n, 4)]),
+  });
+  const open = (await stage.survey()).survey.logs[0]?.openTransactions;
+  expect(open?.toSorted((a, b) => a.firstOffset - b.firstOffset)).toMatchObject([
+    { producerId: 1n, firstOffset: 2, firstEpoch: 3, epoch: 4 },
+    { producerId: 2n, firstOffset: 4, firstEpoch: 5, epoch: 5 },
+    { producerId: 3n, firstOffset: 6, firstEpoch: 6, epoch: 6 },
+  ]);
+});
+
+describe("the build", () => {
   /** Broker 1's log, in which the plan commits producer 1, aborts producer 2 and leaves producer 3 open. */
   async function built(inSync: number) {
     const stage = new Stage({ ...stoppedAt(6), [logName(0)]: Buffer.concat([sent(0, 1n), sent(2, 2n), sent(4, 3n)]) });

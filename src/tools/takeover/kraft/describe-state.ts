@@ -26,7 +26,8 @@ const RELEASES = [
   [30, "4.3"],
   [31, "4.4"],
 ] as const;
-const KAFKA_4_LEVEL = 22;
+/** Kafka 4.3, whose metadata cache no longer distinguishes a leaderless partition from a deleted one. */
+const SKIPPED_MARKERS_LEVEL = 30;
 const LAST_LEVEL = 33;
 /** From this level on the host of an ACL may be a subnet (KIP-1276). Before, such a rule matches nobody, as here. */
 const SUBNET_LEVEL = 32;
@@ -49,7 +50,7 @@ export function describeState(state: KraftState): Described {
   const tokens = `${WARNING.notCarriedOver}: ${counted(state.tokens.size, "delegation token")} (their clients require other credentials)`;
   return {
     version: level > LAST_LEVEL ? null : (RELEASES.findLast(([first]) => first <= level)?.[1] ?? null),
-    ranKafka4: Math.max(level, state.supportedLevel) >= KAFKA_4_LEVEL,
+    maySkipMarkers: Math.max(level, state.supportedLevel) >= SKIPPED_MARKERS_LEVEL,
     brokers: [...state.brokers].sort(([a], [b]) => a - b).map(([id, rack]) => ({ id: nodeId(id), rack })),
     topics: [...state.topics].map(([id, topic]) => topicOf(id, topic)).sort((a, b) => (a.name < b.name ? -1 : 1)),
     deleted: state.deleted,

@@ -29,7 +29,7 @@ interface Pending {
 export class CompletedTransactions {
   /** By transactional id. The record that completes a transaction no longer lists its partitions. */
   readonly #pending = new Map<string, Pending>();
-  /** The last marker of each producer in each partition, oldest first. */
+  /** The last commit and the last abort of each producer in each partition, oldest first. */
   #markers = new Map<string, ExpectedMarker>();
 
   get markers(): readonly ExpectedMarker[] {
@@ -60,7 +60,7 @@ export class CompletedTransactions {
       this.#pending.set(transactionalId, {
         transaction,
         recordsEpoch,
-        sharesEpoch: before?.sharesEpoch ?? !epochRises,
+        sharesEpoch: before?.sharesEpoch ?? (!epochRises || status === "PrepareAbort"),
       });
     } else if (before !== undefined && isEnding(before.transaction) && status === completed(before.transaction.status))
       this.#complete(before);
@@ -70,7 +70,7 @@ export class CompletedTransactions {
     const { producerId, producerEpoch, status, changedMs: timestampMs, partitions } = transaction;
     const commit = status === "PrepareCommit";
     for (const where of eachPartition(partitions)) {
-      const key = producerKey(producerId, where);
+      const key = `${status} ${producerKey(producerId, where)}`;
       const { topic, partition } = where;
       this.#markers.delete(key);
       this.#markers.set(key, {

@@ -35,10 +35,10 @@ export class ProducerReplay {
     this.#next = log.first;
   }
 
-  get openTransactions(): readonly OpenTransaction[] {
-    return [...this.#producers.entries()]
-      .filter(([, { openSince }]) => openSince !== null)
-      .map(([producerId, { epoch, coordinatorEpoch }]) => ({ producerId, epoch, coordinatorEpoch }));
+  get openTransactions(): readonly Omit<OpenTransaction, "firstEpoch">[] {
+    return [...this.#producers.entries()].flatMap(([producerId, { epoch, coordinatorEpoch, openSince }]) =>
+      openSince === null ? [] : [{ producerId, epoch, coordinatorEpoch, firstOffset: openSince }],
+    );
   }
 
   /** @returns the aborted transaction that the batch ends */

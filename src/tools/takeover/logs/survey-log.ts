@@ -19,6 +19,7 @@ import { initCodecs } from "../../../protocol/records/codecs.js";
 import type { Findings, LogSurvey, Refusal } from "../types.js";
 import { WARNING } from "../warnings.js";
 import { CoordinatorRecords } from "./coordinator-records.js";
+import { withFirstEpochs } from "./first-epochs.js";
 import { withPlainLines, type KafkaCheckpoints } from "./kafka-folder.js";
 import { LogWalk, SEGMENT_OFFSETS_MAX, type FoundSegment, type Walking } from "./log-walk.js";
 import { ProducerReplay } from "./producer-replay.js";
@@ -141,7 +142,7 @@ export async function surveyLog(walking: Walking, place: LogPlace, entries: read
       })),
       highWatermark: Math.min(highWatermark, end),
       cleanedTo,
-      openTransactions: isVoid ? [] : producers.openTransactions,
+      openTransactions: isVoid ? [] : await withFirstEpochs(walking, segments, producers.openTransactions),
       ...records?.summary,
     },
     segments,

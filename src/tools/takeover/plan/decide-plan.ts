@@ -62,7 +62,7 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   const attendance = { present: surveys.filter(hasAllLogs).map(({ nodeId }) => nodeId), without };
   const planned = found.map((topic) => planTopic(topic, settings.policyOf(topic.name, nowMs), attendance, findings));
   // In a dry run, the logs may still be growing or belong to followers.
-  const topics = isDryRun ? planned : withMissingMarkers({ cluster, surveys, found }, planned, findings);
+  const topics = isDryRun ? planned : withMissingMarkers({ cluster, found }, planned, findings);
   const retention = firstRetention(found, topics, settings, nowMs, findings);
   checkLeftBehind(cluster, without, findings);
   findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));

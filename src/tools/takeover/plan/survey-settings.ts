@@ -49,13 +49,10 @@ export const OF_LISTENERS =
 export const SECRET_LOGINS =
   /(^|\.)(sasl\.jaas\.config|ssl\.truststore\.certificates|ssl\.keystore\.(key|certificate\.chain))$/;
 
-export const VERIFIES_TRANSACTIONS = "transaction.partition.verification.enable";
-
 const SURVEYED: ReadonlySet<string> = new Set([
   ...STORABLE,
   ...READ_AT_START.keys(),
   UNDER_PRESSURE,
-  VERIFIES_TRANSACTIONS,
   "allow.everyone.if.no.acl.found",
   "authorizer.class.name",
   "broker.rack",

@@ -43,6 +43,12 @@ class Row {
       ...(site.shape.zooKeeper && site.brokers.length > 1 ? ["--voters", site.quorum()] : []),
       ...this.zooKeeperData.flatMap((folder) => ["--zookeeper-data", folder]),
     ];
+    if (row.loss) {
+      const said = await this.#onEachNode(1, options);
+      const names = /--accept-loss\s+(\S+)/.exec(said)?.[1] ?? "";
+      this.check(`the takeover stops with ${row.loss}`, names.split(",").includes(row.loss) ? [] : [said]);
+      options.push("--accept-loss", names);
+    }
     for (const words of [["--dry-run", ...options], options]) {
       const said = await this.#onEachNode(row.refusal ? 1 : 0, words);
       const what = words === options ? "the takeover" : "a dry run";

@@ -5,6 +5,7 @@
  *   migrates    Kafka goes from ZooKeeper to KRaft while it is filled
  *   fromFiles   ZooKeeper stops with Kafka, and its files are read
  *   stale       this broker stops while Kafka is filled, and is the first to start after the takeover
+ *   loss        the takeover has to stop until this loss is accepted
  *   refusal     what the takeover has to say instead
  * A name that ends in "killed" means `kill -9`, any other SIGTERM.
  */
@@ -34,5 +35,6 @@ export const ROWS = {
   "4.4-kraft-stopped": { version: "4.4.0", dynamic: true, controllers: 1, folders: 2 },
   "4.4-busy-stopped": { version: "4.4.0", controllers: 1, features: ["many-transactions"] },
   "4.4-busy-replicas-stopped": { version: "4.4.0", brokers: 3, controllers: 1, inTurn: true, features: ["many-transactions"], settings: { "min.insync.replicas": 1, "transaction.state.log.min.isr": 1 } },
+  "4.4-transaction-version-1-killed": { version: "4.4.0", transactionVersion: 1, loss: "transactions:pending" },
   "4.4-kraft-killed": { version: "4.4.0", dynamic: true, brokers: 3 },
 };

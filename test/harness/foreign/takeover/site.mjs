@@ -38,6 +38,7 @@ export function classPath(version) {
  * @property {string} version      of Apache Kafka
  * @property {boolean} [zooKeeper]
  * @property {string} [chroot]
+ * @property {number} [transactionVersion]
  * @property {number} [brokers]
  * @property {number} [controllers] nodes that are no brokers
  * @property {number} [folders]     of each broker
@@ -215,6 +216,7 @@ export class Site {
         "-c",
         this.config(id),
         ...(this.shape.dynamic ? voters : []),
+        ...(this.shape.transactionVersion ? [`--feature=transaction.version=${this.shape.transactionVersion}`] : []),
       ];
       await ended(this.#java(`kafka-${id}`, ["kafka.tools.StorageTool", ...words]));
     }

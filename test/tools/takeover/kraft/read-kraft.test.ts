@@ -236,7 +236,7 @@ test.each(["bootstrap.checkpoint", checkpoint(0, 0)])(
     const begun = { [segment(0)]: batches([{ control: "leader-change" }, [BEGIN, level()]]) };
     expect(await read({ ...formatted, ...begun })).toMatchObject({
       version: "4.3",
-      ranKafka4: true,
+      maySkipMarkers: true,
       kept: [{ name: "first" }],
       refusals: [],
     });
@@ -294,10 +294,13 @@ test("a first image with users gets one secret for the salts of unknown ones, be
 });
 
 test.each([
-  [21, false],
-  [22, true],
-])("with 3.9's metadata version, a broker that supports level %i ran Kafka 4: %s", async (maxSupportedVersion, ran) => {
-  const features = [{ name: "metadata.version", minSupportedVersion: 7, maxSupportedVersion }];
-  const cluster = await read(logOf([level(21), record(0, kraft.RegisterBrokerRecord, { brokerId: 1, features })]));
-  expect(cluster).toMatchObject({ version: "3.9", ranKafka4: ran });
-});
+  [29, false],
+  [30, true],
+])(
+  "with 3.9's metadata version, a broker that supports level %i ran Kafka 4.3: %s",
+  async (maxSupportedVersion, ran) => {
+    const features = [{ name: "metadata.version", minSupportedVersion: 7, maxSupportedVersion }];
+    const cluster = await read(logOf([level(21), record(0, kraft.RegisterBrokerRecord, { brokerId: 1, features })]));
+    expect(cluster).toMatchObject({ version: "3.9", maySkipMarkers: ran });
+  },
+);

@@ -158,7 +158,7 @@ describe("producers", () => {
       [logName(8, "snapshot")]: snapshotOf(deleted, second),
     });
     expect((await stage.takeOver()).survey.logs).toMatchObject([
-      { openTransactions: [{ producerId: 7n }], highestProducerId: 7n },
+      { openTransactions: [{ producerId: 7n, firstEpoch: null }], highestProducerId: 7n },
     ]);
     const { log } = await stage.open();
     expect([...log.producers()].map(({ producerId }) => producerId)).toEqual([7n, 2n]);

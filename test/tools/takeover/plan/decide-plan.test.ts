@@ -200,7 +200,7 @@ describe("the report", () => {
     ],
   });
   const kafka = { "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" };
-  const openTransactions = [{ producerId: 7n, epoch: 0, coordinatorEpoch: -1 }];
+  const openTransactions = [{ producerId: 7n, epoch: 0, firstOffset: 0, firstEpoch: 0, coordinatorEpoch: -1 }];
   const logs = [log("orders", { openTransactions }), log("__consumer_offsets", { groups: 17, openTransactions })];
   const surveys = three(of, { 1: { kafka, logs }, 2: { kafka, stoppedCleanly: false }, 3: { kafka } });
 
