@@ -74,6 +74,14 @@ describe("the plan for a partition with open records of epoch 4", () => {
     expect(topics[0]?.partitions[0]?.markers).toMatchObject([{ commit: true, producerEpoch }]);
   });
 
+  test.each([
+    [COMMIT, ["other", "missing-markers"]],
+    ["Ongoing 4 orders", ["other"]],
+  ])("with another error, reports after %s: %j", async (history, codes) => {
+    const refusals = [{ code: "other", message: "start Kafka again" }];
+    expect(codesOf((await surveys(history)).map((one) => ({ ...one, refusals })))).toEqual(codes);
+  });
+
   const UNCHANGED = { replicas: [1], isr: [1], leaderEpoch: 6, partitionEpoch: 10 };
 
   test.each([

@@ -14,7 +14,7 @@ import { FindingsBuilder } from "./findings.js";
 import { firstRetention } from "./first-retention.js";
 import { type FoundLog, logsOf, matchLogs } from "./found-logs.js";
 import { ascending, brokersWithReplicas, checkCopy, countingCopy } from "./metadata-copy.js";
-import { withMissingMarkers } from "./missing-markers.js";
+import { warnBeforeRestart, withMissingMarkers } from "./missing-markers.js";
 import { PlannedSettings } from "./plan-settings.js";
 import { planTopic } from "./plan-topic.js";
 import { clusterReport } from "./report.js";
@@ -66,6 +66,7 @@ export function decidePlan(given: readonly NodeSurvey[], options: PlanOptions): 
   const retention = firstRetention(found, topics, settings, nowMs, findings);
   checkLeftBehind(cluster, without, findings);
   findings.include(decideLosses(findings.losses, options.acceptLoss ?? [], "takeover"));
+  warnBeforeRestart(topics, findings);
 
   const { refusals, notes } = findings.build();
   const report = { refusals, notes, isDryRun, cluster: clusterReport(cluster, surveys, found, retention) };

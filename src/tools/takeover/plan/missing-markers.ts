@@ -50,6 +50,16 @@ export function withMissingMarkers(
   }));
 }
 
+/** Several errors advise restarting Kafka, and a takeover that stops prints no notes. */
+export function warnBeforeRestart(topics: readonly PlannedTopic[], findings: FindingsBuilder): void {
+  if (findings.build().refusals.every(({ code }) => code === "transaction-outcome")) return;
+  const sentence = (names: string) =>
+    `Kafka skipped transaction markers in ${names}. The takeover adds them once the other errors are fixed, but restarting Kafka can abort committed records there. Before a restart, copy those partition directories, and stop all transactional producers until the takeover is complete`;
+  for (const { name, partitions } of topics)
+    for (const [index, { markers }] of partitions.entries())
+      if (markers !== undefined) findings.refuseFor(`${name}-${index}`, "missing-markers", sentence);
+}
+
 function coordinatorsOf(logs: readonly FoundLog[]): Coordinators {
   const expected = logs.flatMap((log) => log.expectedMarkers ?? []);
   const pending = logs.flatMap((log) => log.pendingMarkers ?? []);
