@@ -37,7 +37,7 @@ const CAUSES = {
   "transaction-outcome": {
     kind: "transactions",
     what: "open records may belong to a transaction that Kafka completed without writing its marker, so they could get the wrong outcome",
-    fix: `Restarting Kafka does not repair this, and can abort committed records. Search the INFO logs of all Kafka brokers for "Couldn't find leader endpoint for partitions". If no such line names these partitions, Kafka skipped no marker, and you can safely accept the loss. Otherwise accept it, and then compare what read_committed and read_uncommitted consumers return from these offsets`,
+    fix: `Restarting Kafka does not repair this, and can abort committed records. Search the INFO logs of all Kafka brokers for "Couldn't find leader endpoint for partitions". Accepting the loss is safe if the logs are complete, no such line names the affected topics, and Kafka shut down cleanly with transaction.partition.verification.enable=true (the default). Otherwise accept it, and then compare what read_committed and read_uncommitted consumers return from these offsets`,
   },
   "delegation-tokens": {
     kind: "credentials",
