@@ -131,8 +131,9 @@ class Fill extends Clients {
 
   /** One round of records. It is written again in each leader epoch. */
   static void write() throws Exception {
+    // After an election, Kafka can reject a new producer's first batch and accept the next, which blocks the first permanently.
     for (String codec : CODECS)
-      try (var producer = producer(Map.of("compression.type", codec))) {
+      try (var producer = producer(Map.of("compression.type", codec, "max.in.flight.requests.per.connection", 1))) {
         send(producer, "orders", 3, 600, 2_000);
         send(producer, "trimmed", 1, 100, 10);
         send(producer, "prices", 1, 100, 10);
