@@ -83,7 +83,9 @@ export class ClientConnection {
       number,
       security = OPEN_LISTENER,
       ...dialled
-    }: Pick<ConnectionContext, "listener" | "number" | "dialledHost"> & { readonly security?: ListenerSecurity },
+    }: Pick<ConnectionContext, "listener" | "number" | "dialledHost" | "onNode"> & {
+      readonly security?: ListenerSecurity;
+    },
     readonly refusalLog: RefusalLog,
     readonly onEnd: () => void,
   ) {

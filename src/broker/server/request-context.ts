@@ -46,6 +46,8 @@ export interface ConnectionContext extends Requester, Addressed {
   apiVersionsVersion?: number;
   /** A Fetch has shown that it is another broker's: it may send the reports of a tail. */
   isFollower?: boolean;
+  /** Called whenever a request proves that the peer is another node, whose connection has no client limits. */
+  readonly onNode?: () => void;
   /** Calls back when the connection ends; returns how to unsubscribe. */
   onClose(callback: () => void): () => void;
   /** Calls back once the client's next request has arrived, at once if it is there; returns how to unsubscribe. */

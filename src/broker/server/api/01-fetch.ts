@@ -42,7 +42,10 @@ export function handleFetch(
   const { version, connection } = context;
   const replica = replicaOf(services, request, context);
   if (replica === "unproven") return refuseFetch("CLUSTER_AUTHORIZATION_FAILED");
-  if (replica !== null) connection.isFollower = true;
+  if (replica !== null && connection.isFollower !== true) {
+    connection.isFollower = true;
+    connection.onNode?.();
+  }
   if (request.isolationLevel !== 0 && request.isolationLevel !== 1) return refuseFetch("UNKNOWN_SERVER_ERROR"); // the same error as in Kafka 4.3
   const round = services.fetchSessions.resolve(request, {
     version,

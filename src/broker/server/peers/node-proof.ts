@@ -43,6 +43,7 @@ export function admitNode(connection: ConnectionContext): void {
   connection.principal = NODE;
   connection.gate = null;
   gate?.pass(NODE);
+  connection.onNode?.();
 }
 
 function claimIn(shown: Shown): { readonly from: NodeId; readonly token: string } | null {
