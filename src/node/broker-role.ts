@@ -17,6 +17,7 @@ import { ProducerIds } from "../broker/server/producer-ids.js";
 import { RequestTimes } from "../broker/server/request-times.js";
 import { ClientQuotas, quotaWindows } from "../broker/server/quotas/client-quotas.js";
 import { connectionLimits } from "../broker/server/quotas/connection-limits.js";
+import { IGNORE_DYNAMIC, recoverableLimits } from "../broker/server/quotas/limit-recovery.js";
 import { concernQuotas } from "../broker/server/quotas/kept-quotas.js";
 import { Authenticator } from "../broker/server/sasl/authenticator.js";
 import { RegistryAccess } from "../broker/server/schemas/access.js";
@@ -183,12 +184,13 @@ export async function startBroker(
       );
   });
   const quotas = new ClientQuotas(world.clock, quotaWindows(settings));
-  const limits = connectionLimits({ world, settings }, config.listeners.length > 1 ? config.interBrokerListener : null);
+  const nodesListener = config.listeners.length > 1 ? config.interBrokerListener : null;
+  const limits = connectionLimits({ world, settings: recoverableLimits(settings) }, nodesListener);
   coordination.onImage((image, previous, changes) => {
     if (previous !== null && !concernQuotas(changes.configs)) return;
     const changed = previous === null ? undefined : changes.configs;
     quotas.update(image, changed);
-    limits.update(image, changed);
+    if (!settings.flag(IGNORE_DYNAMIC)) limits.update(image, changed);
   });
   await replicas.start(); // before registration, which reports data that recovery has lost
   const memoryWatch = watchMemory(world, coordination, () => replicas.heldCount);

@@ -821,6 +821,23 @@ describe("settings", () => {
     expect(alter(model, "broker", "", { name: some, op: "set", value: "127.0.0.1:9" })).toBe("NONE");
     expect(alter(model, "broker", "", { name: none, op: "set", value: "0" })).toBe("NONE");
     expect(alter(model, "broker", "", { name: some, op: "delete", value: null })).toBe("INVALID_CONFIG");
+    expect(alter(model, "broker", "", { name: some, op: "set", value: "127.0.0.1:0,::1:00" })).toBe("INVALID_CONFIG");
+    expect(alter(model, "broker", "1", { name: none, op: "set", value: "0" })).toBe("NONE");
+    expect(alter(model, "broker", "", { name: none, op: "delete", value: null })).toBe("NONE");
+    expect(alter(model, "broker", "", { name: some, op: "delete", value: null })).toBe("INVALID_CONFIG");
+  });
+
+  test.each([
+    "max.connections",
+    "max.connection.creation.rate",
+    "listener.name.plaintext.max.connections",
+    "listener.name.plaintext.max.connection.creation.rate",
+  ])("the dynamic value of %s is at least 1", (name) => {
+    const model = threeUp();
+    for (const broker of ["", "1"])
+      expect(
+        ["-1", "0", " +00", "1"].map((value) => alter(model, "broker", broker, { name, op: "set", value })),
+      ).toEqual(["INVALID_CONFIG", "INVALID_CONFIG", "INVALID_CONFIG", "NONE"]);
   });
 
   test("a lower minimum ends eligibility in the same batch: the ISR acknowledges without them from now on", () => {

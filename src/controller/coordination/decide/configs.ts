@@ -15,7 +15,7 @@ import type { ConfigType } from "../../metadata/image.js";
 import { SCHEMA_VALIDATION_LEVEL, type MetadataRecord } from "../../metadata/records.js";
 import { replay } from "../../metadata/replay.js";
 import { UNDER_PRESSURE_DEFAULT } from "../../metadata/setting-layers.js";
-import { invalidReason, listOf, readValue, type ValueRule } from "../../metadata/setting-value.js";
+import { invalidReason, listOf, normalised, readValue, type ValueRule } from "../../metadata/setting-value.js";
 import { internalTopicSettings, SHARE_STATE_TOPIC } from "../../metadata/topic-name.js";
 import { topicSetting, topicSettingText } from "../../metadata/topic-settings.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -174,6 +174,8 @@ export function topicConflict(image: ClusterImage, topic: string, context: Decid
 }
 
 const PER_IP = "max.connections.per.ip";
+/** As in Kafka, these can be 0 only in a node's file, which an operator can edit without a connection. */
+const NEVER_ZERO = /^(listener\.name\..+\.)?max\.(connections|connection\.creation\.rate)$/;
 
 /** A limit of 0 connections without exceptions would lock out every client, the administrator's too. */
 function brokerConflict(
@@ -183,8 +185,14 @@ function brokerConflict(
   context: DecideContext,
 ): string | null {
   if (!changes.some(({ name }) => name.startsWith(PER_IP))) return null;
-  const text = (name: string) => image.config("broker", broker).get(name) ?? clusterSetting(image, name, context);
-  return Number(text(PER_IP) ?? 1) === 0 && (text(`${PER_IP}.overrides`) ?? "") === ""
+  const admitsNobody = (id: string) => {
+    const text = (name: string) => image.config("broker", id).get(name) ?? clusterSetting(image, name, context);
+    const isClosed = (override: string) => /:0+$/.test(override);
+    return Number(text(PER_IP) ?? 1) === 0 && listOf(text(`${PER_IP}.overrides`) ?? "").every(isClosed);
+  };
+  // A cluster-wide value also combines with each broker's own values.
+  const affected = broker === "" ? ["", ...image.configured("broker")] : [broker];
+  return affected.some(admitsNobody)
     ? `${PER_IP} can be 0 only if ${PER_IP}.overrides lists the addresses that may connect`
     : null;
 }
@@ -300,6 +308,8 @@ function wrongChange(
     return said("can be set for a topic or for the whole cluster, but not for one broker");
   if (name === CORDONED && listOf(value).includes("*") && listOf(value).length > 1)
     return said("* means all directories, and cannot be combined with other entries");
+  if (NEVER_ZERO.test(name) && normalised(setting, value) === "0")
+    return said("must be at least 1, because 0 would reject every connection; remove the setting to have no limit");
   return said(invalidReason(setting, value));
 }
 
