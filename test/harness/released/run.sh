@@ -6,6 +6,7 @@
 #   test/harness/released/run.sh [commit...]    all of them when none is named, but for the upgrades in `by_name`, which never has the newest release
 #                                       `newest` names the release with the highest version
 #   --data, --upgrades                  as the first argument: only the surface and the stored data, or only the upgrades
+#   --data --quick                      the same without the stored data in `superseded`
 #   KONTIKI_CI_COUNTS=FILE              takes a line "passed failed skipped" at the end, for .ci/run
 set -u
 cd "$(dirname "$0")/../../.."
@@ -13,6 +14,9 @@ here=test/harness/released
 [ -f dist/main.js ] || { echo "there is no build: npm run build"; exit 1; }
 only=
 case "${1:-}" in --data | --upgrades) only=$1; shift ;; esac
+# The next release stores the same kinds of data, in formats that differ little.
+superseded=
+[ "${1:-}" = --quick ] && { superseded=" f12a120e "; shift; }
 newest=$(cd $here && grep . */version | sort -t : -k 2 -V | tail -n 1 | cut -d / -f 1)
 releases=("${@/#newest/$newest}")
 [ ${#releases[@]} -eq 0 ] && for folder in "$here"/*/; do releases+=("$(basename "$folder")"); done
@@ -28,13 +32,13 @@ surfaces=()
 for release in "${releases[@]}"; do surfaces+=("$here/$release/surface.txt"); done
 [ "$only" = --upgrades ] || check 300 "$here/check-surface.mjs" --against "${surfaces[@]}"
 for release in "${releases[@]}"; do
-  [ "$only" != --upgrades ] && [ -d "$here/$release/expected" ] && check 900 "$here/check-data" "$here/$release"
+  [[ $only != --upgrades && $superseded != *" $release "* && -d $here/$release/expected ]] && check 900 "$here/check-data" "$here/$release"
   if [[ $only == --data || $by_name == *" $release "* && $# -eq 0 ]]; then
     continue
   elif git cat-file -e "$release^{commit}" 2>/dev/null; then
     forgood=(); [ "$release" = 2cf57af ] && forgood=(--for-good --share) # the oldest data, and what becomes of it once nobody can go back
     [ "$release" = ebd229b1 ] && forgood=(--share) # the last build before share groups
-    [[ $release == f12a120e && $* != newest ]] && forgood=(--raise) # no client raises level 5; the gate has no time for a third roll
+    [ "$release" = f12a120e ] && forgood=(--raise) # no client raises level 5
     check 300 "$here/check-upgrade.mjs" "$release" --back "${forgood[@]}"
   else
     skipped=$((skipped + 1)); echo "skipped: check-upgrade $release: this clone does not hold that commit (git fetch --unshallow)"

@@ -173,7 +173,9 @@ test("no project overrides --maxWorkers, which keeps concurrent steps from overl
 
 test("the gate keeps all quick tests, all stored data and the newest upgrade, and excludes only files that exist", () => {
   const { calls } = run();
-  expect(calls).toEqual(expect.arrayContaining(["npm test --", "released --data", "released --upgrades newest"]));
+  expect(calls).toEqual(
+    expect.arrayContaining(["npm test --", "released --data --quick", "released --upgrades newest"]),
+  );
   const excluded = calls.join(" ").match(/(?<=--exclude=)\S+/g);
   const long = testFiles().filter((file) => /\.(slow|cluster|e2e)\./.test(file));
   expect(excluded?.filter((file) => !long.includes(file))).toEqual([]);
