@@ -1,2 +1,2 @@
 /** The version of this program, also in its ApiVersions requests. */
-export const VERSION = "0.4.0";
+export const VERSION = "0.5.0";
