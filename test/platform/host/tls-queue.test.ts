@@ -52,6 +52,19 @@ describe("turns", () => {
     expect(turns.queue("c", () => begun.push("c1"))).toBe("all");
     await vi.waitFor(() => expect(begun).toEqual(["a1", "b1", "a2", "a3"]));
   });
+
+  test("a busy thread performs several handshakes per event loop turn, but not all of them", async () => {
+    const queue = new HandshakeQueue(100, 100);
+    const turns: number[] = [];
+    let turn = 0;
+    for (let i = 0; i < 40; i++) queue.queue("a", () => turns.push(turn));
+    for (; turns.length < 40 && turn < 100; turn++) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 25);
+      await new Promise(setImmediate);
+    }
+    expect(new Set(turns).size).toBeGreaterThanOrEqual(3);
+    expect(new Set(turns).size).toBeLessThan(20);
+  });
 });
 
 describe("handshakes", () => {

@@ -40,7 +40,14 @@ const REST_MAX_MS = 5;
 /** The least time between cheap handshakes: a new connection also causes work that is not measured here, and garbage, which matters at a thousand a second. */
 const APART_MS = 2;
 
-/** One handshake at a time, round-robin by host. After each comes a pause of the same length, so that other work gets at least half of the thread. */
+/** How much time spent on other work counts toward the pauses of later handshakes. This limits a burst. */
+const CREDIT_MAX_MS = 20;
+
+/**
+ * One handshake at a time, round-robin by host. Each is followed by a pause of the same length, so that other work gets
+ * at least half of the thread. A long event loop turn counts as several pauses: otherwise a busy node would perform only
+ * one handshake per turn.
+ */
 export class HandshakeQueue {
   readonly #waiting = new Map<string, Set<() => void>>();
   #count = 0;
@@ -80,7 +87,8 @@ export class HandshakeQueue {
     else setTimeout(next, restMs);
   }
 
-  #next(): void {
+  /** @param burstMs when the first handshake of this turn began */
+  #next(burstMs = realNowMs()): void {
     const [first] = this.#waiting;
     if (first === undefined) return;
     const [host, its] = first;
@@ -97,8 +105,11 @@ export class HandshakeQueue {
     nextTick(() => {
       this.#planned = false;
       const nowMs = realNowMs();
-      this.#nextMs = Math.max(startMs + APART_MS, nowMs + Math.min(REST_MAX_MS, nowMs - startMs));
-      this.#plan();
+      const tookMs = nowMs - startMs;
+      const costMs = Math.max(APART_MS, tookMs + Math.min(REST_MAX_MS, tookMs));
+      this.#nextMs = Math.max(this.#nextMs, startMs - CREDIT_MAX_MS) + costMs;
+      if (this.#nextMs <= burstMs) this.#next(burstMs);
+      else this.#plan();
     });
   }
 }
