@@ -3,7 +3,7 @@ import { grownMaxBytes } from "../broker/log/journal/sizing.js";
 import { BufferPool } from "../platform/base/buffer-pool.js";
 import { Admission } from "../broker/server/admission.js";
 import { createAuthorizer } from "../broker/server/acl-authorizer.js";
-import { BrokerListener } from "../broker/server/broker-listener.js";
+import { BrokerListener, socketBuffers } from "../broker/server/broker-listener.js";
 import { BrokerSettings } from "../broker/server/broker-settings-view.js";
 import { isRegistryOn } from "../broker/server/broker-state.js";
 import { AutoTopicCreation } from "../broker/server/auto-create.js";
@@ -240,10 +240,21 @@ export async function startBroker(
   };
 
   // The port is open before registration, so that a refused connection proves that the broker is dead.
+  const buffers = socketBuffers(settings);
   const listeners = config.listeners.map(
-    (one) => new BrokerListener(services, one.name, one.bind, one.security, limits, one.isDialled && config.originOf),
+    (one) =>
+      new BrokerListener(services, one.name, one.bind, one.security, limits, one.isDialled && config.originOf, buffers),
   );
   for (const listener of listeners) await listener.open();
+  if (!listeners.every((one) => one.isTuned))
+    world.logger.warn(
+      {
+        event: "sockets-untuned",
+        detail:
+          "each client connection may hold several MiB of kernel memory, and a busy broker accepts connections slowly: use 64-bit Linux and install the optional package koffi",
+      },
+      "socket.send.buffer.bytes and socket.receive.buffer.bytes are not applied",
+    );
   const advertised = config.listeners.map((one, i) => ({
     ...one.advertised,
     port: one.advertised.port === 0 ? (listeners[i]?.port ?? 0) : one.advertised.port,

@@ -1,7 +1,7 @@
 /** Accepts connections on one listener, within the limits on their number, and closes idle ones. */
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { World } from "../../platform/world/world.js";
-import type { Connection, Listener, NetworkFault, Remote } from "../../platform/world/network.js";
+import type { Connection, Listener, NetworkFault, Remote, SocketBuffers } from "../../platform/world/network.js";
 import { ClientConnection } from "./connection.js";
 import { type Addressed, dialledHost, type OriginOf } from "./dialled-address.js";
 import { requirementsOf, foreignProtocolOf } from "./foreign-protocols.js";
@@ -13,6 +13,9 @@ const SWEEP_MS = 5_000;
 /** How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a waiting fetch, at another broker. */
 const DRAIN_MS = 500;
 const POLL_MS = 10;
+const RECEIVE_BUFFER = "socket.receive.buffer.bytes";
+/** From this round-trip time on, the default receive buffer would limit a producer to less than about 30 MB/s. */
+const DISTANT_MS = 5;
 
 export class BrokerListener {
   readonly #connections = new Set<ClientConnection>();
@@ -30,6 +33,7 @@ export class BrokerListener {
     readonly limits: ConnectionLimits = connectionLimits(services, null),
     /** Set if clients are told the address that they have dialled. */
     readonly originOf: OriginOf | null = null,
+    readonly buffers: SocketBuffers | null = null,
   ) {
     this.#refusalLog = new RefusalLog(services.world.clock);
   }
@@ -37,6 +41,11 @@ export class BrokerListener {
   /** The port it listens on; 0 before open. */
   get port(): number {
     return this.#listener?.port ?? 0;
+  }
+
+  /** False if the system calls for socket buffers and for accepting in batches are not available. */
+  get isTuned(): boolean {
+    return this.#listener?.isTuned !== false;
   }
 
   get connectionCount(): number {
@@ -51,6 +60,7 @@ export class BrokerListener {
       ...(tls === null ? {} : { tls, onRefused: this.#logRefused }),
       handshakesMaxBytes: this.world.memoryBudget.shares.connections.limitBytes / 4,
       welcomes: this.#mayConnect,
+      ...(this.buffers === null ? {} : { buffers: this.buffers }),
     };
     this.#listener = await this.world.network.listen(where, (connection) => this.#accept(connection));
     this.#sweepLater();
@@ -94,7 +104,8 @@ export class BrokerListener {
   #accept(connection: Connection): void {
     const { host } = connection.remote;
     if (this.#closed || this.#isRefused(host, this.limits.beyond(this.name, host))) return connection.destroy();
-    const as = { ...this.#addressed(connection), number: ++this.#accepted, security: this.security };
+    const onNode = () => this.#listener?.exempt?.(connection);
+    const as = { ...this.#addressed(connection), number: ++this.#accepted, security: this.security, onNode };
     const client = new ClientConnection(this.services, connection, as, this.#refusalLog, () => {
       this.#connections.delete(client);
       leave();
@@ -119,4 +130,12 @@ export class BrokerListener {
       this.#sweepLater();
     });
   }
+}
+
+export function socketBuffers(settings: BrokerServices["settings"]): SocketBuffers {
+  return {
+    unsentBytes: settings.number("socket.send.buffer.bytes"),
+    receiveBytes: settings.number(RECEIVE_BUFFER),
+    autotunedFromMs: settings.fixed.has(RECEIVE_BUFFER) ? Infinity : DISTANT_MS,
+  };
 }

@@ -53,6 +53,8 @@ export const EVENTS = {
   "certificates-renewed": "Changed certificate files were loaded for new connections to `listener`.",
   "authentication-bypass":
     "The cluster authenticates clients, but `listener` accepts peers without credentials. `detail` explains how to secure the listener.",
+  "sockets-untuned":
+    "Socket buffers are not limited and connections are accepted one at a time, because the node does not run on 64-bit Linux or `koffi` is missing.",
   "runtime-outdated": "This version of Node.js has known memory errors in HTTP/2. `use` is the release to upgrade to.",
   "node-ready": "The node is ready to serve clients.",
   "node-stopping": "The node has started a controlled shutdown, and transfers leadership before it exits.",

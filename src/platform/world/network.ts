@@ -6,7 +6,17 @@ export interface Remote {
   readonly port: number;
 }
 
+/** Limits the kernel's buffers of each accepted connection. A size of zero or less keeps the system's default. */
+export interface SocketBuffers {
+  /** Written bytes that wait to be sent. Bytes in flight are not limited. */
+  readonly unsentBytes: number;
+  readonly receiveBytes: number;
+  /** A connection with at least this round-trip time ignores `receiveBytes`. */
+  readonly autotunedFromMs: number;
+}
+
 export interface ListenOptions extends Remote {
+  readonly buffers?: SocketBuffers;
   readonly tls?: TlsServerOptions;
   /** Limits the memory of the connections that wait for their TLS handshake. */
   readonly handshakesMaxBytes?: number;
@@ -46,6 +56,10 @@ export interface Network {
 export interface Listener {
   readonly host: string;
   readonly port: number;
+  /** False if the system ignores `buffers`, and accepts only one connection per event loop turn. */
+  readonly isTuned?: boolean;
+  /** Lifts the limits for clients from a connection that this listener has accepted. */
+  exempt?(connection: Connection): void;
   /** Stops accepting. Accepted connections stay open. */
   close(): Promise<void>;
 }

@@ -9,7 +9,8 @@ import { networkFault } from "./network-fault.js";
 
 /** How many free ports are tried until one is free on both addresses. */
 const TRIES = 20;
-const BACKLOG = 1024;
+/** Linux's default maximum, `net.core.somaxconn`. Beyond the backlog, clients retransmit their SYN for seconds. */
+const BACKLOG = 4096;
 
 interface Opened {
   readonly port: number;

@@ -3,6 +3,7 @@ import * as net from "node:net";
 import { errorCode } from "../../base/realm.js";
 import { type Connection, type Listener, type ListenOptions, type Network, NetworkFault } from "../../world/network.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
+import { acceptPending } from "./accept-pending.js";
 import { HostConnection } from "./connection.js";
 import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptors.js";
 import { connectKnownFirst } from "./dial-known-address.js";
@@ -12,6 +13,8 @@ import { nameResolver, type NameResolver } from "./name-resolver.js";
 import { networkFault } from "./network-fault.js";
 import { PreparedNames } from "./prepared-names.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
+import { limitBuffers, unlimitBuffers } from "./socket-buffers.js";
+import { descriptorOf, socketCalls } from "./socket-calls.js";
 import { NotTls } from "../tls/fault.js";
 import { dialTls, TlsHandshakes } from "../tls/handshake.js";
 
@@ -45,6 +48,8 @@ export class HostNetwork implements Network {
   readonly #handshakes = new TlsHandshakes();
   readonly #names: NameResolver;
   readonly #prepared: PreparedNames;
+  /** The TCP socket of each accepted connection. */
+  readonly #accepted = new WeakMap<Connection, net.Socket>();
   #crowdedLoggedMs = -Infinity;
 
   /** @param onCrowded called when clients are refused, since the process is close to its limit of open files */
@@ -66,6 +71,8 @@ export class HostNetwork implements Network {
       return {
         host: first.host,
         port: first.port,
+        isTuned: socketCalls() !== null,
+        exempt: (connection) => this.#exempt(connection),
         close: () => this.life.living(async () => [first, ...more].forEach((one) => one.close())),
       };
     });
@@ -80,7 +87,10 @@ export class HostNetwork implements Network {
     onConnection: (connection: Connection) => void,
   ): Promise<{ readonly host: string; readonly port: number; close(): void }> {
     const server = net.createServer({ pauseOnConnect: true, allowHalfOpen: true, noDelay: true });
-    server.on("connection", (socket) => this.#accept(socket, options, onConnection));
+    server.on("connection", (first) => {
+      this.#accept(first, options, onConnection);
+      for (const next of acceptPending(server)) this.#accept(next, options, onConnection);
+    });
     if (this.options.unref === true) server.unref();
     const forget = this.life.keep(() => void server.close());
     const close = () => {
@@ -101,14 +111,25 @@ export class HostNetwork implements Network {
       accepted.destroy();
       return this.#logCrowded();
     }
-    const { tls, welcomes } = options;
+    const { tls, welcomes, buffers } = options;
     if (welcomes !== undefined && !this.#isWelcome(accepted, welcomes)) return void accepted.destroy();
-    if (tls !== undefined) return this.#secure(accepted, tls, options, onConnection);
+    if (buffers !== undefined) limitBuffers(accepted, buffers);
     const sink: Sink = { connection: null };
-    const socket = HAS_NODE_SOCKETS ? readIntoShared(accepted, sink) : accepted;
+    const socket = tls === undefined && HAS_NODE_SOCKETS ? readIntoShared(accepted, sink) : accepted;
+    const handOver = (connection: Connection) => {
+      this.#accepted.set(connection, socket);
+      onConnection(connection);
+    };
+    if (tls !== undefined) return this.#secure(socket, tls, options, handOver);
     socket.on("error", () => undefined); // may come before the connection is set up; "close" follows
     if (this.life.halted || socket.remoteAddress === undefined) return void socket.destroy();
-    this.life.run(() => onConnection(this.#wrap(socket, sink)));
+    this.life.run(() => handOver(this.#wrap(socket, sink)));
+  }
+
+  #exempt(connection: Connection): void {
+    const socket = this.#accepted.get(connection);
+    if (socket === undefined) return;
+    unlimitBuffers(socket);
   }
 
   #makesRoom(): boolean {
@@ -254,11 +275,6 @@ function sinkReader(sink: Sink): net.OnReadOpts {
       return true;
     },
   };
-}
-
-/** -1 if unknown. */
-function descriptorOf(socket: net.Socket): number {
-  return (socket as unknown as { readonly _handle: { readonly fd?: number } | null })._handle?.fd ?? -1; // not in Node's types
 }
 
 /** Moves an accepted connection's handle to a socket that reads into the shared buffer. Node offers that only for outgoing connections. */

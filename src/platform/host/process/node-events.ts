@@ -37,7 +37,7 @@ const HIDDEN: ReadonlySet<string> = new Set([
   ...["directory", "epoch", "result"],
 ]);
 /** The same for all nodes of a machine: only the first is shown. */
-const SHOWN_ONCE: ReadonlySet<unknown> = new Set(["runtime-outdated"] satisfies EventName[]);
+const SHOWN_ONCE: ReadonlySet<unknown> = new Set(["runtime-outdated", "sockets-untuned"] satisfies EventName[]);
 /** These events name the voter even if it is the node that logs them. */
 const ABOUT_A_VOTER: ReadonlySet<unknown> = new Set([
   "voter-added",

@@ -1,0 +1,83 @@
+/** How a listener accepts connections, and how much kernel memory they may hold. */
+import { once } from "node:events";
+import * as net from "node:net";
+import * as tls from "node:tls";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { ACCEPTS_PER_TURN } from "../../../src/platform/host/network/accept-pending.js";
+import { socketCalls } from "../../../src/platform/host/network/socket-calls.js";
+import type { Connection, ListenOptions, SocketBuffers } from "../../../src/platform/world/network.js";
+import { Authority } from "../../protocol/security/certificates.js";
+import { hostMaking } from "./making.js";
+
+const authority = Authority.create();
+const material = { own: authority.issue(), authorities: null };
+const serving = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" } as const;
+const BUFFERS: SocketBuffers = { unsentBytes: 50_000, receiveBytes: 40_000, autotunedFromMs: Infinity };
+
+async function listen(options: Partial<ListenOptions>, onConnection: (connection: Connection) => void) {
+  const making = await hostMaking();
+  onTestFinished(() => making.end());
+  const { network } = await making.world();
+  return network.listen({ host: "127.0.0.1", port: 0, ...options }, onConnection);
+}
+
+function dial(port: number, isSecure = false): net.Socket {
+  const to = { host: "127.0.0.1", port };
+  const socket = isSecure
+    ? tls.connect({ ...to, ca: authority.certificate, servername: "localhost" })
+    : net.connect(to);
+  onTestFinished(() => void socket.destroy());
+  return socket.on("error", () => undefined);
+}
+
+/** Accepts one connection. @returns a function that reads its options back from the kernel */
+async function accept(buffers: SocketBuffers, isSecure = false) {
+  const calls = socketCalls();
+  if (calls === null) throw new Error("koffi is missing");
+  const setsockopt = vi.spyOn(calls, "setsockopt");
+  onTestFinished(() => setsockopt.mockRestore());
+  let accepted: Connection | undefined;
+  const listener = await listen({ buffers, ...(isSecure && { tls: serving }) }, (one) => (accepted = one));
+  dial(listener.port, isSecure);
+  const connection = await vi.waitUntil(() => accepted, 10_000);
+  const option = (level: number, name: number) => {
+    const value = new Uint32Array(1);
+    calls.getsockopt(setsockopt.mock.calls[0]?.[0] ?? -1, level, name, value, Uint32Array.of(4));
+    return value[0];
+  };
+  const sizes = () => ({ unsent: option(6, 25), receive: option(1, 8) });
+  return { listener, connection, sizes, setsockopt };
+}
+
+describe.skipIf(process.platform !== "linux")("on Linux", () => {
+  test.each([false, true])("a client's buffers are limited until it is exempted (TLS: %s)", async (isSecure) => {
+    const { listener, connection, sizes } = await accept(BUFFERS, isSecure);
+    expect([listener.isTuned, sizes()]).toEqual([true, { unsent: 50_000, receive: 80_000 }]);
+    listener.exempt?.(connection);
+    expect(sizes().unsent).toBe(0);
+  });
+
+  test("a distant client's receive buffer is not fixed", async () => {
+    const { sizes } = await accept({ ...BUFFERS, autotunedFromMs: 0.001 });
+    expect(sizes().unsent).toBe(50_000);
+    expect(sizes().receive).not.toBe(80_000);
+  });
+
+  test("a size of -1 keeps the system's default", async () => {
+    const { setsockopt } = await accept({ ...BUFFERS, unsentBytes: -1, receiveBytes: -1 });
+    expect(setsockopt).not.toHaveBeenCalled();
+  });
+
+  test("waiting connections are accepted in batches, and each of them works", async () => {
+    const perTurn: number[] = [];
+    let count = 0;
+    const { port } = await listen({}, (connection) => {
+      if (count++ === 0) setImmediate(() => (perTurn.push(count), (count = 0)));
+      connection.onData((chunk) => connection.write([Buffer.from(chunk)]));
+    });
+    const clients = Array.from({ length: ACCEPTS_PER_TURN + 30 }, (_, i) => dial(port).end(String(i)));
+    const echoes = await Promise.all(clients.map(async (client) => String((await once(client, "data"))[0])));
+    expect(echoes).toEqual(clients.map((_, i) => String(i)));
+    expect(perTurn).toEqual([ACCEPTS_PER_TURN, 30]);
+  });
+});
