@@ -49,7 +49,11 @@ export class ApiThread implements Api {
   }
 
   prepare(): void {
-    this.#thread ??= this.#start();
+    try {
+      this.#thread ??= this.#start();
+    } catch {
+      // The thread could not start. The first call tries again, and reports the failure.
+    }
   }
 
   async call(call: ApiCall, gone: AbortSignal): Promise<ApiResponse> {

@@ -1,5 +1,6 @@
 /** How much of one batch the event loop decompresses. Anything more is left to a worker thread. */
 import { errorCode } from "../../platform/base/realm.js";
+import { isWorkerFailure } from "../../platform/world/worker-failure.js";
 import { attributesAt, CODECS, HEADER_BYTES, sizeAt } from "./batch.js";
 import { CodecError } from "./codec-support.js";
 import { zstdFrames } from "./zstd-frames.js";
@@ -10,10 +11,10 @@ const INLINE_FRAMES = 16;
 
 /** Turns a full queue or the death of a worker thread into a retriable error, and rethrows any other failure. */
 export function queueFullError(error: unknown) {
+  if (!isWorkerFailure(error)) throw error;
   const code = errorCode(error);
-  if (code === "worker-ended" || code === "ERR_WORKER_OUT_OF_MEMORY")
+  if (code !== "queue-full")
     return { error: "REQUEST_TIMED_OUT", message: `the thread that validated the batch has failed: ${code}` } as const;
-  if (code !== "queue-full") throw error;
   return { error: "REQUEST_TIMED_OUT", message: "too many compressed batches are waiting for validation" } as const;
 }
 

@@ -65,6 +65,22 @@ for (const where of ["in threads", "in the caller's thread"] as const) {
   });
 }
 
+test.each([
+  ["fails while it loads", 'throw Object.assign(new Error("too many open files"), { code: "EMFILE" });'],
+  ["cannot load a module for the job", 'exports.jobs = { reverse: () => require("./absent.cjs") };'],
+])("a job whose thread %s fails with a retriable code, and the next one gets another thread", async (_, source) => {
+  const module = built.script("broken.cjs", source);
+  const making = await hostMaking({ jobs: { module } });
+  try {
+    const world = await making.world();
+    await expect(world.offload("reverse", Uint8Array.of(1, 2), {})).rejects.toMatchObject({ code: "worker-ended" });
+    fs.writeFileSync(module, JOBS);
+    expect([...(await world.offload("reverse", Uint8Array.of(1, 2), {}))]).toEqual([2, 1]);
+  } finally {
+    await making.end();
+  }
+});
+
 test("a job that takes its thread down is rejected, and the next one gets another thread", async () => {
   const making = await hostMaking({ jobs: { module: built.script("jobs.cjs", JOBS) } });
   try {

@@ -1,4 +1,5 @@
 /** What a leader tells about the offsets of one partition: ListOffsets and OffsetForLeaderEpoch. */
+import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import type { Epoch } from "../../../platform/base/ids.js";
 import type { World } from "../../../platform/world/world.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -66,6 +67,7 @@ export async function listOffset(
   const finding = timestamp === MAX_TIMESTAMP ? log.findMaxTimestamp(end) : log.findTimestamp(Number(timestamp), end);
   const hit = await finding.catch((error: unknown) => {
     if (error instanceof LogError && error.code === "closed") return "NOT_LEADER_OR_FOLLOWER";
+    if (isWorkerFailure(error)) return "REQUEST_TIMED_OUT";
     if (!isCorruption(error)) throw error;
     return replica.epoch === epoch ? onCorruption(world, replica, error, log.start) : "NOT_LEADER_OR_FOLLOWER";
   });

@@ -1,4 +1,5 @@
 /** The thread that parses. It starts with the first question, and ends when it is idle or takes too long. */
+import { WORKER_ENDED } from "../../../platform/world/worker-failure.js";
 import { errorCode, errorMessage } from "../../../platform/base/realm.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { OwnWorker, World } from "../../../platform/world/world.js";
@@ -27,7 +28,7 @@ export class ParserThread {
     this.#queue = new CallQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
   }
 
-  /** @throws RegistryRefusal "invalidSchema" also if the job fails or reaches a limit */
+  /** @throws RegistryRefusal "invalidSchema" also if the job fails or reaches a limit; "store" without a thread */
   ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
   ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
   async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
@@ -65,6 +66,12 @@ export class ParserThread {
       };
       this.#timer = clock.after(parseMs, () => fail(`takes more than ${parseMs / 1000} s`));
       worker.run(SCHEMA_JOB, pack(question), {}).then(done, (error: unknown) => {
+        if (errorCode(error) === WORKER_ENDED && this.#worker === worker) {
+          this.end();
+          return reject(
+            new RegistryRefusal("store", `The schema parser is unavailable: ${errorMessage(error)}. Try again.`),
+          );
+        }
         const isMemory = errorCode(error) === "ERR_WORKER_OUT_OF_MEMORY";
         fail(isMemory ? `requires more than ${parseHeapMb} MB` : `failed: ${errorMessage(error)}`);
       });

@@ -232,7 +232,7 @@ const WRONG = "wrong user name or password";
 const REQUEST_REFUSED = "HTTP request rejected: authentication failed";
 const BEARER = { mechanism: "Bearer", user: null } as const;
 const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
-const CROWDED = "too many pending password checks";
+const CROWDED = "too many pending password checks, or no thread to run them";
 
 // Three kinds of users can log in on a listener: those of its JAAS configuration, those of the cluster, and the
 // administrator in the settings.

@@ -7,6 +7,7 @@ import { credentialOf, type ScramMechanism } from "../../../protocol/security/sc
 import { PASSWORD_JOB } from "../../../protocol/security/sasl/password-job.js";
 import type { KnownCredential } from "../../../protocol/security/sasl/scram-server.js";
 import type { Timer } from "../../../platform/world/clock.js";
+import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import type { OwnWorker, World } from "../../../platform/world/world.js";
 
 export interface PasswordCheck {
@@ -19,7 +20,7 @@ export interface PasswordCheck {
 }
 
 interface Order extends PasswordCheck {
-  readonly answer: (isRight: boolean) => void;
+  readonly answer: (isRight: boolean | null) => void;
 }
 
 const WAITING_MAX = 10_000;
@@ -46,8 +47,8 @@ export class PasswordChecks {
     this.#secret = world.random.bytes(32);
   }
 
-  /** Null if too many checks wait, in total or from this address. */
-  check(address: string, check: PasswordCheck): Promise<boolean> | null {
+  /** Null if too many checks wait, in total or from this address. Resolves to null if the thread fails. */
+  check(address: string, check: PasswordCheck): Promise<boolean | null> | null {
     if (this.#isKnown(check)) return Promise.resolve(true);
     const own = this.#waiting.get(address) ?? [];
     if (this.#isClosed || this.#waitingCount >= WAITING_MAX || own.length >= WAITING_PER_ADDRESS_MAX) return null;
@@ -72,10 +73,10 @@ export class PasswordChecks {
     this.#idle?.cancel();
     for (let order = this.#next(); order !== null && !this.#isClosed; order = this.#next()) {
       const beganMs = clock.nowMs();
-      const isRight = order.isWanted() && (await this.#isRight(order));
+      const isRight = order.isWanted() && (await this.#isRight(order).catch(unchecked));
       order.answer(isRight);
       const tookMs = clock.nowMs() - beganMs;
-      if (!isRight && tookMs > 0) await clock.sleep(REST * tookMs);
+      if (isRight !== true && tookMs > 0) await clock.sleep(REST * tookMs);
     }
     this.#isBusy = false;
     if (this.#isClosed) return;
@@ -129,4 +130,9 @@ export class PasswordChecks {
   #sealOf({ user, password }: PasswordCheck): Buffer {
     return createHmac("sha256", this.#secret).update(`${user.length}/${user}${password}`).digest();
   }
+}
+
+function unchecked(error: unknown): null {
+  if (!isWorkerFailure(error)) throw error;
+  return null;
 }

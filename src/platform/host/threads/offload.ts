@@ -4,6 +4,8 @@
  */
 import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.js";
+import { errorMessage, isError } from "../../base/realm.js";
+import { isWorkerFailure, WORKER_ENDED } from "../../world/worker-failure.js";
 import { workerHere } from "../../world/worker-here.js";
 import type { JobTable, OffloadMemory, OffloadParameters, OwnWorker, WorkerLimits, World } from "../../world/world.js";
 import { usableCores } from "../process/cpu-quota.js";
@@ -22,6 +24,8 @@ export type Jobs = JobTable | { readonly module: string };
 type RunJob = OwnWorker["run"];
 
 const QUEUE_MAX_JOBS = 10_000;
+/** Jobs open files only to load modules. Without a free descriptor, Node may also report a module as missing. */
+const LOAD_FAILURES: ReadonlySet<string> = new Set(["EMFILE", "ENFILE", "MODULE_NOT_FOUND", "ERR_MODULE_NOT_FOUND"]);
 
 /** Each thread has its own heap, and holds a whole decompressed batch: 64 MiB with default settings. */
 export function poolThreads(processBytes: number): number {
@@ -80,7 +84,7 @@ interface Order {
 }
 
 type Outcome =
-  { readonly output: Uint8Array } | { readonly error: { readonly name: string; readonly message: string } };
+  { readonly output: Uint8Array } | { readonly error: { readonly name: string; readonly message: string; readonly code?: string } };
 
 /** The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or a new one, and returns errors as plain data. */
 const WORKER = `
@@ -130,7 +134,7 @@ class JobThreads {
 
   #next(): void {
     if (this.#ended || this.#waiting.length === 0) return;
-    const worker = this.#idle.pop() ?? (this.#busy.size < this.most ? this.#start() : null);
+    const worker = this.#idle.pop() ?? (this.#busy.size < this.most ? this.#tryStart() : null);
     const order = worker === null ? undefined : this.#waiting.shift();
     if (worker === null || order === undefined) return;
     this.#busy.set(worker, order);
@@ -139,10 +143,24 @@ class JobThreads {
     worker.postMessage({ job: order.job, input, parameters: order.parameters }, [input.buffer]);
   }
 
+  /** If no thread can start, the waiting jobs are left to the busy threads, or fail if there is none. */
+  #tryStart(): Worker | null {
+    try {
+      return this.#start();
+    } catch (error) {
+      if (this.#busy.size === 0) for (const { reject } of this.#waiting.splice(0)) reject(threadFailure(error));
+      return null;
+    }
+  }
+
   #start(): Worker {
     const { module, keepsMemory, limits } = this;
     const worker = startWorker(WORKER, { eval: true, workerData: { module, keepsMemory } }, limits?.heapMaxMb);
     worker.on("message", (outcome: Outcome) => {
+      if ("error" in outcome && LOAD_FAILURES.has(outcome.error.code ?? "")) {
+        void worker.terminate(); // it may have cached the failure
+        return lost(new Error(outcome.error.message));
+      }
       const order = this.#busy.get(worker);
       this.#busy.delete(worker);
       this.#idle.push(worker);
@@ -155,13 +173,18 @@ class JobThreads {
       this.#busy.delete(worker);
       const at = this.#idle.indexOf(worker);
       if (at >= 0) this.#idle.splice(at, 1);
-      order?.reject(error);
+      order?.reject(threadFailure(error));
       this.#next(); // in another thread
     };
     worker.on("error", lost);
-    worker.on("exit", () => lost(Object.assign(new Error("the worker thread has ended"), { code: "worker-ended" })));
+    worker.on("exit", () => lost(new Error("the worker thread has ended")));
     return worker;
   }
+}
+
+function threadFailure(cause: unknown): Error {
+  if (isError(cause) && isWorkerFailure(cause)) return cause;
+  return Object.assign(new Error(errorMessage(cause), { cause }), { code: WORKER_ENDED });
 }
 
 function settle(order: Order, outcome: Outcome): void {

@@ -1,5 +1,5 @@
 /** Wrong passwords at full rate make their sender wait, and nobody else. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { PasswordChecks } from "../../../../src/broker/server/sasl/password-checks.js";
 import { passwordJob } from "../../../../src/protocol/security/sasl/password-job.js";
 import { credentialOf, saltPassword } from "../../../../src/protocol/security/scram.js";
@@ -108,4 +108,12 @@ test("who has gone costs nothing, and an address has a limit of its own", async 
   await step();
   await step(); // b's
   expect(await step()).toBe(false);
+});
+
+test("a password is neither accepted nor rejected if its thread fails, and the next check runs", async () => {
+  const { checks, step } = makeChecks();
+  vi.spyOn(checks.world.worker(), "run").mockRejectedValueOnce(Object.assign(new Error(), { code: "worker-ended" }));
+  const verdicts = [checks.check("a", check("alice", "secret")), checks.check("a", check("alice", "secret"))];
+  await step();
+  expect([await verdicts[0], await verdicts[1]]).toEqual([null, true]);
 });
