@@ -1,6 +1,7 @@
 /** A disk that is full from a chosen call on, in the worst way: even renames, removals and writes in place find no room, as where files are copied on write. */
 import { override } from "../src/platform/base/override.js";
 import { DiskFault, type DiskFile } from "../src/platform/world/disk.js";
+import { untilRoom } from "../src/platform/world/full-disk.js";
 import type { World } from "../src/platform/world/world.js";
 
 export class FillingDisk {
@@ -52,6 +53,29 @@ export class FillingDisk {
       this.struck = `call ${this.calls}, ${what} ${path}`;
     }
     if (this.isFull) throw new DiskFault("full", path, "ENOSPC");
+  }
+}
+
+/** A process without free descriptors from a chosen `open` on. As on a real node, asynchronous calls wait for one. */
+export class CrowdedDisk extends FillingDisk {
+  override around(world: World): World {
+    const { disk, clock } = world;
+    const retryCrowded = <T>(step: () => Promise<T>) => untilRoom(clock, step, () => true);
+    const admit = (path: string) => {
+      if (++this.calls === this.fullAt) {
+        this.isFull = true;
+        this.struck = `call ${this.calls}, open ${path}`;
+      }
+      if (this.isFull) throw new DiskFault("crowded", path, "EMFILE");
+    };
+    return override(world, {
+      disk: override(disk, {
+        openFilesMax: 2, // so that files are opened again often
+        retryCrowded,
+        open: (path, options) => (admit(path), disk.open(path, options)),
+        syncDirectory: (path) => retryCrowded(() => (admit(path), disk.syncDirectory(path))),
+      }),
+    });
   }
 }
 

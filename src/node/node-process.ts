@@ -161,6 +161,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       !config.roles.broker || carrier === null || stopping
         ? null
         : makeWorld({
+awaitsDescriptors: true,
             root: config.dataDirectory,
             syncClass: "data",
             rpc: carrier,

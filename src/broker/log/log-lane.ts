@@ -1,5 +1,5 @@
 /** What changes the shape of a log (truncation, log start, retention, compaction's swap, close) runs one at a time, and may have to wait for room on the disk. */
-import { isFull } from "../../platform/world/disk.js";
+import { isExhausted } from "../../platform/world/disk.js";
 import { untilRoom } from "../../platform/world/full-disk.js";
 import type { LogState } from "./log-state.js";
 import { LogError } from "./types.js";
@@ -45,7 +45,7 @@ export class LogLane {
     try {
       return await untilRoom(this.state.services.world.clock, step, () => this.#waits());
     } catch (cause) {
-      if (!isFull(cause)) throw cause;
+      if (!isExhausted(cause)) throw cause;
       await this.giveUp();
       throw new LogError("closed", `${this.state.key} was closed while waiting for disk space`, undefined, { cause });
     } finally {

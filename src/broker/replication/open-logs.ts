@@ -1,6 +1,6 @@
 /** Opens a broker's logs: all on the disk when it starts, and later one by one as they are assigned to it. */
 import type { Uuid } from "../../platform/base/ids.js";
-import { DiskFault, isFull } from "../../platform/world/disk.js";
+import { isCrowded, isFull } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { FolderTaken, type LogSettings, type PartitionLog } from "../log/partition-log.js";
 import type { LogDirectory } from "../log/directory/log-directory.js";
@@ -41,17 +41,16 @@ export async function openWithRetries(
     try {
       return await directory.openLog(which);
     } catch (error) {
-      const isCrowded = error instanceof DiskFault && error.code === "crowded";
       if (isFull(error)) {
         onFull();
         await world.clock.sleep(FULL_RETRY_MS);
         continue;
       }
-      if (!isCrowded && !(error instanceof FolderTaken)) throw error;
+      if (!isCrowded(error) && !(error instanceof FolderTaken)) throw error;
       if (!logged)
         world.logger.error(
           { topic: which.topic, partition: which.partition, detail: error.message },
-          isCrowded
+          isCrowded(error)
             ? "cannot open log, retrying: too many open files"
             : "cannot open log, retrying: directory is in use",
         );

@@ -5,6 +5,7 @@
  *   call ─▶ decide ─▶ append ─▶ high watermark ─▶ read ─▶ replay ─▶ response
  *                       └─ only if the state that decided has every record of the log
  */
+import { ifRoom } from "../../platform/world/full-disk.js";
 import { offset } from "../../platform/base/ids.js";
 import { asBuffer, type BatchHeader, readBatchHeader, splitBatches } from "../../protocol/records/batch.js";
 import { buildBatch } from "../../protocol/records/builder.js";
@@ -132,7 +133,7 @@ export class RegistryShard implements RegistryLog {
     let isLoaded = false;
     while (this.leading) {
       if (this.#next < log.lastStable) {
-        await this.#read();
+        if (!(await ifRoom(() => this.#read()))) await world.clock.sleep(RETRY_MS);
         this.#wake();
         continue;
       }

@@ -1,7 +1,7 @@
 /** Lets a node with an empty disk join or bootstrap a cluster, as bootstrap-decision.ts decides. */
 import { assert, unreachable } from "../../platform/base/assert.js";
 import { uuidFromBytes, type NodeId } from "../../platform/base/ids.js";
-import { isFull } from "../../platform/world/disk.js";
+import { isExhausted } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { decideBootstrap, type BootstrapRules } from "./bootstrap-decision.js";
 import type { Identity } from "./store/identity.js";
@@ -72,7 +72,7 @@ export class Bootstrap {
     this.#joining = true;
     this.#refusal = null;
     const opened = await adoptCluster(this.world, this.place, identity, clusterId, founders).catch((error: unknown) => {
-      if (this.#closed && isFull(error)) return null;
+      if (this.#closed && isExhausted(error)) return null;
       throw error;
     });
     if (opened === null || this.#closed) return opened?.store.close();

@@ -22,6 +22,7 @@ import { HostMeter, type MetricSnapshot } from "./metrics/meter.js";
 import { HostNetwork, type NetworkOptions } from "./network/network.js";
 import { type Jobs, makeOffload } from "./threads/offload.js";
 import { SYSTEM_RANDOM } from "./random.js";
+import { realNowMs } from "./real-timers.js";
 import { watchThread } from "./threads/thread-watch.js";
 
 export interface WorldOptions {
@@ -38,6 +39,8 @@ export interface WorldOptions {
   readonly meterLabels?: Labels;
   readonly jobs?: Jobs;
   readonly network?: NetworkOptions;
+  /** For nodes: disk calls wait until a file descriptor is free, instead of failing after some seconds. */
+  readonly awaitsDescriptors?: boolean;
   /** Called once, after the World has halted. */
   readonly onHalt: (halt: Halt) => void;
 }
@@ -55,7 +58,9 @@ export function makeWorld(options: WorldOptions): HostWorld {
     options.onHalt({ reason, cause });
   });
   const meter = new HostMeter(options.meterLabels);
-  const disk = new HostDisk(life, options.root, options.syncClass);
+  const crowded = (message: string) => rarely(() => lastWords.error({ detail: MORE_FILES }, message));
+  const onWait = options.awaitsDescriptors === true ? crowded("too many open files: waiting for a descriptor") : null;
+  const disk = new HostDisk(life, options.root, options.syncClass, onWait);
   meter.observe("kontiki_disk_syncs_total", "Number of syncs to disk.", () => disk.syncs);
   const clock = new HostClock(life);
   const own: World["own"] = (promise, what) => {
@@ -68,7 +73,7 @@ export function makeWorld(options: WorldOptions): HostWorld {
     disk,
     network: new HostNetwork(
       life,
-      () => lastWords.error({ detail: MORE_FILES }, "rejecting connections: close to the open file limit"),
+      crowded("rejecting connections: close to the open file limit"),
       { giveWay: () => disk.giveWay(), ...options.network },
     ),
     rpc: new CarrierRpc(life, options.rpc),
@@ -85,5 +90,17 @@ export function makeWorld(options: WorldOptions): HostWorld {
       return life.halted;
     },
     metrics: () => meter.scrape(),
+  };
+}
+
+/** Rejected clients and waiting calls retry immediately, so their errors are logged only this often. */
+const LOG_INTERVAL_MS = 600_000;
+
+function rarely(log: () => void): () => void {
+  let loggedMs = -Infinity;
+  return () => {
+    if (realNowMs() - loggedMs < LOG_INTERVAL_MS) return;
+    loggedMs = realNowMs();
+    log();
   };
 }

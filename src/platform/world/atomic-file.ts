@@ -1,5 +1,5 @@
 /** File operations made of several calls of the Disk, the same on a real and on a simulated one. */
-import type { Disk } from "./disk.js";
+import { withDescriptor, type Disk, type DiskFile } from "./disk.js";
 
 /**
  * Replaces a file as a whole: after a crash there is the old content or the new, never a part; after the promise, the new.
@@ -8,16 +8,20 @@ import type { Disk } from "./disk.js";
  */
 export async function writeFileAtomically(disk: Disk, path: string, bytes: Uint8Array): Promise<void> {
   const temporary = `${path}.tmp`;
-  const file = disk.open(temporary, { create: true });
+  // The content is synced before the name, or a crash leaves the name with nothing in it.
+  await withDescriptor(disk, () => writeAndClose(disk.open(temporary, { create: true }), bytes));
+  await disk.rename(temporary, path);
+  await disk.syncDirectory(parentFolder(path));
+}
+
+async function writeAndClose(file: DiskFile, bytes: Uint8Array): Promise<void> {
   try {
     file.truncate(0);
     file.writeAt(0, [bytes]);
-    await file.sync(); // the content before the name, or a crash leaves the name with nothing in it
+    await file.sync();
   } finally {
     file.close();
   }
-  await disk.rename(temporary, path);
-  await disk.syncDirectory(parentFolder(path));
 }
 
 /** Removes a file durably: it does not come back after a crash. */

@@ -23,6 +23,8 @@ export interface Disk {
   readonly ballastBytes?: number;
   /** `closeSome` is called when the process is out of file descriptors: the owner closes files that it can reopen. */
   onCrowded?(closeSome: () => void): void;
+  /** Repeats `step` while it fails with "crowded". Use it through `withDescriptor`. */
+  retryCrowded?<T>(step: () => Promise<T>): Promise<T>;
   /**
    * Opens a file for positional reading and writing.
    * @throws DiskFault "missing" (unless `create`), "failed", "full", "crowded"
@@ -166,6 +168,29 @@ export class DiskFault extends Error {
  */
 export function isFull(error: unknown): error is DiskFault {
   return error instanceof DiskFault && error.code === "full";
+}
+
+/** Whether a file could not be opened for lack of descriptors. */
+export function isCrowded(error: unknown): error is DiskFault {
+  return error instanceof DiskFault && error.code === "crowded";
+}
+
+/** Whether disk space or descriptors have run out. The disk is intact, and the call may succeed later. */
+export function isExhausted(error: unknown): error is DiskFault {
+  return isFull(error) || isCrowded(error);
+}
+
+/**
+ * Runs asynchronous work that begins by opening a file, and waits if no descriptor is free.
+ * @param step throws "crowded" synchronously, before it has changed anything
+ */
+export function withDescriptor<T>(disk: Disk, step: () => Promise<T>): Promise<T> {
+  try {
+    return step();
+  } catch (error) {
+    if (!isCrowded(error) || disk.retryCrowded === undefined) throw error;
+    return disk.retryCrowded(step);
+  }
 }
 
 /** Implements `Disk.silentMs` for both the real and the simulated Disk. */

@@ -2,14 +2,14 @@
 import { override } from "../base/override.js";
 import type { Ballast } from "./ballast.js";
 import type { Clock } from "./clock.js";
-import { DiskFault, isFull, type Disk, type DiskFile } from "./disk.js";
+import { DiskFault, isExhausted, isFull, type Disk, type DiskFile } from "./disk.js";
 
 /** Between two attempts at what has found no room. */
 export const FULL_RETRY_MS = 200;
 
 /**
- * Repeats `step` until it finds room, so a step that has failed half way must be good to repeat.
- * @param goesOn asked after each failure; `first` is true once. @throws DiskFault "full" when it says no
+ * Repeats `step` until it finds disk space and descriptors, so a step that has failed half way must be good to repeat.
+ * @param goesOn asked after each failure; `first` is true once. @throws DiskFault "full" or "crowded" when it says no
  */
 export async function untilRoom<T>(
   clock: Clock,
@@ -20,19 +20,19 @@ export async function untilRoom<T>(
     try {
       return await step();
     } catch (error) {
-      if (!isFull(error) || !goesOn(error, first)) throw error;
+      if (!isExhausted(error) || !goesOn(error, first)) throw error;
     }
     await new Promise<void>((resolve) => clock.after(FULL_RETRY_MS, resolve));
   }
 }
 
-/** For what can be done without. @returns false if it has found no room */
+/** For what can be done without. @returns false if disk space or descriptors have run out */
 export async function ifRoom(step: () => unknown): Promise<boolean> {
   try {
     await step();
     return true;
   } catch (error) {
-    if (isFull(error)) return false;
+    if (isExhausted(error)) return false;
     throw error;
   }
 }

@@ -1,5 +1,5 @@
 /** The life of a log directory, with a disk that is full from any one of its calls on. FULL_DISK=all tries each call. */
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test, vi } from "vitest";
 import { jobs } from "../../../src/node/jobs.js";
 import { epoch, nodeId, offset } from "../../../src/platform/base/ids.js";
 import { openLogDirectory, type LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
@@ -8,7 +8,7 @@ import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { initCodecs } from "../../../src/protocol/records/codecs.js";
 import { untilRoom } from "../../../src/platform/world/full-disk.js";
 import type { World } from "../../../src/platform/world/world.js";
-import { FillingDisk, strikes } from "../../filling-disk.js";
+import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { LiveSimulation } from "../../testing/sim-host/live-simulation.js";
 import { contentsOf, History } from "./compact/history.js";
 import { append, drawsFrom, NOW, openLog, readAll } from "./world.js";
@@ -74,7 +74,7 @@ class Life {
     yield await this.#until(() => (this.kept.start = log.durableStart) === baseOf(9));
     const limits = { nowMs: NOW, upTo: log.end, forgetBelow: 0 };
     const report = await log.compaction.run(limits, { keysMaxBytes: 1 << 16, pace: () => Promise.resolve(true) });
-    expect([null, "full"]).toContain(report?.ended?.reason ?? null);
+    expect([null, this.disk instanceof CrowdedDisk ? "resources" : "full"]).toContain(report?.ended?.reason ?? null);
     yield await directory.writeHighWatermarks(new Map([["t-0", log.end]]));
 
     const other = await this.#open(directory, "u");
@@ -188,4 +188,36 @@ describe("whichever call finds the disk full", () => {
       await life.check();
     }
   }, 600_000);
+});
+
+test("whichever call finds no free descriptor, the logs continue later, and keep what was durable", async () => {
+  const play = async (at: number, losesPower: boolean): Promise<number> => {
+    const life = new Life(new CrowdedDisk(at), at);
+    const lived = life.live();
+    await Promise.race([lived, life.sim.until("no descriptor is free", () => life.disk.isFull || life.isOver)]);
+    await life.sim.sleep(700);
+    if (losesPower) {
+      life.sim.machine("n1").powerLoss();
+      life.sim.machine("n1").powerOn();
+    } else {
+      life.disk.isFull = false;
+      await lived;
+      expect(life.kept.end).toBe(history.end);
+    }
+    await life.check();
+    return life.disk.calls;
+  };
+  const opens = await play(1e6, false);
+  expect(opens).toBeGreaterThan(100);
+  for (const at of strikes(opens, 1, 9)) await play(at, false);
+  for (const at of strikes(opens, 5, 18)) await play(at, true);
+}, 600_000);
+
+test("a compaction pass whose thread cannot start ends, and the log continues", async () => {
+  const life = new Life(new CrowdedDisk(), 1);
+  const run = vi.fn(() => Promise.reject(Object.assign(new Error("EAGAIN"), { code: "worker-ended" })));
+  vi.spyOn(life.world, "worker").mockReturnValue({ run, end: () => undefined });
+  await life.live();
+  expect([run.mock.calls.length, life.kept.end]).toEqual([1, history.end]);
+  await life.check();
 });

@@ -3,7 +3,7 @@ import { afterEach, expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { startQuorum } from "../../../src/controller/raft/driver.js";
 import type { Quorum } from "../../../src/controller/raft/quorum.js";
-import { FillingDisk, strikes } from "../../filling-disk.js";
+import { CrowdedDisk, FillingDisk, strikes } from "../../filling-disk.js";
 import { FOLDER, Nodes, PORT, TextMachine, type TestNode } from "./nodes.js";
 
 let nodes: Nodes;
@@ -87,34 +87,42 @@ class Life {
   }
 }
 
-test("whichever call finds the disk full, a member goes on, or stops, with all that it has committed", async () => {
-  const play = async (at: number, stops: boolean): Promise<number> => {
-    nodes = Nodes.make(1, at);
-    const [node] = nodes.nodes as [TestNode];
-    const life = new Life(new FillingDisk(at));
-    const lived = life.live(node);
-    await nodes.until("the disk is full", () => life.disk.isFull || life.isOver);
-    await nodes.sim.sleep(700);
-    if (stops) {
-      life.isOver = true;
-      await life.quorum?.close();
-    } else {
-      life.disk.isFull = false;
-      await lived;
-      expect(life.machine.texts).toHaveLength(12);
-    }
-    node.host.powerLoss();
-    node.host.powerOn();
-    await nodes.boot(node);
-    await nodes.commit("last");
-    const { texts } = life.machine;
-    expect([nodes.faults, node.machine.texts.slice(0, texts.length)], life.disk.struck ?? "").toEqual([[], texts]);
-    expect(nodes.lines.filter((line) => /log is corrupt|record lost/.test(line))).toEqual([]);
-    await nodes.end();
-    return life.disk.calls;
-  };
-  const calls = await play(1e6, false);
-  expect(calls).toBeGreaterThan(50);
-  for (const at of strikes(calls, 1, 9)) await play(at, false);
-  for (const at of strikes(calls, 5, 9)) await play(at, true);
-}, 600_000);
+test.each([
+  ["the disk full", FillingDisk, 50],
+  ["no free descriptor", CrowdedDisk, 30],
+])(
+  "whichever call finds %s, a member goes on, or stops, with all that it has committed",
+  async (_, Disk, callsMin) => {
+    const play = async (at: number, stops: boolean): Promise<number> => {
+      nodes = Nodes.make(1, at);
+      const [node] = nodes.nodes as [TestNode];
+      const life = new Life(new Disk(at));
+      const lived = life.live(node);
+      await nodes.until("the disk is full", () => life.disk.isFull || life.isOver);
+      await nodes.sim.sleep(700);
+      if (stops) {
+        life.disk.isFull &&= Disk === FillingDisk; // a node that stops closes its connections first
+        life.isOver = true;
+        await life.quorum?.close();
+      } else {
+        life.disk.isFull = false;
+        await lived;
+        expect(life.machine.texts).toHaveLength(12);
+      }
+      node.host.powerLoss();
+      node.host.powerOn();
+      await nodes.boot(node);
+      await nodes.commit("last");
+      const { texts } = life.machine;
+      expect([nodes.faults, node.machine.texts.slice(0, texts.length)], life.disk.struck ?? "").toEqual([[], texts]);
+      expect(nodes.lines.filter((line) => /log is corrupt|record lost/.test(line))).toEqual([]);
+      await nodes.end();
+      return life.disk.calls;
+    };
+    const calls = await play(1e6, false);
+    expect(calls).toBeGreaterThan(callsMin);
+    for (const at of strikes(calls, 1, 9)) await play(at, false);
+    for (const at of strikes(calls, 5, 9)) await play(at, true);
+  },
+  600_000,
+);

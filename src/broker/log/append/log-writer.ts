@@ -5,12 +5,12 @@
  *          few bytes └─▶ memory (write-behind.ts) ─▶ journal sync ─┘
  *    end                 writtenEnd                                    durableEnd
  *
- * A write that finds the disk full stays in the queue and is retried. Any other failure, and any failed sync, takes the
- * log directory offline, which stops a node that has no other.
+ * A write that finds no disk space or no descriptor stays in the queue and is retried. Any other failure, and any
+ * failed sync, takes the log directory offline, which stops a node that has no other.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import { DiskFault, isExhausted } from "../../../platform/world/disk.js";
 import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
 import { QueuedCopies } from "./queued-copies.js";
 import { finishRoll, writeRoll } from "./segment-roll.js";
@@ -178,7 +178,7 @@ export class LogWriter implements SyncTarget, JournalMember {
         if (!isDone) return;
       }
     } catch (error) {
-      if (!isFull(error)) throw error;
+      if (!isExhausted(error)) throw error;
       this.#waitForDiskSpace();
     }
   }
@@ -230,14 +230,14 @@ export class LogWriter implements SyncTarget, JournalMember {
   }
 
   /**
-   * Runs a write. A full disk requeues the write. Any other error takes the log directory offline: the batches already
-   * have offsets, so the log cannot continue without them.
+   * Runs a write. A lack of disk space or descriptors requeues the write. Any other error takes the log directory
+   * offline: the batches already have offsets, so the log cannot continue without them.
    */
   #attempt(taken: NextWrite | QueuedRoll, write: () => void): void {
     try {
       write();
     } catch (error) {
-      if (isFull(error)) this.#queue.putBack(taken);
+      if (isExhausted(error)) this.#queue.putBack(taken);
       else this.services.world.halt(`the log ${this.state.key} could not be written`, error);
       throw error;
     }
@@ -262,6 +262,7 @@ export class LogWriter implements SyncTarget, JournalMember {
     const facts = this.#facts();
     if (!this.#hasSyncToStart(facts) || !mayJournal(this.#machine, facts)) return null;
     const { base, file, written } = this.#writing;
+    if (!file.isOpen) return null; // only a direct sync can wait for a descriptor
     const position = this.#machine.syncPosition;
     return { folder: this.state.key, base, file, position, bytes: written - position };
   }

@@ -4,8 +4,10 @@
  */
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { unpackOutput } from "../../../protocol/records/job-output.js";
-import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import { DiskFault, isCrowded, isFull } from "../../../platform/world/disk.js";
 import type { MemoryShare } from "../../../platform/world/memory.js";
+import { errorMessage } from "../../../platform/base/realm.js";
+import { isWorkerFailure } from "../../../platform/world/worker-failure.js";
 import type { OffloadParameters, OwnWorker } from "../../../platform/world/world.js";
 import { LogError } from "../types.js";
 import type { Segment } from "../segment.js";
@@ -94,6 +96,7 @@ export class CompactionPass {
     if (error instanceof LogError && error.code === "corrupt-batch")
       return new PassEnded("damage", error.message, error.at);
     if (error instanceof LogError && error.code === "closed") return new PassEnded("changed", error.message);
+    if (isCrowded(error) || isWorkerFailure(error)) return new PassEnded("resources", errorMessage(error));
     if (!(error instanceof DiskFault)) return null;
     if (error.code === "full") return new PassEnded("full", error.message);
     const isGone = error.code === "closed" || error.code === "missing";

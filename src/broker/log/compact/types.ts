@@ -37,7 +37,7 @@ export interface CompactionParts {
  * "changed": the log was truncated, emptied or closed, or its oldest segments were deleted. "stopped": by the caller.
  * "full": the disk has no room for a new segment beside the old ones.
  */
-export type EndReason = "damage" | "large batch" | "full" | "changed" | "stopped";
+export type EndReason = "damage" | "large batch" | "full" | "resources" | "changed" | "stopped";
 
 /** Ends a pass early. No data is lost: each segment is unchanged or completely compacted. */
 export class PassEnded extends Error {

@@ -129,7 +129,7 @@ export class Truncation {
       upTo: this.state.end,
       nowMs: this.services.world.clock.wallMs(),
     };
-    const producers = await rebuildProducers(this.services, at);
+    const producers = await this.lane.patiently(() => rebuildProducers(this.services, at));
     this.state.producers.release();
     this.state.producers = producers;
     this.state.touched = true;

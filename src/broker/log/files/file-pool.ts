@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
 import { HeldBytes } from "./held-bytes.js";
 
@@ -13,13 +13,13 @@ const LEAST = 8;
 const NOTHING = new Uint8Array(0);
 
 export class FilePool {
-  readonly #disk: Disk;
+  readonly disk: Disk;
   #limit: number;
   /** Open files, in the order in which they are considered for closing. */
   readonly #open = new Map<PooledFile, DiskFile>();
 
   constructor(disk: Disk, options: { readonly openFilesMax: number }) {
-    this.#disk = disk;
+    this.disk = disk;
     this.#limit = Math.min(options.openFilesMax, disk.openFilesMax ?? Infinity);
     disk.onCrowded?.(() => this.#giveBack());
   }
@@ -40,7 +40,7 @@ export class FilePool {
   /** Creates the file for a PooledFile from `existing`. It is empty, whatever a crash left under its name. */
   create(file: PooledFile): void {
     assert(file.size() === 0 && !this.#open.has(file), `${file.path} is new`);
-    const handle = this.#disk.open(file.path, { create: true });
+    const handle = this.disk.open(file.path, { create: true });
     if (handle.size() !== 0) handle.truncate(0);
     this.#makeRoom();
     this.#open.set(file, handle);
@@ -52,7 +52,7 @@ export class FilePool {
       file.used = true;
       return open;
     }
-    const handle = this.#disk.open(file.path);
+    const handle = this.disk.open(file.path);
     this.#makeRoom();
     this.#open.set(file, handle);
     file.used = true;
@@ -166,6 +166,10 @@ export class PooledFile implements DiskFile {
   }
 
   read(position: number, into: Uint8Array): Promise<number> {
+    return withDescriptor(this.#pool.disk, () => this.#read(position, into));
+  }
+
+  #read(position: number, into: Uint8Array): Promise<number> {
     const inFile = this.#inFile(position, into);
     const held = this.#held?.copyInto(position, into) ?? 0;
     const reading = this.#handle().read(position, inFile);
@@ -204,9 +208,11 @@ export class PooledFile implements DiskFile {
 
   sync(): Promise<void> {
     assert(this.#held === null, "held bytes are written before a sync");
-    const handle = this.#handle();
-    this.dirty = false;
-    return handle.sync();
+    return withDescriptor(this.#pool.disk, () => {
+      const handle = this.#handle();
+      this.dirty = this.#held !== null; // bytes may have been held while this waited for a descriptor
+      return handle.sync();
+    });
   }
 
   truncate(bytes: number): void {

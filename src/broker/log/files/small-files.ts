@@ -1,5 +1,5 @@
 /** Small files are read synchronously: a few system calls cost less than the thread pool, which matters when a thousand logs open. */
-import { DiskFault, type Disk } from "../../../platform/world/disk.js";
+import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 
 /** The content, or null if the file does not exist. */
 export function readSmallFile(disk: Disk, path: string): Uint8Array | null {
@@ -41,7 +41,10 @@ export function writeTail(disk: Disk, path: string, position: number, bytes: Uin
 
 /** Makes durable what was written to the page cache. */
 export async function syncFile(disk: Disk, path: string): Promise<void> {
-  const file = disk.open(path);
+  await withDescriptor(disk, () => syncAndClose(disk.open(path)));
+}
+
+async function syncAndClose(file: DiskFile): Promise<void> {
   try {
     await file.sync();
   } finally {

@@ -16,7 +16,7 @@
 import { assert } from "../../../platform/base/assert.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import { isExhausted, isFull } from "../../../platform/world/disk.js";
 import { ifRoom } from "../../../platform/world/full-disk.js";
 import { never } from "../../../platform/world/lifetime.js";
 import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
@@ -282,7 +282,7 @@ export class Journal {
     try {
       return new JournalFile(this.services, name, maxBytes, version);
     } catch (error) {
-      if (isFull(error) || (error instanceof DiskFault && error.code === "crowded")) return null;
+      if (isExhausted(error)) return null;
       throw error;
     }
   }

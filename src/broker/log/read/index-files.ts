@@ -1,7 +1,7 @@
 /** Searches and saves the offset, time and transaction indexes of a log directory's segments. */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import { parentFolder } from "../../../platform/world/atomic-file.js";
-import { DiskFault, isFull, type Disk } from "../../../platform/world/disk.js";
+import { isExhausted, type Disk } from "../../../platform/world/disk.js";
 import { segmentName } from "../files/file-names.js";
 import { syncFile, writeTail } from "../files/small-files.js";
 import type { Segment } from "../segment.js";
@@ -55,7 +55,7 @@ export class IndexFiles {
       this.write(segment);
       return true;
     } catch (error) {
-      if (isFull(error)) return false;
+      if (isExhausted(error)) return false;
       throw error;
     }
   }
@@ -76,8 +76,7 @@ export class IndexFiles {
       else if (aborted?.isDue === true)
         aborted.save((at, bytes) => this.#overwrite(siblingPath(segment, "txnindex"), at, bytes));
     } catch (error) {
-      const isTemporary = error instanceof DiskFault && (error.code === "full" || error.code === "crowded");
-      if (!isTemporary) throw error;
+      if (!isExhausted(error)) throw error;
     }
     this.account(segment);
   }

@@ -4,7 +4,7 @@
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Clock } from "../../../platform/world/clock.js";
-import { DiskFault, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
 import type { PooledFile } from "../files/file-pool.js";
 import { LogError } from "../types.js";
 
@@ -69,9 +69,12 @@ export class Searches {
       const path = typeof file === "string" ? file : file.isOpen ? null : file.path;
       // Opening is synchronous. The lookup brings the directory entry and the inode into the kernel's caches first.
       if (path !== null && !this.#isLookedUp(path)) await this.disk.exists(path).then(() => this.#lookedUp.add(path));
-      check();
       const into = Buffer.allocUnsafe(bytes);
-      return into.subarray(0, await this.#use(file, (open) => open.read(position, into)));
+      const count = await withDescriptor(this.disk, () => {
+        check();
+        return Promise.resolve(this.#use(file, (open) => open.read(position, into)));
+      });
+      return into.subarray(0, count);
     };
     check();
     let step = search.next();

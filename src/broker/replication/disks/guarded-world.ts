@@ -120,6 +120,7 @@ export class DiskGuard {
       openFilesMax: Math.floor((disk.openFilesMax ?? Infinity) / shares),
       ballastBytes: disk.ballastBytes ?? 0,
       onCrowded: (closeSome) => disk.onCrowded?.(closeSome),
+      retryCrowded: (step) => disk.retryCrowded?.(step) ?? step(),
       open: (path, options) => this.#file(this.#call(() => disk.open(path, options))),
       readFile: (path) => this.#await(() => disk.readFile(path)),
       exists: (path) => this.#await(() => disk.exists(path)),

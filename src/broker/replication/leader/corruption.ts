@@ -117,6 +117,7 @@ function readRanges(
       return INTERRUPTED;
     },
     (error: unknown) => {
+      if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
       if (state.cuts === cuts || !isCorruption(error)) throw error;
       return INTERRUPTED;
     },

@@ -1,4 +1,6 @@
 /** The log of a partition that a coordinator keeps its state in, while this broker leads it. */
+import { isCrowded } from "../../../platform/world/disk.js";
+import { FULL_RETRY_MS } from "../../../platform/world/full-disk.js";
 import { epoch as toEpoch, offset as toOffset, type Epoch, type Offset } from "../../../platform/base/ids.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import type { World } from "../../../platform/world/world.js";
@@ -99,6 +101,10 @@ export class LedPartitionLog {
       if (read === INTERRUPTED && !this.leading) return { parts: [], release: () => undefined, next: at };
       if (read === INTERRUPTED && !log.isClosed) return this.read(from, maxBytes);
     } catch (error) {
+      if (isCrowded(error)) {
+        await this.world.clock.sleep(FULL_RETRY_MS);
+        return this.leading ? this.read(from, maxBytes) : { parts: [], release: () => undefined, next: at };
+      }
       if (this.directories.absorbs(log, error))
         throw new LogError("corrupt-batch", `the disk of ${log.key} has failed`, at);
       if (!isCorruption(error)) throw error;

@@ -1,4 +1,5 @@
 /** Serves fetches: finds what each partition has for the reader within KIP-74's limits, and waits for `minBytes`. */
+import { isCrowded } from "../../../platform/world/disk.js";
 import { offset as toOffset, type NodeId, type Offset } from "../../../platform/base/ids.js";
 import { Coalesced } from "../../../platform/base/coalesced.js";
 import { Later, type Eventually } from "../../../platform/base/later.js";
@@ -294,7 +295,7 @@ export class Reader {
 
   /** @throws the error, unless the broker goes on without this replica's disk */
   #diskError({ log }: Replica, error: unknown): "KAFKA_STORAGE_ERROR" {
-    if (!this.directories.absorbs(log, error)) throw error;
+    if (!isCrowded(error) && !this.directories.absorbs(log, error)) throw error;
     return "KAFKA_STORAGE_ERROR";
   }
 

@@ -4,6 +4,7 @@
  *
  *   report: synced end ──▶ leader-view.ts raises the high watermark       replica moves ──▶ changed ──pass──▶ delivery
  */
+import { isCrowded } from "../../../platform/world/disk.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
 import { nodeId, offset, type Epoch, type NodeId } from "../../../platform/base/ids.js";
 import { LogError, type LentBytes } from "../../log/partition-log.js";
@@ -247,7 +248,7 @@ export class TailFeed {
       slot.inFlight.add(slot.sent, bytesTotal(read.parts), caughtUpMs);
       return read;
     } catch (error) {
-      if (error instanceof LogError || this.parts.directories.absorbs(log, error)) return null;
+      if (error instanceof LogError || isCrowded(error) || this.parts.directories.absorbs(log, error)) return null;
       throw error;
     }
   }

@@ -5,11 +5,13 @@
 import { override } from "../../../platform/base/override.js";
 import { Ballast } from "../../../platform/world/ballast.js";
 import type { Timer } from "../../../platform/world/clock.js";
-import { isFull, type DiskFile } from "../../../platform/world/disk.js";
+import { isExhausted, type DiskFile } from "../../../platform/world/disk.js";
 import { untilRoom, withBallast } from "../../../platform/world/full-disk.js";
 import type { World } from "../../../platform/world/world.js";
 
 const REFILL_MS = 1000;
+const WAITS_FOR_SPACE = "metadata log disk is full: this controller is waiting for disk space";
+const WAITS_FOR_DESCRIPTOR = "too many open files: this controller is waiting for a file descriptor";
 const BULK = /\.(snapshot|damaged)\.tmp$/;
 
 /** Both repeat a step until it finds room. @throws DiskFault "full" if the node stops meanwhile */
@@ -58,10 +60,9 @@ export class QuorumRoom implements Patience {
   async patiently<T>(step: () => T | Promise<T>): Promise<T> {
     const { clock, logger } = this.host;
     let hasWaited = false;
-    const result = await untilRoom(clock, step, ({ message }, first) => {
-      if (first)
-        logger.error({ detail: message }, "metadata log disk is full: this controller is waiting for disk space");
-      hasWaited = true;
+    const result = await untilRoom(clock, step, ({ code, message }, first) => {
+      if (first) logger.error({ detail: message }, code === "full" ? WAITS_FOR_SPACE : WAITS_FOR_DESCRIPTOR);
+      hasWaited ||= code === "full";
       return !this.#closed;
     });
     if (hasWaited) logger.info({ directory: this.directory }, "metadata log disk has free space again");
@@ -74,7 +75,7 @@ export class QuorumRoom implements Patience {
       try {
         return await step();
       } catch (error) {
-        if (isFull(error)) for (const file of opened) file.close();
+        if (isExhausted(error)) for (const file of opened) file.close();
         throw error;
       } finally {
         this.#opened = null;

@@ -7,7 +7,7 @@
  * The chain is the CRC-32C of everything before it, without the chains.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
-import { DiskFault, isFull, type DiskFile } from "../../../platform/world/disk.js";
+import { DiskFault, isExhausted, isFull, withDescriptor, type DiskFile } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import { decodeMembership, encodeMembership } from "../members.js";
 import { readUint64, writeUint64 } from "./store-format.js";
@@ -85,7 +85,7 @@ export class SnapshotFiles {
     try {
       return await work();
     } catch (error) {
-      if (!isFull(error)) throw error;
+      if (!isExhausted(error)) throw error;
       await this.world.disk.unlink(temporary);
       return null;
     }
@@ -136,7 +136,7 @@ export class SnapshotFiles {
   async readChunk(snapshot: Snapshot, position: number, bytes: number): Promise<Uint8Array | null> {
     let file: DiskFile;
     try {
-      file = this.world.disk.open(this.#path(snapshot), { readOnly: true });
+      file = await openToRead(this.world, this.#path(snapshot));
     } catch (error) {
       if (error instanceof DiskFault && error.code === "missing") return null;
       throw error;
@@ -157,7 +157,7 @@ export class SnapshotFiles {
       this.#incoming.writeAt(position, [chunk]);
       return true;
     } catch (error) {
-      if (!isFull(error)) throw error;
+      if (!isExhausted(error)) throw error;
       this.#dropChunks();
       return false;
     }
@@ -188,7 +188,7 @@ export class SnapshotFiles {
 
   /** The snapshot's blocks. @throws if one is corrupt */
   async *blocks(snapshot: Snapshot): AsyncGenerator<Uint8Array> {
-    const reading = openReading(this.world, this.#path(snapshot));
+    const reading = await openReading(this.world, this.#path(snapshot));
     try {
       if ((await readHead(reading)) === null) throw new Error(`the header of ${this.#path(snapshot)} is corrupt`);
       for (let block = await readBlock(reading); block !== "end"; block = await readBlock(reading)) {
@@ -201,7 +201,7 @@ export class SnapshotFiles {
   }
 
   async #check(path: string, point: LogPoint): Promise<Snapshot | null> {
-    const reading = openReading(this.world, path);
+    const reading = await openReading(this.world, path);
     try {
       const head = await readHead(reading);
       if (head === null || head.point.index !== point.index || head.point.term !== point.term) return null;
@@ -237,8 +237,12 @@ interface Reading {
   chain: number;
 }
 
-function openReading(world: World, path: string): Reading {
-  return { file: world.disk.open(path, { readOnly: true }), position: 0, chain: 0 };
+function openToRead({ disk }: World, path: string): Promise<DiskFile> {
+  return withDescriptor(disk, () => Promise.resolve(disk.open(path, { readOnly: true })));
+}
+
+async function openReading(world: World, path: string): Promise<Reading> {
+  return { file: await openToRead(world, path), position: 0, chain: 0 };
 }
 
 function encodeHead(point: LogPoint, members: Membership): Buffer {

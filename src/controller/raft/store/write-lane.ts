@@ -3,7 +3,7 @@
  * since a leader that cannot write must not lead.
  */
 import type { Timer } from "../../../platform/world/clock.js";
-import { isFull } from "../../../platform/world/disk.js";
+import { isExhausted } from "../../../platform/world/disk.js";
 import type { World } from "../../../platform/world/world.js";
 import type { RaftStore, Write } from "./raft-store.js";
 
@@ -82,7 +82,7 @@ export class WriteLane {
       try {
         await (this.#isProbing ? this.store.probe() : this.store.write(writes));
       } catch (error) {
-        if (!this.#closed || !isFull(error)) throw error;
+        if (!this.#closed || !isExhausted(error)) throw error;
         return this.store.snapshots.close(); // given up as by a crash: a snapshot must not get ahead of these writes
       }
       this.#recentMs = [...this.#recentMs, this.world.clock.nowMs() - this.#begunMs].slice(-RECENT_GROUPS);

@@ -44,15 +44,19 @@ export class HostDisk implements Disk {
   readonly #room: FileDescriptors;
   #ignoresCase: boolean | null = null;
 
-  /** @param syncClass "raft" for the quorum's log, whose work never waits for that of data */
+  /**
+   * @param syncClass "raft" for the quorum's log, whose work never waits for that of data
+   * @param onWait if set, asynchronous calls wait for a descriptor indefinitely, and this is called while they do
+   */
   constructor(
     private readonly life: Life,
     root: string,
     syncClass: SyncClass,
+    onWait: (() => void) | null = null,
   ) {
     this.#root = { rules: path, folder: path.resolve(root) };
     this.#traffic = new DiskTraffic(life, syncClass);
-    this.#room = new FileDescriptors(life);
+    this.#room = new FileDescriptors(life, onWait);
   }
 
   get openFilesMax(): number {
@@ -65,6 +69,10 @@ export class HostDisk implements Disk {
 
   onCrowded(closeSome: () => void): void {
     this.#room.onCrowded(closeSome);
+  }
+
+  retryCrowded<T>(step: () => Promise<T>): Promise<T> {
+    return this.life.living(() => this.#room.soon(step));
   }
 
   giveWay(): void {
@@ -87,7 +95,7 @@ export class HostDisk implements Disk {
     let fd = -1;
     try {
       const flags = (options.readOnly === true ? O_RDONLY : O_RDWR) | (options.create === true ? O_CREAT : 0);
-      fd = this.#room.now(() => loopTime.inDiskCall(() => fs.openSync(full, flags, FILE_MODE)));
+      fd = this.#room.open(() => loopTime.inDiskCall(() => fs.openSync(full, flags, FILE_MODE)));
       if (!fs.fstatSync(fd).isFile()) throw new DiskFault("failed", full, "not a file");
       return new HostFile(this.life, this.#traffic, withSlashes(this.#root, full), fd);
     } catch (error) {

@@ -1,17 +1,26 @@
 /**
- * Limits how many files a Disk may have open. Running out of descriptors is no failure of the disk: owners of files that can be reopened close some, and a few
- * spare descriptors are kept for that moment, so that a vote or a new segment gets one even if connections have taken all others.
+ * Shares the descriptors of the process. The system assigns the lowest free number, so a high one means that few are left.
+ *
+ *     0 ─── connections and files ───┬─── files ───┬─── other threads, outgoing connections ─── limit
+ *                           connectionFdLimit  fileFdLimit
+ *
+ * A file that would enter the last range takes the descriptor of a file that can be reopened, or of the newest client.
+ * If the limit is reached nevertheless, a few spare descriptors serve a vote or a new segment, and other work waits.
  */
 import * as fs from "node:fs";
 import * as os from "node:os";
 import { errorCode } from "../../base/realm.js";
+import { closeNewestClient } from "../network/client-sockets.js";
 import type { Life } from "../process/life.js";
 import { clearTimeout, setTimeout, sleep } from "../real-timers.js";
 
 const SPARE = 4;
 const REFILL_MS = 1_000;
 /** Pauses between retries of asynchronous work. */
-const RETRY_MS = [5, 20, 100, 500, 1_000, 2_000, 4_000] as const;
+const RETRY_MS = [5, 20, 100] as const;
+const RETRY_MAX_MS = 500;
+/** About seven seconds. */
+const TRIES = 17;
 
 /** The limit of its C library. Connections do not count there. */
 const WINDOWS_FILES = 8_192;
@@ -32,12 +41,18 @@ export function openFilesShare(limit: number | null): number {
   return limit === null ? Infinity : Math.max(1, Math.floor(limit / 2));
 }
 
-/** Descriptors that are reserved for files, however many clients there are. */
-const KEPT_FOR_FILES = 32;
+/** Descriptors that new connections never get. */
+function reserved(limit: number): number {
+  return Math.floor(Math.min(limit / 4, Math.max(32, limit / 8), 1024));
+}
 
-/** Connections with this descriptor or above are refused. The system assigns the lowest free number, so a high one means that few are left. */
+/** Connections with this descriptor or above are rejected. */
 export function connectionFdLimit(limit: number | null): number {
-  return limit === null ? Infinity : limit - Math.min(KEPT_FOR_FILES, Math.floor(limit / 4));
+  return limit === null ? Infinity : limit - reserved(limit);
+}
+
+function fileFdLimit(limit: number): number {
+  return limit - Math.floor(reserved(limit) / 2);
 }
 
 /** The next descriptor that the system will assign: a high one means that few are left. */
@@ -52,14 +67,19 @@ export function nextDescriptor(): number {
 }
 
 export class FileDescriptors {
-  readonly openFilesMax = openFilesShare(openFilesLimit());
+  readonly #limit = openFilesLimit();
+  readonly openFilesMax = openFilesShare(this.#limit);
   readonly #owners: (() => void)[] = [];
   readonly #spare: number[] = [];
   /** How often descriptors were freed. */
   #made = 0;
   #refill: NodeJS.Timeout | null = null;
 
-  constructor(private readonly life: Life) {
+  /** @param onWait if set, asynchronous work waits for a descriptor indefinitely, and this is called while it does */
+  constructor(
+    private readonly life: Life,
+    private readonly onWait: (() => void) | null = null,
+  ) {
     this.#keepSpare();
     life.keep(() => {
       if (this.#refill !== null) clearTimeout(this.#refill);
@@ -76,6 +96,16 @@ export class FileDescriptors {
     for (const closeSome of this.#owners) closeSome();
   }
 
+  /** Opens a file, if necessary in place of a client's connection. */
+  open(act: () => number): number {
+    const fd = this.now(act);
+    if (this.#limit === null || fd < fileFdLimit(this.#limit)) return fd;
+    fs.closeSync(fd);
+    this.giveWay();
+    if (nextDescriptor() >= fileFdLimit(this.#limit)) this.#closeClient();
+    return this.now(act);
+  }
+
   /** Runs `act`, which opens a file, and retries it after freeing descriptors. */
   now<T>(act: () => T): T {
     try {
@@ -89,25 +119,31 @@ export class FileDescriptors {
 
   /** The same for asynchronous work, which must be safe to repeat. */
   async soon<T>(act: () => Promise<T>): Promise<T> {
-    for (const pauseMs of RETRY_MS) {
+    for (let tries = 0; ; tries++) {
       const made = this.#made;
       try {
         return await act();
       } catch (error) {
-        if (!isCrowded(error)) throw error;
+        if (!isCrowded(error) || (tries >= TRIES && this.onWait === null)) throw error;
       }
       this.life.check();
+      if (tries >= TRIES) this.onWait?.();
       if (this.#made === made) this.#makeRoom(); // otherwise another caller has freed some meanwhile
-      await sleep(pauseMs);
+      await sleep(RETRY_MS[tries] ?? RETRY_MAX_MS);
       this.life.check();
     }
-    return act();
+  }
+
+  /** Clients keep a quarter of the limit: if files need more than the rest, closing connections would only add an outage. */
+  #closeClient(): void {
+    if (this.#limit !== null) closeNewestClient(this.#limit / 4);
   }
 
   #makeRoom(): void {
     this.#made++;
     this.#useSpare();
     this.giveWay();
+    this.#closeClient();
     this.#refill ??= setTimeout(() => {
       this.#refill = null;
       this.#keepSpare();

@@ -4,7 +4,10 @@ import * as net from "node:net";
 import { errorCode } from "../../base/realm.js";
 import type { TlsIdentity, TlsServerOptions } from "../../world/tls.js";
 import type { HttpServer } from "./http.js";
+import { connectionFdLimit, openFilesLimit } from "../disk/file-descriptors.js";
+import { addClient } from "../network/client-sockets.js";
 import { listenAt, plainHost, startListening } from "../network/listening.js";
+import { descriptorOf } from "../network/socket-calls.js";
 import { unacknowledgedBytes } from "../network/unacknowledged.js";
 import { deadline } from "../process/process.js";
 import { TlsHandshakes } from "../tls/handshake.js";
@@ -85,8 +88,13 @@ export async function serveWeb(
 ): Promise<HttpServer> {
   const { limits = FOR_BROWSERS } = options;
   const connections = new WebConnections(at.tls, handler, busy, { ...options, limits });
+  const fdLimit = connectionFdLimit(openFilesLimit());
   const servers = await listenAt(at, async (host, port) => {
-    const server = net.createServer({ noDelay: true }, (socket) => connections.accept(socket));
+    const server = net.createServer({ noDelay: true }, (socket) => {
+      if (descriptorOf(socket) >= fdLimit) return void socket.destroy();
+      addClient(socket);
+      connections.accept(socket);
+    });
     server.maxConnections = limits.connectionsMax;
     if (options.unref === true) server.unref();
     const close = () => new Promise((resolve) => server.close(resolve));

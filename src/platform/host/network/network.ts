@@ -4,6 +4,7 @@ import { errorCode } from "../../base/realm.js";
 import { type Connection, type Listener, type ListenOptions, type Network, NetworkFault } from "../../world/network.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "../../world/tls.js";
 import { acceptPending } from "./accept-pending.js";
+import { addClient, removeClient } from "./client-sockets.js";
 import { HostConnection } from "./connection.js";
 import { connectionFdLimit, nextDescriptor, openFilesLimit } from "../disk/file-descriptors.js";
 import { connectKnownFirst } from "./dial-known-address.js";
@@ -29,8 +30,6 @@ export interface NetworkOptions {
 }
 
 const SHARED_BYTES = 64 * 1024;
-/** Refused clients reconnect at once, so this is logged rarely. */
-const CROWDED_LOG_INTERVAL_MS = 600_000;
 
 /** Shared by this thread, which is 2 to 3 times cheaper than a buffer for each read. A chunk is valid only within its callback, so one is enough for all connections. */
 const shared = Buffer.allocUnsafeSlow(SHARED_BYTES);
@@ -50,7 +49,6 @@ export class HostNetwork implements Network {
   readonly #prepared: PreparedNames;
   /** The TCP socket of each accepted connection. */
   readonly #accepted = new WeakMap<Connection, net.Socket>();
-  #crowdedLoggedMs = -Infinity;
 
   /** @param onCrowded called when clients are refused, since the process is close to its limit of open files */
   constructor(
@@ -109,13 +107,14 @@ export class HostNetwork implements Network {
   #accept(accepted: net.Socket, options: ListenOptions, onConnection: (connection: Connection) => void): void {
     if (descriptorOf(accepted) >= this.#end && !this.#makesRoom()) {
       accepted.destroy();
-      return this.#logCrowded();
+      return this.onCrowded();
     }
     const { tls, welcomes, buffers } = options;
     if (welcomes !== undefined && !this.#isWelcome(accepted, welcomes)) return void accepted.destroy();
     if (buffers !== undefined) limitBuffers(accepted, buffers);
     const sink: Sink = { connection: null };
     const socket = tls === undefined && HAS_NODE_SOCKETS ? readIntoShared(accepted, sink) : accepted;
+    addClient(socket);
     const handOver = (connection: Connection) => {
       this.#accepted.set(connection, socket);
       onConnection(connection);
@@ -130,6 +129,7 @@ export class HostNetwork implements Network {
     const socket = this.#accepted.get(connection);
     if (socket === undefined) return;
     unlimitBuffers(socket);
+    removeClient(socket);
   }
 
   #makesRoom(): boolean {
@@ -164,13 +164,6 @@ export class HostNetwork implements Network {
           this.life.run(() => onRefused?.(remote, fault, fault instanceof NotTls ? fault.sent : null)); // port checks close without a word
       },
     );
-  }
-
-  #logCrowded(): void {
-    const nowMs = realNowMs();
-    if (nowMs - this.#crowdedLoggedMs < CROWDED_LOG_INTERVAL_MS) return;
-    this.#crowdedLoggedMs = nowMs;
-    this.onCrowded();
   }
 
   prepare(hosts: readonly string[]): void {
