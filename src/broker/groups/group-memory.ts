@@ -1,4 +1,4 @@
-/** Accounts for the groups of one partition, and decides which of them may grow. The quotas are in shards/memory.ts. */
+/** Accounts for the groups of one partition, and decides which of them may grow. The limits are in shards/memory.ts. */
 import type { MemoryClient } from "../../platform/world/memory.js";
 import { stringBytes, type ShardMemory } from "../shards/memory.js";
 import { groupBytes, type AnyGroup } from "./kinds.js";
@@ -47,8 +47,9 @@ export class GroupMemory {
     if (bytes <= 0) return true;
     const needed = bytes + (heldBytes === 0 ? ENTRY_BYTES + groupBytes(group) + stringBytes(group.id) : 0);
     const ceilingBytes = grantedBytes + Math.min(Math.max(grantedBytes, UPKEEP_BYTES.min), UPKEEP_BYTES.max);
-    if (!isNew && mayUseReserve && heldBytes + needed <= ceilingBytes && !this.shard.fits("growth", needed))
-      return this.shard.admit("upkeep", needed, sender);
+    const isUpkeep = (totalBytes: number) =>
+      totalBytes <= grantedBytes || (totalBytes <= ceilingBytes && !this.shard.fits("growth", needed, sender));
+    if (!isNew && mayUseReserve && isUpkeep(heldBytes + needed)) return this.shard.admit("upkeep", needed, sender);
     if (!this.shard.admit(isNew ? "new" : "growth", needed, sender)) return false;
     entry.grantedBytes = Math.max(grantedBytes, heldBytes + needed);
     return true;

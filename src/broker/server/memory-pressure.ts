@@ -1,12 +1,14 @@
 /** Describes the memory shares that are full or nearly so, for the log, `kontiki status` and `kontiki explain`. */
 import { sizeText } from "../../platform/format/sizes.js";
 import type { MemoryClient, MemoryShare } from "../../platform/world/memory.js";
-import { isReplicated, type ShareName } from "../../platform/world/memory-shares.js";
+import type { ShareName } from "../../platform/world/memory-shares.js";
 import type { World } from "../../platform/world/world.js";
 
 /** A share is reported as full for this long after a rejection, and logged at most this often. */
 export const REJECTING_MS = 60_000;
 const NEARLY_FULL = 0.8;
+/** All kinds of state fill up together. Only those that use this fraction of the limit are named. */
+const NAMED_FILL = 0.1;
 
 const MORE_MEMORY = "give every broker more memory";
 const ADVICE: { readonly [Name in ShareName]?: string } = {
@@ -27,8 +29,7 @@ export function memoryPressure({ memoryBudget, clock }: Pick<World, "memoryBudge
   return Object.values(memoryBudget.shares).flatMap((share) => {
     const isRejecting = clock.nowMs() - (share.lastRejection?.atMs ?? -Infinity) < REJECTING_MS;
     // Caches and buffers are meant to be full.
-    const isState = isReplicated(share.name) || share.name === "partitions";
-    const isNearlyFull = isState && share.fillRatio() > NEARLY_FULL;
+    const isNearlyFull = (isNamed(share) || share.name === "connections") && share.fillRatio() > NEARLY_FULL;
     return isRejecting || isNearlyFull ? [describeShare(share, isRejecting)] : [];
   });
 }
@@ -43,10 +44,25 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
         ? `no single client was identified as the cause; the last rejected request came from ${clientText(lastRejection.client)}`
         : "";
   const state = isRejecting ? "is exhausted, and requests that require more memory are rejected" : levelText(share);
-  const lowered = share.loweredBy === null ? "" : `, lowered by ${share.loweredBy}`;
-  const detail = `memory for ${name} (${sizeText(limitBytes)}${lowered}) ${state}${culprit === "" ? "" : `: ${culprit}`}`;
-  const advice = ADVICE[name] === undefined ? MORE_MEMORY : `${ADVICE[name]}; or ${MORE_MEMORY}`;
+  const fixed = share.fixedLimit();
+  const subject =
+    fixed === null ? `memory for ${name} (${limitText(share)})` : `the fixed limit for the ${name} of ${fixed.name}`;
+  const detail = `${subject} ${state}${culprit === "" ? "" : `: ${culprit}`}`;
+  const advice = [ADVICE[name], fixed === null ? MORE_MEMORY : "spread them over more partitions"]
+    .filter(Boolean)
+    .join("; or ");
   return { share: name, usedBytes, limitBytes, isRejecting, detail, advice };
+}
+
+function limitText(share: MemoryShare): string {
+  const { fill, ownFill } = share.pressure();
+  const loweredBy = share.loweredBy ?? (fill - ownFill >= NAMED_FILL ? "other kinds of state" : null);
+  const reserve = share.weight > 1 ? ", including a reserve for failovers" : "";
+  return `${sizeText(share.limitBytes)}${loweredBy === null ? "" : `, lowered by ${loweredBy}`}${reserve}`;
+}
+
+function isNamed(share: MemoryShare): boolean {
+  return share.isState && (share.pressure().ownFill >= NAMED_FILL || share.fixedLimit() !== null);
 }
 
 function levelText(share: MemoryShare): string {
@@ -55,8 +71,8 @@ function levelText(share: MemoryShare): string {
 }
 
 /** Stored state is loaded regardless of the limit, for example after the broker's memory was lowered. */
-export function isOverLimit({ name, usedBytes, limitBytes }: MemoryShare): boolean {
-  return (isReplicated(name) || name === "partitions") && usedBytes > limitBytes;
+export function isOverLimit(share: MemoryShare): boolean {
+  return isNamed(share) && share.usedBytes > share.limitBytes;
 }
 
 function clientText({ principal, clientId, host }: MemoryClient): string {

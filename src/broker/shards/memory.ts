@@ -1,32 +1,16 @@
 /**
  * Accounts for the state of coordinators, and decides whether it may grow.
  *
- * Only the leader of a partition holds its state in memory, but any replica may have to take over. So each partition
- * has a quota: the share's limit divided by the number of partitions on its busiest replica. A broker pools the quotas
- * of the partitions that it leads, which lets one large group use what the others leave free. With three brokers and
- * three replicas each leader accepts a third of the limit, and the last survivor can hold everything.
- *
- * Brokers do not know each other's usage. If a lender moves to another leader and fills up there, the sum exceeds the
- * limit by what was borrowed. That state still loads, and its leader accepts no more until it is within its quotas.
+ * Only the leader of a partition holds its state in memory, but any replica may have to take over. Brokers do not know
+ * each other's usage, so each assumes that the partitions it follows are as large as those it leads. With three brokers
+ * and three replicas its state counts three times, and the last survivor can hold everything.
  */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { Clock } from "../../platform/world/clock.js";
-import type { MemoryClient, MemoryShare } from "../../platform/world/memory.js";
+import type { Demand, MemoryClient, MemoryShare } from "../../platform/world/memory.js";
 
-/** The fraction of the quotas up to which each kind of demand is accepted. */
-const LEVELS = {
-  /** A group or id that does not exist yet. */
-  new: 0.8,
-  /** More state for one that exists. */
-  growth: 0.9,
-  /** What an existing one needs to keep working at about its size, such as a member that replaces another. */
-  upkeep: 1,
-} as const;
-
-export type Demand = keyof typeof LEVELS;
-
-/** The fraction of a quota that is never lent, so that one runaway group does not block the other partitions. */
-const GUARANTEED = 0.25;
+/** State that was loaded above the limit has to keep working, so upkeep may add this fraction of the limit to it. */
+const UPKEEP_RESERVE = 0.05;
 /** An empty shard accepts this much under any limit. */
 const FIRST_ENTRY_MAX_BYTES = 64 * 1024;
 
@@ -43,16 +27,13 @@ export class ShardMemory {
   reservedBytes = 0;
   /** The part of `usedBytes` that was loaded, or admitted otherwise than as upkeep. */
   settledBytes = 0;
-  /** False while the size of the state is unknown. */
   isLoaded = false;
   #pool: CoordinatorMemory | null;
 
-  constructor(
-    pool: CoordinatorMemory | null = null,
-    readonly partition = 0,
-  ) {
+  constructor(pool: CoordinatorMemory | null = null) {
     this.#pool = pool;
     pool?.shards.add(this);
+    pool?.updateWeight();
   }
 
   /** Counts memory that is now held, even beyond the limit; a negative number releases it. */
@@ -63,22 +44,23 @@ export class ShardMemory {
     this.#pool?.share.add(bytes);
   }
 
-  fits(demand: Demand, bytes: number): boolean {
-    return bytes <= 0 || (this.#pool?.fits(this, demand, bytes) ?? true);
+  fits(demand: Demand, bytes: number, client: MemoryClient | null = null): boolean {
+    return bytes <= 0 || (this.#pool?.fits(this, demand, bytes, client) ?? true);
   }
 
   /** Decides on a request before its records are written, and records the outcome under the client's name. */
   admit(demand: Demand, bytes: number, client: MemoryClient | null): boolean {
     const pool = this.#pool;
     if (pool === null || bytes <= 0) return true;
-    if (!this.fits(demand, bytes)) {
+    if (!this.fits(demand, bytes, client)) {
       pool.share.noteRejection(client ?? { principal: "", clientId: "", host: "" });
       return false;
     }
-    if (client !== null) pool.share.attribute(client, bytes);
     if (this.reservedBytes === 0) pool.clock.soon(() => (this.reservedBytes = 0));
     this.reservedBytes += bytes;
-    if (demand !== "upkeep") this.settledBytes = this.usedBytes + this.reservedBytes;
+    if (demand === "upkeep") return true; // it is released again, and says nothing about what the client holds
+    this.settledBytes = this.usedBytes + this.reservedBytes;
+    if (client !== null) pool.share.attribute(client, bytes);
     return true;
   }
 
@@ -86,6 +68,7 @@ export class ShardMemory {
   close(): void {
     this.add(-this.usedBytes);
     this.#pool?.shards.delete(this);
+    this.#pool?.updateWeight();
     this.#pool = null;
   }
 }
@@ -95,65 +78,49 @@ type Topic = ReturnType<MetadataImage["topic"]>;
 /** The shards of one internal topic that this broker leads. */
 export class CoordinatorMemory {
   readonly shards = new Set<ShardMemory>();
-  #placement: { readonly topic: Topic; readonly divisors: readonly number[] } = { topic: null, divisors: [] };
+  #placement = placementOf(null);
 
+  /** @param shardMinBytes what each shard accepts under any limit */
   constructor(
     readonly share: MemoryShare,
     readonly clock: Pick<Clock, "soon">,
     private readonly topic: () => Topic,
-    private readonly quotaMinBytes = 0,
-  ) {
-    share.fillRatio = () => this.#fillRatio();
-  }
+    private readonly shardMinBytes = 0,
+  ) {}
 
-  fits(asking: ShardMemory, demand: Demand, bytes: number): boolean {
-    if (asking.usedBytes + asking.reservedBytes === 0 && bytes <= FIRST_ENTRY_MAX_BYTES) return true;
-    const quotaOf = this.#quotas();
-    let freeBytes = 0;
-    // The reserve for upkeep also exists above the limit: state from before an upgrade has to keep working.
-    let reserveBytes = 0;
-    for (const shard of this.shards) {
-      const quotaBytes = quotaOf(shard);
-      const allowedBytes = quotaBytes * LEVELS[demand];
-      const heldBytes = shard.usedBytes + shard.reservedBytes + (shard === asking ? bytes : 0);
-      if (shard === asking && heldBytes <= allowedBytes * GUARANTEED) return true;
-      reserveBytes += quotaBytes * (LEVELS.upkeep - LEVELS.growth) - Math.max(0, heldBytes - shard.settledBytes);
-      const lends = shard.isLoaded || shard === asking;
-      freeBytes += allowedBytes - Math.max(heldBytes, lends ? quotaBytes * GUARANTEED : allowedBytes);
+  fits(asking: ShardMemory, demand: Demand, bytes: number, client: MemoryClient | null): boolean {
+    const { share } = this;
+    const heldBytes = asking.usedBytes + asking.reservedBytes;
+    if (heldBytes + bytes <= (heldBytes === 0 ? FIRST_ENTRY_MAX_BYTES : this.shardMinBytes)) return true;
+    this.updateWeight();
+    let [pendingBytes, unsettledBytes] = [bytes, bytes];
+    for (const { usedBytes, reservedBytes, settledBytes } of this.shards) {
+      pendingBytes += reservedBytes;
+      unsettledBytes += Math.max(0, usedBytes + reservedBytes - settledBytes);
     }
-    // A broker that stands in for others lends no more to one shard than a leader could hold once they are back.
-    const replicas = this.#placement.topic?.partition(asking.partition)?.replicas.length ?? 1;
-    const maxBytes = Math.max(quotaOf(asking), this.share.limitBytes / replicas) * LEVELS[demand];
-    return (
-      (freeBytes >= 0 && asking.usedBytes + asking.reservedBytes + bytes <= maxBytes) ||
-      (demand === "upkeep" && reserveBytes >= 0)
-    );
+    const { hosted, replicas } = this.#placement;
+    // A broker that stands in for others accepts no more for one shard than its leader could once they are back.
+    const aloneBytes = (heldBytes + bytes) * Math.max(1, Math.min(hosted, replicas)) - share.usedBytes * share.weight;
+    const pressure = share.pressure(Math.max(pendingBytes * share.weight, aloneBytes));
+    if (demand !== "upkeep") return share.admits(demand, client, pressure);
+    const reserveFill = share.pressure(unsettledBytes * share.weight).fill - share.pressure().fill;
+    return share.admits(demand, null, pressure) || reserveFill <= UPKEEP_RESERVE;
   }
 
-  /** What is held, as a fraction of that plus what the pool has left for new clients. */
-  #fillRatio(): number {
-    const quotaOf = this.#quotas();
-    let [usedBytes, capacityBytes] = [0, 0];
-    for (const shard of this.shards) {
-      usedBytes += shard.usedBytes;
-      capacityBytes += quotaOf(shard) * LEVELS.new - Math.max(0, quotaOf(shard) * GUARANTEED - shard.usedBytes);
-    }
-    return usedBytes === 0 ? 0 : usedBytes / capacityBytes;
-  }
-
-  #quotas(): (shard: ShardMemory) => number {
+  updateWeight(): void {
     const topic = this.topic();
-    if (topic !== this.#placement.topic) this.#placement = { topic, divisors: quotaDivisors(topic) };
-    const { divisors } = this.#placement;
-    return ({ partition }) =>
-      Math.max(this.quotaMinBytes, this.share.limitBytes / (divisors[partition] ?? this.shards.size));
+    if (topic !== this.#placement.topic) this.#placement = placementOf(topic);
+    const { hosted, replicas } = this.#placement;
+    // After a restart a broker leads few partitions, and one large group must not stand for all the others.
+    this.share.weight = Math.max(1, Math.min(replicas + 1, hosted / Math.max(1, this.shards.size)));
   }
 }
 
-/** For each partition, the largest number of this topic's partitions that one of its replicas hosts. */
-function quotaDivisors(topic: Topic): readonly number[] {
-  const replicas = Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i)?.replicas ?? []);
+/** `hosted`: the most partitions on one broker. `replicas`: the replication factor, which reassignments raise briefly. */
+function placementOf(topic: Topic) {
+  const lists = Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i)?.replicas ?? []);
   const hosted = new Map<number, number>();
-  for (const broker of replicas.flat()) hosted.set(broker, (hosted.get(broker) ?? 0) + 1);
-  return replicas.map((brokers) => Math.max(1, ...brokers.map((broker) => hosted.get(broker) ?? 0)));
+  for (const broker of lists.flat()) hosted.set(broker, (hosted.get(broker) ?? 0) + 1);
+  const replicas = lists.length === 0 ? 1 : Math.min(...lists.map(({ length }) => length));
+  return { topic, hosted: Math.max(0, ...hosted.values()), replicas };
 }

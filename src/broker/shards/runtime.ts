@@ -218,7 +218,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     if (leadership === null) return;
     const log = this.replicas.leaderLog(topic, partition, leadership.epoch, { spansEpochs });
     if (log === null) return; // a newer leader epoch has begun already
-    const memory = new ShardMemory(this.#memory, partition);
+    const memory = new ShardMemory(this.#memory);
     const context = new CoordinatorContext(this.world, {
       topic,
       partition,

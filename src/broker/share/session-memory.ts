@@ -1,5 +1,5 @@
 /** The memory of share sessions, and of the share partitions that are open on their leader. */
-import type { MemoryShare } from "../../platform/world/memory.js";
+import type { Demand, MemoryShare } from "../../platform/world/memory.js";
 
 export const SESSION_BYTES = 1_024;
 export const SESSION_PARTITION_BYTES = 240;
@@ -7,14 +7,11 @@ export const OPEN_PARTITION_BYTES = 2_560;
 /** An in-flight range, with its copy in the state that was stored last. */
 export const RANGE_BYTES = 200;
 /** A few consumers work under any limit. */
-const LIMIT_MIN_BYTES = 256 * 1024;
+const USED_MIN_BYTES = 192 * 1024;
 
-/** The fraction of the limit up to which each kind of demand is accepted. New sessions are rejected first. */
-const LEVELS = { "new-session": 0.7, "larger-session": 0.9, "more-ranges": 0.9, "open-partition": 1 } as const;
-
-/** @returns more than 1 if this demand has to be rejected */
-export function fillFor(demand: keyof typeof LEVELS, { usedBytes, limitBytes }: MemoryShare): number {
-  return usedBytes / (LEVELS[demand] * Math.max(LIMIT_MIN_BYTES, limitBytes));
+/** @param groupId null for demand that no group is blamed for */
+export function fits(share: MemoryShare, demand: Demand, groupId: string | null): boolean {
+  return share.usedBytes <= USED_MIN_BYTES || share.admits(demand, groupId === null ? null : groupAsClient(groupId));
 }
 
 /** Names a group in reports on memory, where its members are not known. */

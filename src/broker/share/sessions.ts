@@ -8,7 +8,7 @@ import type { ErrorName } from "../../protocol/wire/errors.js";
 import { keyOf } from "../replication/replica.js";
 import { stringBytes } from "../shards/memory.js";
 import { refusal, type Refusal } from "./refusal.js";
-import { fillFor, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./session-memory.js";
+import { fits, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./session-memory.js";
 
 export const INITIAL_EPOCH = 0;
 export const FINAL_EPOCH = -1;
@@ -92,7 +92,7 @@ export class ShareSessions {
     session.bytes = bytes;
     memory.add(growth);
     if (growth <= 0) return null;
-    if (fillFor(isKnown ? "larger-session" : "new-session", memory) <= 1) {
+    if (fits(memory, isKnown ? "upkeep" : "new", groupId)) {
       memory.attribute(groupAsClient(groupId), growth);
       return null;
     }

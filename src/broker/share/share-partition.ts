@@ -23,7 +23,7 @@ import { fromStored } from "./in-flight/stored.js";
 import { loadState, toRefusal, type LoadParts } from "./load-state.js";
 import type { SharePartitionKey } from "./persister.js";
 import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
-import { fillFor, OPEN_PARTITION_BYTES, RANGE_BYTES } from "./session-memory.js";
+import { fits, OPEN_PARTITION_BYTES, RANGE_BYTES } from "./session-memory.js";
 import { StateWriter, type Failed, type Write } from "./state-writer.js";
 
 export type GroupRules = ShareGroupSettings & Limits & { readonly hasDeadLetters: boolean };
@@ -316,7 +316,7 @@ export class SharePartition {
     if (this.#nextOffset !== state.end || state.ranges.length < FRAGMENTED_RANGES) return;
     // Acknowledgements are always stored, so this is also what limits the ranges at the share coordinator.
     const { "share-sessions": own, "share-state": stored } = this.world.memoryBudget.shares;
-    if (Math.max(fillFor("more-ranges", own), fillFor("more-ranges", stored)) <= 1) return;
+    if (fits(own, "growth", null) && fits(stored, "growth", null)) return;
     this.#nextOffset = Infinity;
     own.noteWait();
   }

@@ -20,7 +20,7 @@ import type { Acknowledgement } from "./in-flight/acknowledge.js";
 import type { ShareInspection, SharePartitionInspection } from "./inspection.js";
 import type { Persister } from "./persister.js";
 import { NOT_LEADER, refusal, type Refusal } from "./refusal.js";
-import { fillFor, groupAsClient } from "./session-memory.js";
+import { fits, groupAsClient } from "./session-memory.js";
 import { rotate, ShareSessions } from "./sessions.js";
 import type { Member, SessionPartition, ShareSession, TopicPartition } from "./sessions.js";
 import { ShareFetch, type FetchOptions, type FetchOutcome } from "./share-fetch.js";
@@ -57,7 +57,6 @@ export class SharePartitions {
     readonly parts: SharePartitionsParts,
   ) {
     const memory = world.memoryBudget.shares["share-sessions"];
-    memory.fillRatio = () => fillFor("new-session", memory);
     this.sessions = new ShareSessions({
       memory,
       isConsuming: (groupId) => this.#groups.has(groupId),
@@ -132,7 +131,7 @@ export class SharePartitions {
     const replica = this.#leaderOf({ topicId, partition });
     if (replica === null) return NOT_LEADER;
     const { memory } = this.sessions.parts;
-    if (fillFor("open-partition", memory) > 1) {
+    if (!fits(memory, "upkeep", null)) {
       memory.noteRejection(groupAsClient(groupId));
       return refusal("NOT_LEADER_OR_FOLLOWER", "This broker has reached its memory limit for share partitions.");
     }

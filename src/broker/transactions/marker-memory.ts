@@ -9,7 +9,7 @@ import { producerKey } from "../log/producers/producer-table.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { TopicPartition } from "./transaction.js";
 
-/** Within the headroom of producer-admission.ts: above where it stops one client, below where it stops all. */
+/** Above where `MemoryShare.admits` rejects the client that holds the most, and below where it rejects all. */
 const NEW_PRODUCER_FILL = 0.85;
 
 export function markersFit(
@@ -19,7 +19,7 @@ export function markersFit(
   partitions: readonly TopicPartition[],
 ): boolean {
   const memory = producerMemory(world);
-  const fill = memory.share.usedBytes / memory.share.limitBytes;
+  const fill = memory.share.pressure().fill;
   const fillMax = memory.has(producerKey(producerId)) ? 1 : NEW_PRODUCER_FILL;
   return partitions.every(({ topic, partition }) => {
     const topicId = image.topic(topic)?.id;

@@ -18,10 +18,14 @@ export function observeMemory({ meter, memoryBudget }: Pick<World, "meter" | "me
     "Peak usage of this share of the memory budget since the node started.",
     (share) => share.peakBytes,
   );
-  observe("limit_bytes", "Limit of this share of the memory budget.", (share) => share.limitBytes);
+  observe(
+    "limit_bytes",
+    "Limit of this share of the memory budget. For state, it is what the other kinds of state leave.",
+    (share) => share.limitBytes,
+  );
   observe(
     "fill_ratio",
-    "Utilization of this share of the memory budget. At 1, new producers, groups or transactional ids are rejected.",
+    "Utilization of this share of the memory budget. At 1, the client that holds the most may be rejected.",
     (share) => share.fillRatio(),
   );
   observe(

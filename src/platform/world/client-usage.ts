@@ -1,4 +1,4 @@
-/** Finds the client that has caused most of a share's recent growth, in constant memory. */
+/** Estimates how much of a share each client holds from its part of the recent growth, in constant memory. */
 
 /** The client on whose behalf memory is taken. */
 export interface MemoryClient {
@@ -14,10 +14,12 @@ export interface TopClient {
   readonly fraction: number;
 }
 
-const COUNTERS_MAX = 32;
+const COUNTERS_MAX = 256;
 const NAME_MAX_LENGTH = 100;
 /** A client with less is one of many, and naming it would mislead. */
 const FRACTION_MIN = 0.2;
+/** How much a client is charged for its application on other hosts, or for other applications on its host. */
+const RELATED_WEIGHT = 1 / 8;
 
 interface Counter {
   client: MemoryClient;
@@ -31,20 +33,27 @@ export class ClientUsage {
   #totalBytes = 0;
 
   /** @param horizonBytes growth that lies further back than this fades */
-  add({ principal, clientId, host }: MemoryClient, bytes: number, horizonBytes: number): void {
+  add(sender: MemoryClient, bytes: number, horizonBytes: number): void {
     if (bytes <= 0) return;
-    const client = {
-      principal: principal.slice(0, NAME_MAX_LENGTH),
-      clientId: clientId.slice(0, NAME_MAX_LENGTH),
-      host,
-    };
-    const pattern = clientIdPattern(clientId);
-    count(this.#byApplication, `${client.principal} ${pattern}`, client, pattern, bytes);
-    count(this.#byHost, `${client.principal} ${host}`, client, "*", bytes);
+    const { client, pattern, application, host } = namesOf(sender);
+    count(this.#byApplication, application, client, pattern, bytes);
+    count(this.#byHost, host, client, "*", bytes);
     this.#totalBytes += bytes;
     if (this.#totalBytes <= 2 * horizonBytes) return;
-    this.#totalBytes /= 2;
-    for (const counter of [...this.#byApplication.values(), ...this.#byHost.values()]) counter.bytes /= 2;
+    const factor = horizonBytes / this.#totalBytes;
+    this.#totalBytes = horizonBytes;
+    for (const counter of [...this.#byApplication.values(), ...this.#byHost.values()]) counter.bytes *= factor;
+  }
+
+  /**
+   * The client's part of `usedBytes`; state that was loaded belongs to nobody. It is mainly the smaller of its
+   * application's and its host's, because unrelated applications share hosts and default client ids.
+   */
+  fractionOf(client: MemoryClient, usedBytes: number): number {
+    const { application, host } = namesOf(client);
+    const counts = [this.#byApplication.get(application)?.bytes ?? 0, this.#byHost.get(host)?.bytes ?? 0];
+    const bytes = (1 - RELATED_WEIGHT) * Math.min(...counts) + RELATED_WEIGHT * Math.max(...counts);
+    return bytes / Math.max(1, this.#totalBytes, usedBytes);
   }
 
   top(): TopClient | null {
@@ -61,12 +70,24 @@ export class ClientUsage {
   }
 }
 
+function namesOf({ principal, clientId, host }: MemoryClient) {
+  const client = { principal: principal.slice(0, NAME_MAX_LENGTH), clientId: clientId.slice(0, NAME_MAX_LENGTH), host };
+  const pattern = clientIdPattern(clientId);
+  // Share groups and schema subjects stand in for a client, and have no host.
+  return {
+    client,
+    pattern,
+    application: `${client.principal} ${pattern}`,
+    host: `${client.principal} ${host || pattern}`,
+  };
+}
+
 /** The client id without the numbers and random ids that differ between the instances of an application. */
-export function clientIdPattern(clientId: string): string {
+function clientIdPattern(clientId: string): string {
   return clientId.slice(0, NAME_MAX_LENGTH).replace(/[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-f]{8,}|\d+/gi, "*");
 }
 
-/** The Misra-Gries summary: a counter is never too high, and too low by at most a 33rd of the total. */
+/** The Misra-Gries summary: a counter is never too high, and too low by at most a 257th of the total. */
 function count(counters: Map<string, Counter>, key: string, client: MemoryClient, pattern: string, bytes: number) {
   const counter = counters.get(key) ?? { client, bytes: 0 };
   counters.set(key, counter);

@@ -8,74 +8,64 @@ export interface MemoryLimits {
   readonly heapBytes: number;
 }
 
+/** The kinds of state that other brokers have to hold too, as followers or after a failover. */
+const REPLICATED = ["producers", "schemas", "groups", "transactions", "share-state"] as const;
+/** These have one limit in common. */
+export const STATE_NAMES = [...REPLICATED, "share-sessions", "partitions"] as const;
+const STATE_FRACTION = 0.7;
+/** Nothing is rejected until this fraction of the limit for state is in use. */
+export const OPEN_FILL = 0.75;
+
 interface ShareRule {
   /** Buffers are outside the heap, and count against the process only. */
   readonly of: "process" | "heap";
   readonly fraction: number;
   /** More than this would not make the node faster. */
   readonly maxBytes?: number;
+  /** It may grow to this fraction while state leaves memory unused. */
+  readonly borrowsTo?: number;
 }
 
-const SHARE_RULES = {
-  requests: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
-  responses: { of: "process", fraction: 1 / 16, maxBytes: 64 * MIB },
+const BUFFER_RULES = {
+  requests: { of: "process", fraction: 1 / 16, borrowsTo: 1 / 4 },
+  responses: { of: "process", fraction: 1 / 16, borrowsTo: 1 / 4 },
+  connections: { of: "process", fraction: 1 / 4, borrowsTo: 3 / 8 },
   replication: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
-  connections: { of: "process", fraction: 1 / 4 },
   "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 96 * MIB },
-
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
   compaction: { of: "process", fraction: 1 / 16 },
-
-  "share-sessions": { of: "heap", fraction: 0.03 },
   "fetch-sessions": { of: "heap", fraction: 0.03 },
-
-  producers: { of: "heap", fraction: 0.12 },
-  schemas: { of: "heap", fraction: 0.08 },
-
-  groups: { of: "heap", fraction: 0.25 },
   "group-history": { of: "heap", fraction: 0.01 },
   "group-progress": { of: "heap", fraction: 0.01 },
-  transactions: { of: "heap", fraction: 0.08 },
-  "share-state": { of: "heap", fraction: 0.04 },
-
-  partitions: { of: "heap", fraction: 0.5 },
 } as const satisfies Record<string, ShareRule>;
 
-export type ShareName = keyof typeof SHARE_RULES;
+export type BufferName = keyof typeof BUFFER_RULES;
+export type ShareName = BufferName | (typeof STATE_NAMES)[number];
 
-export const SHARE_NAMES = Object.keys(SHARE_RULES) as readonly ShareName[];
+export const BUFFER_NAMES = Object.keys(BUFFER_RULES) as readonly BufferName[];
+export const SHARE_NAMES: readonly ShareName[] = [...BUFFER_NAMES, ...STATE_NAMES];
+
+export const isReplicated = (name: ShareName): boolean => (REPLICATED as readonly string[]).includes(name);
 
 /** A heap limit above half of the process's memory cannot be used: buffers and other threads need the rest. */
 export function usableHeapBytes({ processBytes, heapBytes }: MemoryLimits): number {
   return Math.min(heapBytes, processBytes / 2);
 }
 
-export function shareBytes(name: ShareName, limits: MemoryLimits): number {
-  const rule: ShareRule = SHARE_RULES[name];
-  const totalBytes = rule.of === "heap" ? usableHeapBytes(limits) : limits.processBytes;
-  return Math.floor(Math.min(totalBytes * rule.fraction, rule.maxBytes ?? Infinity));
-}
+export const stateLimitBytes = (heapBytes: number): number => Math.floor(STATE_FRACTION * heapBytes);
 
-const REPLICATED: readonly ShareName[] = ["producers", "schemas", "groups", "transactions", "share-state"];
-
-/** Whether other brokers have to hold this state too, as followers or after a failover. */
-export function isReplicated(name: ShareName): boolean {
-  return REPLICATED.includes(name);
+/** @param unusedBytes what this share may borrow */
+export function bufferBytes(name: BufferName, limits: MemoryLimits, unusedBytes = 0): number {
+  const { of, fraction, maxBytes = Infinity, borrowsTo = fraction }: ShareRule = BUFFER_RULES[name];
+  const totalBytes = of === "heap" ? usableHeapBytes(limits) : limits.processBytes;
+  return Math.floor(Math.min(totalBytes * fraction + Math.max(0, unusedBytes), totalBytes * borrowsTo, maxBytes));
 }
 
 /** The measured heap of an idle replica with its metadata. */
 export const REPLICA_BYTES = 10 * 1024;
-/** Replicas and replicated state compete for this fraction of the heap: few clusters have much of both. */
-const LASTING_FRACTION = 0.7;
-const STATE_FRACTION = REPLICATED.reduce((sum, name) => sum + SHARE_RULES[name].fraction, 0);
 
+/** Replicas leave a quarter of the limit to the producers and groups that use them. */
 export function replicasMax(heapBytes: number, stateBytes: number): number {
-  const bytes = Math.min(SHARE_RULES.partitions.fraction * heapBytes, LASTING_FRACTION * heapBytes - stateBytes);
-  return Math.max(0, Math.floor(bytes / REPLICA_BYTES));
-}
-
-/** The heap from which the shares of replicated state are computed: less than all of it if there are many replicas. */
-export function stateHeapBytes(heapBytes: number, replicas: number): number {
-  const replicaBytes = Math.min(replicas, replicasMax(heapBytes, 0)) * REPLICA_BYTES;
-  return Math.min(heapBytes, (LASTING_FRACTION * heapBytes - replicaBytes) / STATE_FRACTION);
+  const limitBytes = stateLimitBytes(heapBytes);
+  return Math.max(0, Math.floor(Math.min(OPEN_FILL * limitBytes, limitBytes - stateBytes) / REPLICA_BYTES));
 }

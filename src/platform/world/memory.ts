@@ -1,23 +1,59 @@
 /**
  * The memory budget of a node. A share only counts: its owner decides whether to wait, evict or reject when it is full.
  * State that is already stored is always added, even beyond the limit, so that replication and restarts never fail.
+ *
+ * All kinds of state have one limit, and `MemoryShare.admits` is the one rule for it. Requests, responses and
+ * connections borrow what state leaves unused.
  */
 import { ClientUsage, type MemoryClient } from "./client-usage.js";
 import {
+  BUFFER_NAMES,
+  bufferBytes,
   isReplicated,
+  type MemoryLimits,
+  OPEN_FILL,
   REPLICA_BYTES,
   replicasMax,
-  stateHeapBytes,
-  usableHeapBytes,
-  type MemoryLimits,
-  SHARE_NAMES,
-  shareBytes,
   type ShareName,
+  STATE_NAMES,
+  stateLimitBytes,
+  usableHeapBytes,
 } from "./memory-shares.js";
 
 export type { MemoryClient };
 
 export type ShareLimits = { readonly [Name in ShareName]?: number };
+
+/** The fraction of the limit up to which each kind of demand is accepted from a client that holds nothing. */
+const LEVELS = {
+  /** A producer, group or id that does not exist yet. */
+  new: 0.9,
+  /** More state for one that exists. */
+  growth: 0.95,
+  /** What an existing one needs to keep working, such as a member that replaces another. */
+  upkeep: 1,
+} as const;
+
+export type Demand = keyof typeof LEVELS;
+
+/** Fractions of a limit. */
+export interface Pressure {
+  /** What all kinds of state use. */
+  readonly fill: number;
+  /** What the kind in question uses. */
+  readonly ownFill: number;
+}
+
+/**
+ * The fill at which a client that holds this fraction of the limit is rejected. The square root makes each further
+ * client that leaks state take a smaller part of what is left, so that others can still start after many of them.
+ */
+const rejectedAt = (demand: Demand, held: number) => Math.max(OPEN_FILL, LEVELS[demand] - Math.sqrt(held) / 4);
+
+interface StateLimit {
+  readonly limitBytes: number;
+  readonly claimedBytes: number;
+}
 
 export class MemoryShare {
   usedBytes = 0;
@@ -25,25 +61,70 @@ export class MemoryShare {
   peakBytes = 0;
   rejections = 0;
   waits = 0;
+  /** What it counts for in the limit for state, as a multiple of `usedBytes`. Above 1, it reserves memory for a failover. */
+  weight = 1;
+  /** An upper bound for the limit. */
+  maxBytes = Infinity;
+  /** Replaces the limit, for simulations. State then no longer shares it with other kinds. */
+  fixedBytes: number | null = null;
   /** Why the limit is below what this node's memory would allow. */
   loweredBy: string | null = null;
   /** Bookkeeping that all users of this share have in common. */
   ledger: object | null = null;
-  /** 1 where new clients are rejected. An owner that rejects them below the limit replaces this. */
-  fillRatio = (): number => this.usedBytes / this.limitBytes;
+  /** A limit that does not depend on memory, if the share is closest to that one. */
+  fixedLimit: () => { readonly name: string; readonly fillRatio: number } | null = () => null;
   readonly clients = new ClientUsage();
   /** The node sets these two, since a share has no clock and no logger. */
   onRejection: ((client: MemoryClient) => void) | null = null;
   lastRejection: { readonly client: MemoryClient; readonly atMs: number } | null = null;
 
-  /** @param limitBytes may change while the node runs */
+  /** @param source the share's own limit, or the one for all state */
   constructor(
     readonly name: ShareName,
-    public limitBytes: number,
+    public source: number | StateLimit,
   ) {}
+
+  get isState(): boolean {
+    return typeof this.source !== "number";
+  }
+
+  /** For state, what the other kinds leave. It changes while the node runs. */
+  get limitBytes(): number {
+    const source = this.fixedBytes ?? this.source;
+    if (typeof source === "number") return Math.min(this.maxBytes, source);
+    const bytes = source.limitBytes - source.claimedBytes + this.usedBytes * this.weight;
+    return Math.min(this.maxBytes, Math.max(0, Math.round(bytes)));
+  }
+
+  set limitBytes(bytes: number) {
+    this.fixedBytes = bytes;
+  }
 
   get freeBytes(): number {
     return Math.max(0, this.limitBytes - this.usedBytes);
+  }
+
+  /** 1 where the first client would wait or be rejected. */
+  fillRatio(): number {
+    if (!this.isState) return this.usedBytes / this.limitBytes;
+    const { fill, ownFill } = this.pressure();
+    const ratio =
+      ownFill === 0 ? 0 : ownFill / Math.max(ownFill + rejectedAt("new", ownFill) - fill, Math.min(ownFill, OPEN_FILL));
+    return Math.max(ratio, this.usedBytes / this.maxBytes, this.fixedLimit()?.fillRatio ?? 0);
+  }
+
+  /** @param addedBytes counted as they are, without the weight */
+  pressure(addedBytes = 0): Pressure {
+    const source = this.fixedBytes ?? this.source;
+    const ownBytes = this.usedBytes * this.weight + addedBytes;
+    if (typeof source === "number") return { fill: ownBytes / source, ownFill: ownBytes / source };
+    return { fill: (source.claimedBytes + addedBytes) / source.limitBytes, ownFill: ownBytes / source.limitBytes };
+  }
+
+  /** Whether state may grow. Beyond OPEN_FILL, the more a client holds, the earlier it is rejected. */
+  admits(demand: Demand, client: MemoryClient | null, { fill, ownFill } = this.pressure()): boolean {
+    if (fill <= OPEN_FILL) return true;
+    return fill <= rejectedAt(demand, client === null ? 0 : ownFill * this.clients.fractionOf(client, this.usedBytes));
   }
 
   /** Counts memory that is now held; a negative number releases it. */
@@ -52,9 +133,9 @@ export class MemoryShare {
     this.peakBytes = Math.max(this.peakBytes, this.usedBytes);
   }
 
-  /** Records that a client caused this much growth, to name it when the share is full. Does not change `usedBytes`. */
+  /** Records that a client caused this much growth. Does not change `usedBytes`. */
   attribute(client: MemoryClient, bytes: number): void {
-    this.clients.add(client, bytes, this.limitBytes);
+    this.clients.add(client, bytes, Math.max(this.usedBytes, this.limitBytes / 64));
   }
 
   /** Records that a request was rejected for lack of memory. */
@@ -69,42 +150,62 @@ export class MemoryShare {
   }
 }
 
-export class MemoryBudget {
+export class MemoryBudget implements StateLimit {
   readonly shares: { readonly [Name in ShareName]: MemoryShare };
-  #stateHeapBytes: number | null = null;
+  /** The limit for state. */
+  limitBytes = 0;
+  readonly #state: readonly MemoryShare[];
 
   /** @param overrides limits in place of the derived ones, for simulations */
   constructor(
     readonly limits: MemoryLimits,
-    private readonly overrides: ShareLimits = {},
+    overrides: ShareLimits = {},
   ) {
-    const entries = SHARE_NAMES.map((name) => [
-      name,
-      new MemoryShare(name, overrides[name] ?? shareBytes(name, limits)),
-    ]);
-    this.shares = Object.fromEntries(entries) as MemoryBudget["shares"];
+    this.#state = STATE_NAMES.map((name) => new MemoryShare(name, this));
+    const all = [...BUFFER_NAMES.map((name) => new MemoryShare(name, bufferBytes(name, limits))), ...this.#state];
+    for (const share of all) share.fixedBytes = overrides[share.name] ?? null;
+    this.shares = Object.fromEntries(all.map((share) => [share.name, share])) as MemoryBudget["shares"];
     const { partitions } = this.shares;
+    partitions.maxBytes = replicasMax(usableHeapBytes(limits), 0) * REPLICA_BYTES;
     partitions.fillRatio = () =>
       partitions.usedBytes / REPLICA_BYTES / Math.max(1, replicasMax(usableHeapBytes(limits), this.stateBytes));
+    this.adjust(Infinity, 0);
   }
 
   /** The producer, coordinator and schema state that this broker holds. */
   get stateBytes(): number {
-    return SHARE_NAMES.filter(isReplicated).reduce((sum, name) => sum + this.shares[name].usedBytes, 0);
+    return this.#state.reduce((sum, { name, usedBytes }) => sum + (isReplicated(name) ? usedBytes : 0), 0);
   }
 
-  /** Limits replicated state to what the smallest broker can hold next to this many replicas. */
+  /** What counts against the limit for state. Borrowed request and response memory does not: it returns in seconds. */
+  get claimedBytes(): number {
+    let bytes = this.#borrowedByConnections;
+    for (const { usedBytes, weight } of this.#state) bytes += usedBytes * weight;
+    return bytes;
+  }
+
+  get #borrowedByConnections(): number {
+    return Math.max(0, this.shares.connections.usedBytes - bufferBytes("connections", this.limits));
+  }
+
+  /** Limits state to what the smallest broker can hold, and lends what is unused. Called every few seconds. */
   adjust(smallestHeapBytes: number, replicas: number): void {
-    const { partitions } = this.shares;
+    const { partitions, schemas, requests, responses, connections } = this.shares;
+    const ownHeapBytes = usableHeapBytes(this.limits);
+    const heapBytes = Math.min(smallestHeapBytes, ownHeapBytes);
+    this.limitBytes = stateLimitBytes(heapBytes);
+    for (const share of this.#state)
+      share.loweredBy = heapBytes < ownHeapBytes && share !== partitions ? "a broker with less memory" : null;
+    // Only the registry's leader knows the size of the schemas, so the others keep a fixed part free for them.
+    schemas.maxBytes = Math.floor((1 - OPEN_FILL) * this.limitBytes);
     partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
-    const ownBytes = usableHeapBytes(this.limits);
-    const cause = smallestHeapBytes < ownBytes ? "a broker with less memory" : "the number of replicas";
-    const heapBytes = stateHeapBytes(Math.min(smallestHeapBytes, ownBytes), replicas);
-    if (heapBytes === (this.#stateHeapBytes ?? ownBytes)) return;
-    this.#stateHeapBytes = heapBytes;
-    for (const name of SHARE_NAMES.filter(isReplicated)) {
-      this.shares[name].limitBytes = this.overrides[name] ?? shareBytes(name, { ...this.limits, heapBytes });
-      this.shares[name].loweredBy = heapBytes < ownBytes ? cause : null;
-    }
+    // A smaller broker hosts fewer replicas than this one may.
+    partitions.weight = Math.min(1, replicasMax(heapBytes, 0) / Math.max(1, replicas));
+    const unusedBytes =
+      stateLimitBytes(ownHeapBytes) - this.claimedBytes - partitions.usedBytes * (1 - partitions.weight);
+    requests.source = bufferBytes("requests", this.limits, unusedBytes / 2);
+    responses.source = bufferBytes("responses", this.limits, unusedBytes / 2);
+    const openBytes = OPEN_FILL * this.limitBytes - this.claimedBytes + this.#borrowedByConnections;
+    connections.source = bufferBytes("connections", this.limits, openBytes);
   }
 }

@@ -2,7 +2,7 @@
  * A plan's small shares of replicated state. They reject clients permanently, so they apply only in turns and while
  * faults do. Small buffers and caches last through the liveness checks: see `machineOptions`.
  */
-import { isReplicated, SHARE_NAMES, shareBytes } from "../../platform/world/memory-shares.js";
+import { isReplicated, SHARE_NAMES } from "../../platform/world/memory-shares.js";
 import type { Run } from "./run.js";
 
 const TURN_MS = 4_000;
@@ -13,8 +13,7 @@ export function limitState({ sim, cluster, plan }: Run): void {
     for (const node of cluster.nodes) {
       const budget = node.current?.broker?.services.world.memoryBudget;
       if (budget === undefined) continue;
-      for (const name of SHARE_NAMES.filter(isReplicated))
-        budget.shares[name].limitBytes = tiny[name] ?? shareBytes(name, budget.limits);
+      for (const name of SHARE_NAMES.filter(isReplicated)) budget.shares[name].fixedBytes = tiny[name] ?? null;
     }
   };
   const { shares } = plan.memory;

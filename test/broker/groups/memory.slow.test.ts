@@ -1,6 +1,6 @@
 /** Groups under the memory budget. */
 import { describe, expect, test } from "vitest";
-import { shareBytes } from "../../../src/platform/world/memory-shares.js";
+import { stateLimitBytes } from "../../../src/platform/world/memory-shares.js";
 import { Consumer, fetchOffset, stable } from "./consumer.js";
 import { commit, deleteGroups, finished, join, KINDS, range, shareOf, started } from "./crowd.js";
 import { Producer, TransactionsOf } from "./producer.js";
@@ -9,7 +9,7 @@ import { context, named, type GroupSim } from "./sim.js";
 
 const FULL = "COORDINATOR_LOAD_IN_PROGRESS";
 const MIB = 2 ** 20;
-const IN_512_MIB = shareBytes("groups", { processBytes: 512 * MIB, heapBytes: 256 * MIB });
+const IN_512_MIB = stateLimitBytes(256 * MIB);
 
 /** Creates groups until they are rejected, then enlarges them until that is rejected too. */
 async function fill(sim: GroupSim): Promise<readonly string[]> {
@@ -99,20 +99,20 @@ test("metadata, unused member ids and assignments count", async () => {
 });
 
 test.each(["classic", "consumer"] as const)(
-  "512 MiB accept 20,000 abandoned %s groups with 50 offsets",
+  "512 MiB accept 50,000 abandoned %s groups with 50 offsets",
   async (kind) => {
     const sim = await started();
     const groupId = "x".repeat(52);
     await join(sim, kind, groupId, "a0");
     await sim.clock.advance(70_000);
     expect(await sim.now(commit(sim, groupId))).toBe("NONE");
-    expect(20_000 * shareOf(sim).usedBytes).toBeLessThan(0.8 * IN_512_MIB);
+    expect(50_000 * shareOf(sim).usedBytes).toBeLessThan(0.75 * IN_512_MIB);
   },
 );
 
-test("500 members with 20,000 partitions fit into what one of three brokers with 512 MiB can lend", async () => {
+test("500 members with 20,000 partitions fit into what one of three brokers with 512 MiB accepts", async () => {
   const sim = await started(20_000, { "group.consumer.assignment.interval.ms": 15_000 });
-  shareOf(sim).limitBytes = IN_512_MIB / 5;
+  shareOf(sim).limitBytes = IN_512_MIB / 14;
   for (const from of [0, 1, 2, 3])
     expect(
       await sim.now(
@@ -165,7 +165,7 @@ test("a group whose id is so long that its tombstones exceed a batch can be dele
 
 test("OffsetFetch defers the groups that do not fit into one response", async () => {
   const sim = await started();
-  shareOf(sim).limitBytes = IN_512_MIB;
+  Object.assign(sim.groups.world.memoryBudget, { limits: { processBytes: 512 * MIB, heapBytes: 256 * MIB } });
   await sim.now(commit(sim, "g", range(50), "x".repeat(4_000)));
   const request = { groups: range(100).map(() => ({ groupId: "g", topics: null })) };
   const { groups = [] } = await finished(sim, sim.api.offsetFetch(request, context(8)));

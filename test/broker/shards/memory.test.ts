@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { CoordinatorMemory, ShardMemory, type Demand } from "../../../src/broker/shards/memory.js";
+import { CoordinatorMemory, ShardMemory } from "../../../src/broker/shards/memory.js";
 import type { TopicImage } from "../../../src/controller/metadata/image.js";
-import { MemoryShare } from "../../../src/platform/world/memory.js";
+import { type Demand, MemoryShare } from "../../../src/platform/world/memory.js";
 
 const LIMIT = 64 * 2 ** 20;
 const STEP = 4_096;
@@ -14,7 +14,7 @@ function broker(brokers: number, leads: (partition: number) => boolean, loadedBy
   const atEndOfTick: (() => void)[] = [];
   const clock = { soon: (callback: () => void) => void atEndOfTick.push(callback) };
   const pool = new CoordinatorMemory(share, clock, () => topic as unknown as TopicImage);
-  const shards = PARTITIONS.filter(leads).map((partition) => new ShardMemory(pool, partition));
+  const shards = PARTITIONS.filter(leads).map((partition) => Object.assign(new ShardMemory(pool), { partition }));
   for (const shard of shards) {
     shard.add(loadedBytes);
     shard.isLoaded = true;
@@ -25,7 +25,7 @@ function broker(brokers: number, leads: (partition: number) => boolean, loadedBy
     shard.add(STEP);
     return true;
   };
-  const fill = (demand: Demand, some = shards) => {
+  const fill = (demand: Demand, some: readonly ShardMemory[] = shards) => {
     while (some.length > 0) some = some.filter((shard) => grow(shard, demand));
   };
   return { share, shards, fill, first: shards[0] as ShardMemory };
@@ -42,42 +42,33 @@ test.each([3, 5, 12])("each of %i brokers can hold all that the leaders of its r
   expect(Math.max(...held)).toBeGreaterThan(0.95 * LIMIT);
 });
 
-test("one shard borrows from the others, which still accept new state", () => {
-  const { fill, first, shards } = broker(3, (partition) => partition % 3 === 0);
-  fill("growth", [first]);
-  expect(first.usedBytes).toBeGreaterThan((10 * LIMIT) / 50);
-  expect(shards[1]?.fits("new", 200_000)).toBe(true);
+test("one shard may take what its leader accepts in total", () => {
+  const { fill, first } = broker(3, (partition) => partition % 3 === 0);
+  fill("new", [first]);
+  expect(first.usedBytes / LIMIT).toBeCloseTo(0.9 / 3, 2);
 });
 
-test("the last survivor lends one shard at most a third of the limit", () => {
+test("the last survivor accepts at most a third of the limit for one shard", () => {
   const { fill, first } = broker(3, () => true);
   fill("growth", [first]);
   expect(first.usedBytes).toBeLessThan(LIMIT / 3);
 });
 
-test("a shard that is still loading lends nothing", () => {
-  const { fill, first, shards } = broker(3, () => true);
-  for (const shard of shards) shard.isLoaded = shard === first;
-  fill("growth", [first]);
-  expect(first.usedBytes).toBeLessThan(LIMIT / 50);
-});
-
 test("requests of one tick cannot claim the same bytes", () => {
   const { first } = broker(3, (partition) => partition === 0);
-  expect([1, 2].map(() => first.admit("new", LIMIT / 100, null))).toEqual([true, false]);
+  expect([1, 2].map(() => first.admit("new", LIMIT / 5, null))).toEqual([true, false]);
 });
 
 test("state that was loaded above the limit has a bounded reserve for upkeep", () => {
   const { fill, first, share } = broker(3, () => true, LIMIT / 25);
   expect(first.fits("growth", 1)).toBe(false);
   fill("upkeep");
-  expect(share.usedBytes / LIMIT).toBeCloseTo(2.1);
+  expect(share.usedBytes / LIMIT).toBeCloseTo(2.05);
 });
 
-test("the fill ratio is 1 where new state is rejected, and closed shards hold nothing", () => {
+test("closed shards hold nothing", () => {
   const { fill, first, share, shards } = broker(3, (partition) => partition % 3 === 0);
   fill("new");
-  expect(share.fillRatio()).toBeCloseTo(1);
   for (const shard of shards) shard.close();
   first.add(100);
   expect(share.usedBytes).toBe(0);

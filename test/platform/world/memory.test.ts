@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
 import { ClientUsage, type MemoryClient } from "../../../src/platform/world/client-usage.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
-import { isReplicated, replicasMax, SHARE_NAMES } from "../../../src/platform/world/memory-shares.js";
+import { isReplicated, replicasMax, SHARE_NAMES, type ShareName } from "../../../src/platform/world/memory-shares.js";
 
 const MIB = 2 ** 20;
 const small = () => new MemoryBudget({ processBytes: 512 * MIB, heapBytes: 256 * MIB });
@@ -20,23 +20,92 @@ test("the last heap flag counts", () => {
 test("a large broker accepts only the state that the smallest one can hold, until that one has grown", () => {
   const large = new MemoryBudget({ processBytes: 4_096 * MIB, heapBytes: 2_048 * MIB });
   const [own, requests] = [limitsOf(large), large.shares.requests.limitBytes];
-  large.adjust(256 * MIB, 100);
+  large.adjust(256 * MIB, 0);
   expect([limitsOf(large), large.shares.requests.limitBytes]).toEqual([limitsOf(small()), requests]);
   expect(large.shares.groups.loweredBy).toBe("a broker with less memory");
-  large.adjust(Infinity, 100);
+  large.adjust(Infinity, 0);
   expect(limitsOf(large)).toEqual(own);
-});
-
-test.each([0, 4_000, 9_000, replicasMax(256 * MIB, 0)])("%i replicas and all state fit 70 %% of the heap", (count) => {
-  const budget = small();
-  budget.adjust(Infinity, count);
-  const stateBytes = limitsOf(budget).reduce((sum, bytes) => sum + bytes);
-  expect(stateBytes).toBeGreaterThan(50 * MIB);
-  expect(stateBytes + budget.shares.partitions.usedBytes).toBeLessThanOrEqual(0.7 * 256 * MIB);
 });
 
 const letters = (i: number) => String(i).replace(/\d/g, (digit) => "ghijklmnop"[Number(digit)] ?? "");
 const client = (clientId: string, host: string): MemoryClient => ({ principal: "User:app", clientId, host });
+
+const STEP_BYTES = 20_000;
+
+/** Adds new state until it is rejected. @returns the fraction of the limit that is in use then */
+function leak(budget: MemoryBudget, name: ShareName, sender: (i: number) => MemoryClient, maxBytes = Infinity): number {
+  const share = budget.shares[name];
+  for (let i = 0; i * STEP_BYTES < maxBytes && share.admits("new", sender(i)); i++) {
+    share.add(STEP_BYTES);
+    share.attribute(sender(i), STEP_BYTES);
+  }
+  return budget.claimedBytes / budget.limitBytes;
+}
+
+const KINDS = ["producers", "groups", "transactions", "share-state", "share-sessions"] as const;
+const innocent = client("payments-1", "z");
+const startsAnything = ({ shares }: MemoryBudget) => KINDS.every((name) => shares[name].admits("new", innocent));
+
+test.each(KINDS)("%s alone may use three quarters of the limit, and other clients can still start", (name) => {
+  const budget = small();
+  expect(leak(budget, name, (i) => client(`job-${i}`, "a"))).toBeCloseTo(0.75, 3);
+  expect(budget.shares[name].fillRatio()).toBeCloseTo(1, 2);
+  expect(startsAnything(budget)).toBe(true);
+});
+
+test.each([0, 4_000, 9_000, replicasMax(256 * MIB, 0)])(
+  "next to %i replicas, twenty leaking applications stay within the limit, and leave some to a small one",
+  (count) => {
+    const budget = small();
+    budget.adjust(Infinity, count);
+    for (let i = 0; i < 20; i++) {
+      const fill = leak(budget, KINDS[i % KINDS.length] ?? "groups", () => client(letters(i), `host${i}`));
+      expect(fill).toBeGreaterThanOrEqual(0.75);
+      expect(fill).toBeLessThan(0.9);
+    }
+    expect(startsAnything(budget)).toBe(true);
+  },
+);
+
+test("the client that holds the most is rejected first, even if another one is growing", () => {
+  const budget = small();
+  const [large, growing] = [client("large", "a"), client("growing", "b")];
+  leak(budget, "groups", () => large, 0.5 * budget.limitBytes);
+  leak(budget, "groups", () => growing, 0.26 * budget.limitBytes);
+  expect([large, growing].map((one) => budget.shares.groups.admits("new", one))).toEqual([false, true]);
+});
+
+test("an application with the default client id can start while one of that name leaks on eight other hosts", () => {
+  const budget = small();
+  leak(budget, "producers", (i) => client(`producer-${i}`, `host${i % 8}`));
+  expect(budget.shares.producers.admits("new", client("producer-1", "z"))).toBe(true);
+});
+
+test("a client is no longer blamed once its state has expired", () => {
+  const budget = small();
+  const { producers } = budget.shares;
+  leak(budget, "producers", () => innocent);
+  producers.add(-producers.usedBytes);
+  leak(budget, "producers", () => client("leak", "a"));
+  expect(startsAnything(budget)).toBe(true);
+});
+
+test("requests and connections borrow the memory that state leaves unused, and return it", () => {
+  const budget = small();
+  const limits = () =>
+    (["requests", "responses", "connections"] as const).map((name) => budget.shares[name].limitBytes >> 20);
+  expect(limits()).toEqual([121, 121, 192]);
+  budget.shares.groups.add(budget.limitBytes);
+  budget.adjust(Infinity, 0);
+  expect(limits()).toEqual([32, 32, 128]);
+});
+
+test("connections beyond their own share count as state", () => {
+  const budget = small();
+  budget.shares.connections.add(192 * MIB);
+  leak(budget, "groups", () => client("leak", "a"));
+  expect(budget.shares.groups.usedBytes / MIB).toBeCloseTo(0.75 * 0.7 * 256 - 64, 0);
+});
 
 test.each([
   ["one client", () => client("leak-1", "a"), client("leak-1", "a")],

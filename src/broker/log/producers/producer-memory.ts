@@ -8,7 +8,7 @@ export const ENTRY_BYTES = 216;
 /** One producer id, however many partitions it writes to. */
 export const ID_BYTES = 40;
 /** A partition's snapshot is taken between two batches and cannot be sliced, so its size is limited. */
-export const PARTITION_ENTRIES_MAX = 150_000;
+export const PARTITION_ENTRIES_MAX = 1_000_000;
 /** Every partition may have this many entries under any limit. */
 export const PARTITION_ENTRIES_MIN = 8;
 /** Growing a single Map of a million ids would block the event loop. */

@@ -1,10 +1,11 @@
 /** Serves the groups of one request in slices, and limits how much state the response repeats. */
+import { usableHeapBytes } from "../../../platform/world/memory-shares.js";
 import type { BrokerServices } from "../services.js";
 
 /** Groups that wait for a commit at the same time. Their responses are built in one turn. */
 const WINDOW = { groups: 500, bytes: 512 * 1024 };
-/** The state that one response may list, as a fraction of the share. */
-const STATE_FRACTION = 1 / 4;
+/** The state that one response may list, as a fraction of the heap. */
+const HEAP_FRACTION = 1 / 16;
 const STATE_MIN_BYTES = 4 * 1024 * 1024;
 const STEPS_PER_GROUP = 20;
 
@@ -44,7 +45,7 @@ async function inSlices<Item, Result>(
   const seen = new Set<string>();
   const results: Result[] = [];
   const add = take ?? ((result: Result) => void results.push(result));
-  let leftBytes = Math.max(STATE_MIN_BYTES, groups.world.memoryBudget.shares.groups.limitBytes * STATE_FRACTION);
+  let leftBytes = Math.max(STATE_MIN_BYTES, usableHeapBytes(groups.world.memoryBudget.limits) * HEAP_FRACTION);
   let window: Promise<Result>[] = [];
   let windowBytes = 0;
   for (const item of items) {

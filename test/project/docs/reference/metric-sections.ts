@@ -125,7 +125,7 @@ minute. \`current_state\` is \`leader\`, \`follower\`, \`candidate\` or \`observ
   },
   {
     title: "Memory",
-    note: "[Production](memory.md) lists the values of `share`, and what happens at each limit.",
+    note: "[Memory limits](memory.md) lists the values of `share`, and what happens at each limit.",
     rules: [[/^kontiki_memory_/, "share"]],
   },
   {
