@@ -17,7 +17,6 @@ export const MOVES = {
   "host/connection": "platform/host/network/connection",
   "host/connection-origin": "platform/host/network/connection-origin",
   "host/dial-known-address": "platform/host/network/dial-known-address",
-  "host/file-sender": "platform/host/network/file-sender",
   "host/free-ports": "platform/host/network/free-ports",
   "host/kernel-send": "platform/host/network/kernel-send",
   "host/listening": "platform/host/network/listening",

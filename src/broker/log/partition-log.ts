@@ -223,12 +223,9 @@ export class PartitionLog implements CheckpointedLog {
     return this.#planner.plan(from, options);
   }
 
-  /**
-   * Reads at once, from memory or the page cache, into pooled memory: call `release` when the bytes have been sent. @throws LogError "corrupt-batch"
-   * @param to.sendsFiles the bytes only go to a connection that can send files: they may stay in theirs (`DiskFile.lend`)
-   */
-  readNow(plan: ReadPlan, { sendsFiles } = { sendsFiles: false }): LentBytes {
-    return readNow(plan, this.#services.buffers, sendsFiles);
+  /** Reads at once, from memory or the page cache, into pooled memory: call `release` when the bytes have been sent. @throws LogError "corrupt-batch" */
+  readNow(plan: ReadPlan): LentBytes {
+    return readNow(plan, this.#services.buffers);
   }
 
   /** Reads through the thread pool, for segments that may be cold. @throws LogError "corrupt-batch" */

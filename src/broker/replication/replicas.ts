@@ -4,6 +4,7 @@ import type { MemoryClient } from "../../platform/world/memory.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { LentBytes, ReadPlan } from "../log/partition-log.js";
 import type { AppendTrace } from "./leader/append-trace.js";
+import type { StoredRead } from "../log/read/stored-bytes.js";
 import type { ReplicaInspection, Replica, Role } from "./replica.js";
 
 /** By topic id in later versions of an API, by name in earlier ones. */
@@ -73,23 +74,18 @@ export interface ConsumerRack {
   readonly mayRedirect: boolean;
 }
 
-export interface ReadLease {
-  resize(bytes: number): unknown;
-  release(): void;
-}
-
-/** The memory for the records of one connection's responses. */
+/** Limits the records that one connection's responses have in memory. */
 export interface ReadMemory {
   /** The size that a response should have at most now. */
   readonly maxBytes: number;
-  /** @param isTailing the read reaches the end of all its partitions */
-  tryTake(bytes: number, isTailing?: boolean): ReadLease | null;
-  /** Null if the wait has timed out, or the connection has ended. */
-  wait(bytes: number): Promise<ReadLease | null>;
+  /** In a response of this size, partitions with at least the returned size are left in the log (`DeferredBytes`). */
+  storedFromBytes(totalBytes: number): number;
+  /** The response waits for a disk. @returns what to call when it no longer does */
+  onColdRead(bytes: number): () => void;
 }
 
 export interface FetchOptions {
-  /** With it, a response may be shorter than `maxBytes` even though there are more records, or be withheld. */
+  /** With it, a response may be shorter than `maxBytes` even though there are more records. */
   readonly memory?: ReadMemory | undefined;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -101,8 +97,6 @@ export interface FetchOptions {
   readonly rack?: ConsumerRack | null;
   /** Receives a function that ends the wait early, when the connection has ended. */
   readonly onCancel: (cancel: () => void) => void;
-  /** The records are only sent over a connection that can send them from their files. */
-  readonly sendsFiles?: boolean;
   /** Called when a wait for records begins and ends. */
   readonly trace?: { waits(): void; found(): void } | null;
 }
@@ -133,8 +127,6 @@ interface AtEnd {
 }
 
 export interface FetchOutcome {
-  /** No memory became available in time. `partitions` is empty. */
-  readonly isWithheld?: true;
   /** One per item, in order. */
   readonly partitions: readonly FetchedPartition[];
   release(): void;
@@ -151,7 +143,7 @@ export interface FetchedPartition {
   readonly currentLeader: { readonly id: number; readonly epoch: number } | null;
   readonly aborted:
     readonly { readonly producerId: bigint; readonly firstOffset: number; readonly lastOffset: number }[] | null;
-  readonly records: LentBytes | null;
+  readonly records: (LentBytes & { readonly stored?: StoredRead | null }) | null;
   readonly bytes: number;
   /** How long a throttle withholds this follower's records; 0 if it does not. */
   readonly heldMs: number;

@@ -12,6 +12,7 @@ import { decodeReport } from "../../protocol/wire/internal/tail.js";
 import type { TailFeed } from "../replication/leader/tail-feed.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
+import type { Lease } from "../../platform/world/memory-pool.js";
 import type { Connection } from "../../platform/world/network.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
@@ -19,7 +20,6 @@ import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
 import type { HeldRequest } from "./memory/held-request.js";
-import type { Lease } from "./memory/pools.js";
 import type { Reply } from "./reply.js";
 import { provesReplica } from "./peers/node-proof.js";
 import type { RefusalLog } from "./refusal-log.js";
@@ -97,13 +97,9 @@ export class ClientConnection {
       canBegin: () => this.#mayBegin && this.#throttles === 0 && !this.#queue.hasNext,
       isPaused: () => this.#paused,
       resume: this.#run,
-      logClose: (detail) =>
-        this.#logRefusal(
-          { api: undefined, version: undefined, detail },
-          "connection closed: out of memory for clients",
-        ),
+      logClose: (message, detail) => this.#logRefusal({ api: undefined, version: undefined, detail }, message),
     });
-    this.#splitter.admits = this.#memory.requests.admits;
+    this.#splitter.reserve = this.#memory.requests.reserve;
     this.#context = {
       memory: this.#memory.responses,
       clientId: null,
@@ -115,10 +111,6 @@ export class ClientConnection {
       remotePort: connection.remote.port,
       protocol: security.protocol,
       tls: connection.tls ?? null,
-      get sendsFiles() {
-        // This is evaluated on the first fetch, because the first check for sendfile takes milliseconds.
-        return connection.sendsFiles === true;
-      },
       principal: principalOf(connection.tls ?? null, security),
       gate: null,
       softwareName: "",
@@ -169,7 +161,7 @@ export class ClientConnection {
   }
 
   get busy(): boolean {
-    return !this.#queue.idle || this.#memory.requests.isDeferring;
+    return !this.#queue.idle || this.#memory.requests.isDeferring || this.#memory.responses.isStreaming;
   }
 
   /** For how long the connection has waited for its client to send or to receive. */
@@ -260,7 +252,7 @@ export class ClientConnection {
    * for, but it still counts against the quota.
    */
   get #isThrottled(): boolean {
-    return this.#throttles > 0 && !this.#memory.requests.delaysOthers(this.#queue.waiting);
+    return this.#throttles > 0 && !this.#memory.requests.delaysOthers;
   }
 
   /** Begins requests, sends responses, and pauses the connection while too many requests wait. */
@@ -349,29 +341,30 @@ export class ClientConnection {
   /** Closes the connection, even if the client keeps its side open. Queued responses get LINGER_MS to be sent. */
   #drop(): void {
     this.#rejected = true;
-    if (this.connection.queuedBytes() === 0) return this.connection.destroy();
+    const { isStreaming } = this.#memory.responses;
+    if (!this.#lingering && !isStreaming && this.connection.queuedBytes() === 0) return this.connection.destroy();
+    if (!isStreaming) this.connection.finish();
     if (this.#lingering) return;
     this.#lingering = true;
-    this.connection.finish();
     const timer = this.services.world.clock.after(LINGER_MS, () => this.connection.destroy());
     this.#closers.add(() => timer.cancel());
   }
 
   #flush(): void {
     if (this.#ended) return;
+    if (this.#lingering) return this.#drop();
+    const { responses } = this.#memory;
     const replies = this.#queue.ready();
     for (const reply of replies) {
       if (reply.drop) {
-        if (reply.parts.length > 0) this.connection.write(reply.parts);
-        for (const unsent of replies.slice(replies.indexOf(reply))) unsent.release?.();
-        this.#drop();
-        return;
+        if (reply.parts.length > 0) responses.send(reply);
+        else reply.release?.();
+        for (const unsent of replies.slice(replies.indexOf(reply) + 1)) unsent.release?.();
+        return this.#drop();
       }
       if (reply.parts.length === 0) continue;
       reply.trace?.sent();
-      const more =
-        reply.release === null ? this.connection.write(reply.parts) : this.connection.write(reply.parts, reply.release);
-      if (!more) this.#congested = true;
+      if (!responses.send(reply)) this.#congested = true;
     }
     if (this.busy) return;
     if (this.#broken) this.#drop();

@@ -26,8 +26,6 @@ export interface ConnectionContext extends Requester, Addressed {
   readonly remotePort?: number;
   /** Null on a connection without TLS. */
   readonly tls: TlsPeer | null;
-  /** Whether records can be sent from their files. */
-  readonly sendsFiles?: boolean;
   /** Limits the records that are read for this connection. */
   readonly memory?: ReadMemory;
   /** From the first request that had one. */

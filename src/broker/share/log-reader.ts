@@ -1,6 +1,7 @@
 /** Reads batches for a share fetch, the way a consumer's Fetch does, and cuts out those that were acquired. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { HEADER_BYTES, readBatchHeader } from "../../protocol/records/batch.js";
+import type { StoredRead } from "../log/read/stored-bytes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { FetchedPartition, Isolation, PartitionRef } from "../replication/replicas.js";
 import type { LogBatch, LogRead } from "./in-flight/acquire.js";
@@ -25,6 +26,7 @@ interface PlacedBatch extends LogBatch {
 export interface Batches extends LogRead {
   readonly batches: readonly PlacedBatch[];
   readonly parts: readonly Uint8Array[];
+  readonly stored?: StoredRead | null | undefined;
   /** Gives the memory of `parts` back. */
   release(): void;
 }
@@ -66,14 +68,22 @@ async function readOnce(replicas: Replicas, wanted: ReadWanted): Promise<Batches
     position += bytes;
     next = last + 1;
   }
-  return { from, next, batches, parts, release };
+  return { from, next, batches, parts, stored: found.records?.stored, release };
 }
 
 const AS_CONSUMER = { lastFetchedEpoch: -1, logStart: -1n, knownHighWatermark: null } as const;
 const AT_ONCE = { maxWaitMs: 0, minBytes: 0, replica: null, onCancel: () => undefined } as const;
 
-/** The bytes of the batches that have one of these offsets. @param spans ascending */
-export function recordsOf({ batches, parts }: Batches, spans: readonly Span[]): readonly Uint8Array[] {
+/**
+ * The bytes of the batches that have one of these offsets.
+ * @param spans ascending
+ * @param stored if set, the result refers to the log instead of the memory of `parts`
+ */
+export function recordsOf(
+  { batches, parts }: Batches,
+  spans: readonly Span[],
+  stored: StoredRead | null = null,
+): readonly Uint8Array[] {
   const runs: { readonly position: number; bytes: number }[] = [];
   let i = 0;
   for (const { first, last, position, bytes } of batches) {
@@ -83,7 +93,7 @@ export function recordsOf({ batches, parts }: Batches, spans: readonly Span[]): 
     if (run !== undefined && run.position + run.bytes === position) run.bytes += bytes;
     else runs.push({ position, bytes });
   }
-  return runs.flatMap(({ position, bytes }) => slice(parts, position, bytes));
+  return runs.flatMap(({ position, bytes }) => stored?.parts(position, bytes) ?? slice(parts, position, bytes));
 }
 
 function slice(parts: readonly Uint8Array[], position: number, bytes: number): Uint8Array[] {

@@ -7,8 +7,9 @@
 import { bytesTotal } from "../../platform/base/bytes.js";
 import { offset } from "../../platform/base/ids.js";
 import { LogError } from "../log/partition-log.js";
+import type { StoredRead } from "../log/read/stored-bytes.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
-import type { ReadLease, ReadMemory } from "../replication/replicas.js";
+import type { ReadMemory } from "../replication/replicas.js";
 import { DiskFault } from "../../platform/world/disk.js";
 import type { World } from "../../platform/world/world.js";
 import { acquire, heldBy, readEnd, type Demand } from "./in-flight/acquire.js";
@@ -61,9 +62,6 @@ interface Entry {
 }
 
 const NONE: readonly never[] = [];
-/** The least that a read reserves: its first batch comes whole. */
-const BATCH_BYTES = 1024 * 1024;
-const UNCOUNTED: ReadLease = { resize: () => undefined, release: () => undefined };
 
 export class ShareFetch {
   readonly #entries: readonly Entry[];
@@ -161,25 +159,15 @@ export class ShareFetch {
 
   /** @returns whether anything was read */
   async #acquireAll(): Promise<boolean> {
-    const { memory } = this.options;
-    const maxBytes = Math.min(this.options.maxBytes, memory?.maxBytes ?? Infinity);
+    const maxBytes = Math.min(this.options.maxBytes, this.options.memory?.maxBytes ?? Infinity);
     let hasRead = false;
     for (const entry of this.#entries) {
       if (this.#records >= this.options.maxRecords || this.#bytes >= maxBytes) break;
       const { partition } = entry;
-      let from = partition?.offerTo(this.#wake) ?? null;
+      const from = partition?.offerTo(this.#wake) ?? null;
       if (partition === null || from === null) continue;
-      const leftBytes = maxBytes - this.#bytes;
-      let lease = memory === undefined ? UNCOUNTED : memory.tryTake(Math.max(leftBytes, BATCH_BYTES));
-      // A fetch that has records responds with those: fetches that hold memory must not wait for each other.
-      if (lease === null && this.#records === 0) {
-        lease = (await memory?.wait(Math.max(leftBytes, BATCH_BYTES))) ?? null;
-        from = partition.offerTo(this.#wake);
-      }
       hasRead = true;
-      if (lease === null) this.#isWithheld = true;
-      else if (from === null) lease.release();
-      else await this.#read(entry, partition, { from, maxBytes: leftBytes }, lease);
+      await this.#read(entry, partition, { from, maxBytes: maxBytes - this.#bytes });
       if (this.#isWithheld) break;
     }
     return hasRead;
@@ -189,7 +177,6 @@ export class ShareFetch {
     entry: Entry,
     partition: SharePartition,
     { from, maxBytes }: Pick<ReadWanted, "from" | "maxBytes">,
-    lease: ReadLease,
   ): Promise<void> {
     const { maxRecords, batchSize, isStrict } = this.options;
     const rules = partition.parts.rules();
@@ -202,24 +189,29 @@ export class ShareFetch {
       upTo: partition.state === null ? from : readEnd(partition.state, demand, rules),
       maxBytes,
     });
-    if (typeof read !== "string" && this.#acquire(entry, partition, read, demand)) {
-      lease.resize(bytesTotal(read.parts));
-      this.#releases.push(read.release, () => lease.release());
-      return;
-    }
-    lease.release();
-    if (typeof read !== "string") read.release();
-    else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
+    if (typeof read !== "string") {
+      const bytes = bytesTotal(read.parts);
+      const isLeftInLog = bytes >= (this.options.memory?.storedFromBytes(this.#bytes + bytes) ?? Infinity);
+      const stored = isLeftInLog ? (read.stored ?? null) : null;
+      if (this.#acquire(entry, partition, { read, stored }, demand) && stored === null)
+        this.#releases.push(read.release);
+      else read.release();
+    } else if (read === "OFFSET_OUT_OF_RANGE" || read === "FENCED_LEADER_EPOCH") partition.onReplicaMoved();
     else this.#fail(entry, refusal(read));
   }
 
   /** @returns whether records of `read` go into the response */
-  #acquire(entry: Entry, partition: SharePartition, read: Batches, demand: Demand): boolean {
+  #acquire(
+    entry: Entry,
+    partition: SharePartition,
+    { read, stored }: { readonly read: Batches; readonly stored: StoredRead | null },
+    demand: Demand,
+  ): boolean {
     if (partition.state === null) return false;
     const holder = { ...this.options.member, sinceMs: partition.nowMs };
     const state = acquire(partition.state, read, holder, demand, partition.parts.rules());
     const acquired = heldBy(state, holder);
-    const records = recordsOf(read, acquired);
+    const records = recordsOf(read, acquired, stored);
     const bytes = records.reduce((sum, { length }) => sum + length, 0);
     if (this.#bytes > 0 && this.#bytes + bytes > this.options.maxBytes) return false; // only the first batch may (KIP-74)
     this.#isWithheld = this.options.withholds(bytes);

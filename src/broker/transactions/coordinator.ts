@@ -72,8 +72,6 @@ export interface TransactionParts {
 
 export class TransactionCoordinator {
   readonly holds: CommitHolds;
-  /** The size of the ListTransactions responses that are being built or sent. */
-  listedBytes = 0;
   readonly #world: World;
   readonly #replicas: ReplicaManager;
   readonly #housekeeping: Housekeeping;
@@ -240,16 +238,16 @@ export class TransactionCoordinator {
     const read = await this.collect(
       filter,
       (): ListedTransaction[] => [],
-      (list, one) => list.push(one) > 0,
+      (list, one) => void list.push(one),
     );
     return read.ok ? { ok: true, value: read.value.flat() } : read;
   }
 
-  /** Adds the matching ids to one list for each shard, in slices. @param add returns false to end that list */
+  /** Adds the matching ids to one list for each shard, in slices. */
   async collect<List>(
     filter: TransactionFilter,
     create: () => List,
-    add: (list: List, transaction: ListedTransaction) => boolean,
+    add: (list: List, transaction: ListedTransaction) => void,
   ): Promise<Outcome<readonly List[], Unavailable>> {
     const { clock, slices } = this.#world;
     const producerIds = new Set(filter.producerIds);
@@ -260,7 +258,7 @@ export class TransactionCoordinator {
         if (slice.isOver()) await slice.next();
         const transaction = all.get(transactionalId);
         if (transaction === null || !matches(transaction, filter, producerIds, clock.wallMs())) continue;
-        if (!add(list, { transactionalId, producerId: transaction.producerId, state: transaction.status })) break;
+        add(list, { transactionalId, producerId: transaction.producerId, state: transaction.status });
       }
       return list;
     });

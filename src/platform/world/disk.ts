@@ -3,6 +3,9 @@
  * truncate. Calls that may wait for a device are awaited: sync, cold read, rename, unlink, directory sync, list, lock,
  * free space. Paths are absolute, or relative to the Disk's root; separators are `/`.
  */
+import type { FileRegion } from "../base/deferred-bytes.js";
+
+export type { FileRegion };
 export interface Disk {
   /**
    * The age of the oldest running sync or read, or the time for which calls have been pending without any of them
@@ -132,12 +135,8 @@ export interface DiskFile {
   readAt(position: number, into: Uint8Array): number;
   /** The same for data that may be cold. `into` is lent until the promise settles. */
   read(position: number, into: Uint8Array): Promise<number>;
-  /**
-   * Makes `into` a placeholder for the file's bytes from `position` on, without reading them. Only a connection that
-   * `sendsFiles` can send it, and the bytes must not change until the returned function is called. Null, or left out,
-   * where the bytes have to be read.
-   */
-  lend?(position: number, into: Uint8Array): (() => void) | null;
+  /** Where a connection that `sendsFiles` finds these bytes. Null, or left out, where they have to be read. */
+  region?(position: number, length: number): FileRegion | null;
   /** fdatasync. A failure is final: the caller halts the World and does not retry. */
   sync(): Promise<void>;
   truncate(bytes: number): void;

@@ -2,7 +2,7 @@
 import { override } from "../base/override.js";
 import type { Ballast } from "./ballast.js";
 import type { Clock } from "./clock.js";
-import { DiskFault, isExhausted, isFull, type Disk, type DiskFile } from "./disk.js";
+import { DiskFault, isExhausted, isFull, type Disk, type DiskFile, type FileRegion } from "./disk.js";
 
 /** Between two attempts at what has found no room. */
 export const FULL_RETRY_MS = 200;
@@ -126,8 +126,8 @@ class BallastedFile implements DiskFile {
     return this.file.read(position, into);
   }
 
-  lend(position: number, into: Uint8Array): (() => void) | null {
-    return this.file.lend?.(position, into) ?? null;
+  region(position: number, length: number): FileRegion | null {
+    return this.file.region?.(position, length) ?? null;
   }
 
   close(): void {

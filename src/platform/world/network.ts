@@ -1,4 +1,5 @@
 /** TCP as ordered bytes with back-pressure and a typed end. Encoding, reconnects, deadlines and matching belong to the callers. */
+import type { FileRegion } from "./disk.js";
 import type { TlsClientOptions, TlsPeer, TlsServerOptions } from "./tls.js";
 
 export interface Remote {
@@ -80,7 +81,7 @@ export interface Connection {
   readonly tls?: TlsPeer;
   /** The name that a TLS client has asked for (SNI). */
   readonly serverName?: string;
-  /** It can send placeholders for bytes of a file (`DiskFile.lend`). */
+  /** Whether `sendNow` works. */
   readonly sendsFiles?: boolean;
   /**
    * `chunk` is lent: valid until the callback returns, overwritten afterwards. Set all three callbacks in the same
@@ -98,6 +99,12 @@ export interface Connection {
    * ended). Returns false when the queue is above its high watermark: wait for onDrain before writing more.
    */
   write(parts: readonly Uint8Array[], release?: () => void): boolean;
+  /**
+   * Passes bytes to the kernel immediately, those of a file with sendfile. Requires an empty write queue.
+   * @param hasMore further bytes follow immediately, and may share a packet with these
+   * @returns how many it took. An error counts as 0: it recurs when the caller writes the rest.
+   */
+  sendNow?(bytes: Uint8Array | FileRegion, hasMore: boolean): number;
   /** Bytes queued and not yet taken by the kernel. */
   queuedBytes(): number;
   /**
@@ -107,8 +114,6 @@ export interface Connection {
   unacknowledgedBytes?(): number;
   /** A number that changes whenever the peer takes bytes, including those sent from files. Costs a system call. */
   sendProgress?(): number;
-  /** Encrypts at most this many bytes at a time. */
-  limitTlsWrites?(bytes: number): void;
   /** Stops delivery of data (back-pressure to the sender) until resume. */
   pause(): void;
   resume(): void;

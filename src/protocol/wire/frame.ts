@@ -118,14 +118,13 @@ export function decodeResponse<T, In>(
  * Splits a byte stream into frames. Every frame has its own buffer, which does not change afterwards. With a pool, a frame that is no longer used
  * may be passed to `recycle`; otherwise it is garbage collected.
  * The length is checked first, and memory is allocated as bytes arrive: beyond 64 KiB, at most four times what was received.
- * A frame that `admits` has accepted is allocated whole.
  */
 export class FrameSplitter {
   /**
-   * Asked before memory is allocated for a frame, with the bytes received after its length. After false, the splitter
-   * keeps those bytes, and asks again at the next `push`, whose chunk may be empty.
+   * Replaces that rule: returns the new size of the frame's buffer, from `neededBytes` to `size`. After 0, the splitter
+   * keeps the `received` bytes, and asks again at the next `push`, whose chunk may be empty.
    */
-  admits: ((size: number, received: Uint8Array) => boolean) | null = null;
+  reserve: ((size: number, neededBytes: number, received: Uint8Array) => number) | null = null;
   #deferred: Uint8Array | null = null;
   #headBytes = 0;
   #body: Buffer | null = null;
@@ -163,14 +162,16 @@ export class FrameSplitter {
           this.#size = (this.#size << 8) | (chunk[at++] as number); // within the chunk
         if (this.#headBytes < 4) return;
         this.#checkSize(this.#size);
-        if (this.admits?.(this.#size, chunk.subarray(at)) === false) {
-          this.#deferred = chunk === kept ? chunk.subarray(at) : Buffer.from(chunk.subarray(at));
-          return;
-        }
-        this.#begin(this.#size, chunk.length - at);
       }
       const count = Math.min(this.#size - this.#filled, chunk.length - at);
-      this.#add(chunk.subarray(at, at + count));
+      if (count === 0) return;
+      const body = this.#bodyFor(this.#filled + count, chunk.subarray(at));
+      if (body === null) {
+        this.#deferred = chunk === kept ? chunk.subarray(at) : Buffer.from(chunk.subarray(at));
+        return;
+      }
+      body.set(chunk.subarray(at, at + count), this.#filled);
+      this.#filled += count;
       at += count;
       const frame = this.#finished();
       if (frame !== null) yield frame;
@@ -194,23 +195,20 @@ export class FrameSplitter {
       );
   }
 
-  #begin(size: number, known: number): void {
-    const firstBytes = this.admits === null ? Math.min(size, Math.max(GROW_FIRST_BYTES, known)) : size;
-    this.#body = this.#poolFor(size)?.takeKept(size) ?? this.#make(firstBytes);
-    this.#filled = 0;
-  }
-
-  #add(bytes: Uint8Array): void {
-    if (this.#body === null) return;
-    const needed = this.#filled + bytes.length;
-    if (needed > this.#body.length) {
-      const next = this.#make(Math.min(this.#size, Math.max(needed, this.#body.length * 4)));
-      this.#body.copy(next, 0, 0, this.#filled);
-      this.recycle(this.#body);
-      this.#body = next;
+  /** Null if `reserve` has no memory. */
+  #bodyFor(neededBytes: number, received: Uint8Array): Buffer | null {
+    const [old, size] = [this.#body, this.#size];
+    if (old !== null && neededBytes <= old.length) return old;
+    const bytes =
+      this.reserve?.(size, neededBytes, received) ??
+      Math.min(size, Math.max(GROW_FIRST_BYTES, neededBytes, 4 * (old?.length ?? 0)));
+    if (bytes === 0) return null;
+    const body = (this.reserve === null ? this.#poolFor(size)?.takeKept(size) : null) ?? this.#make(bytes);
+    if (old !== null) {
+      old.copy(body, 0, 0, this.#filled);
+      this.recycle(old);
     }
-    this.#body.set(bytes, this.#filled);
-    this.#filled = needed;
+    return (this.#body = body);
   }
 
   #make(bytes: number): Buffer {
@@ -225,7 +223,7 @@ export class FrameSplitter {
     const body = this.#body;
     if (body === null || this.#filled < this.#size) return null;
     this.#body = null;
-    this.#headBytes = 0;
+    this.#headBytes = this.#filled = 0;
     return body.length === this.#size ? body : body.subarray(0, this.#size);
   }
 }

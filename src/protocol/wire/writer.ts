@@ -1,4 +1,5 @@
 /** Writes Kafka's primitive types into a list of parts: small fields share a buffer, large byte fields are passed by reference. */
+import { DeferredBytes } from "../../platform/base/deferred-bytes.js";
 import { writeUuid, type Uuid } from "../../platform/base/ids.js";
 import { ProtocolError } from "./reader.js";
 
@@ -154,7 +155,7 @@ export class Writer {
 
   /** Bytes without a length. */
   raw(bytes: Uint8Array): void {
-    if (bytes.length >= BY_REFERENCE_BYTES) {
+    if (bytes.length >= BY_REFERENCE_BYTES || bytes instanceof DeferredBytes) {
       this.#cut();
       this.#parts.push(bytes);
       this.#closed += bytes.length;

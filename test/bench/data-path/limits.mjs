@@ -21,8 +21,7 @@ import { short, table } from "../report/table.mjs";
 
 const ours = createRequire(join(DIST, "main.js"));
 const { crc32c } = ours("./platform/base/crc32c.js");
-const { FileBytes } = ours("./platform/host/network/kernel-send.js");
-const { FileSender } = ours("./platform/host/network/file-sender.js");
+const { sendNow } = ours("./platform/host/network/kernel-send.js");
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
@@ -162,13 +161,19 @@ function* sendRows(dir) {
         withPeer(({ socket }) => {
           const memory = Buffer.alloc(MIB, "kontiki");
           for (let i = 0; i < 64; i++) fs.writeSync(file, memory);
-          const sender = new FileSender({ socket, descriptor: socket._handle.fd, onFault: console.error });
           let at = 0;
-          const step = () =>
-            new Promise((resolve) => {
-              new FileBytes(file, (at = (at + MIB) % (64 * MIB)), memory);
-              sender.send([memory], resolve);
-            });
+          const step = async () => {
+            at = (at + MIB) % (64 * MIB);
+            for (let sent = 0; sent < MIB;) {
+              const region = { fd: file, inode: 0, position: at + sent, length: MIB - sent };
+              sent += sendNow(socket, socket._handle.fd, region, false);
+              if (sent === MIB) break;
+              // As in the broker, a small write through Node waits until the socket has space again.
+              const piece = memory.subarray(0, Math.min(16_000, MIB - sent));
+              sent += fs.readSync(file, piece, 0, piece.length, at + sent);
+              await new Promise((resolve) => socket.write(piece, resolve));
+            }
+          };
           return repeat(step, { bytes: MIB });
         }),
       ),

@@ -131,7 +131,7 @@ test("a cold read that a truncation interrupts is an error, since an empty one w
   const { log, life } = await start(await stored(500));
   const plan = planOf(log, 100);
   await log.truncateTo(offset(400));
-  const read = readIntact(life.world, { log } as Replica, plan, { from: offset(100), sendsFiles: false });
+  const read = readIntact(life.world, { log } as Replica, plan, { from: offset(100) });
   expect(await read).toBe("NOT_LEADER_OR_FOLLOWER");
 });
 

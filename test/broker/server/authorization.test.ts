@@ -202,7 +202,6 @@ function servicesOf(reached: string[]): BrokerServices {
         const standing = { state: "Ongoing", timeoutMs: 1, startedMs: 1, producerId: 1n, producerEpoch: 0, partitions };
         return Promise.resolve({ ok: true, value: standing });
       },
-      listedBytes: 0,
       collect: (_filter: unknown, create: () => unknown, add: (list: unknown, one: object) => boolean) => {
         const list = create();
         for (const transactionalId of ["x", "y"]) add(list, { transactionalId, producerId: 1n, state: "Ongoing" });

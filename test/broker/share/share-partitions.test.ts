@@ -1,5 +1,5 @@
 /** Share partitions on real logs in simulated time: locks, waiting, the stored state, leaders that move. */
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, describe, expect, test } from "vitest";
 import { offset } from "../../../src/platform/base/ids.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { IDLE_MS } from "../../../src/broker/share/share-partitions.js";
@@ -29,13 +29,10 @@ afterEach(async () => {
   await cluster.hand.end();
 });
 
-test("a fetch without response memory acquires and skips nothing, and with little it gets one batch", async () => {
+test("a fetch with little response memory gets one batch", async () => {
   const [a] = await start([3, 3]);
-  const lease = { resize: vi.fn(), release: vi.fn() };
-  const grants = [null, lease];
-  a.connection = { memory: { maxBytes: 1, tryTake: () => null, wait: () => Promise.resolve(grants.shift() ?? null) } };
-  expect([await a.fetch(), await a.fetch()]).toEqual(["", "0-2×1"]);
-  expect(lease.release).toHaveBeenCalledOnce();
+  a.connection = { memory: { maxBytes: 1, storedFromBytes: () => Infinity, onColdRead: () => () => undefined } };
+  expect(await a.fetch()).toBe("0-2×1");
 });
 
 describe("memory", () => {

@@ -24,8 +24,8 @@ function services() {
   return found;
 }
 
-function begin(transactionalId: string) {
-  const client = { principal: "User:a", clientId: "leaky", host: "" };
+function begin(transactionalId: string, clientId = "leaky") {
+  const client = { principal: "User:a", clientId, host: "10.0.0.1" };
   return services().transactions.begin({ transactionalId, timeoutMs: 60_000, current: null, client });
 }
 
@@ -53,7 +53,7 @@ test("a full coordinator rejects new ids retriably, and existing ones commit bef
   expect(await begin("one more id")).toEqual({ ok: false, error: RETRY });
   expect(shares().transactions.clients.top()?.client.clientId).toBe("leaky");
   const { usedBytes } = shares().transactions;
-  expect(usedBytes / LIMIT_BYTES).toBeCloseTo(0.8, 2);
+  expect(usedBytes / LIMIT_BYTES).toBeCloseTo(0.75, 2);
   for (const value of [1, 2]) {
     if (value === 2) cluster.kill(coordinator());
     const errors = [
@@ -69,7 +69,15 @@ test("a full coordinator rejects new ids retriably, and existing ones commit bef
   expect(await cluster.committed(0)).toEqual([1, 2]);
 });
 
-test("a long list is complete, and is retried later only while other lists take the memory", async () => {
+test("a job that takes a new id for each checkpoint is rejected, and other applications on its host can start", async () => {
+  await start();
+  await fill();
+  const outcomes = await Promise.all(Array.from({ length: 10 }, (_, i) => begin(`payments-${i}`, `payments-${i}`)));
+  expect(outcomes.filter(({ ok }) => ok)).toHaveLength(10);
+  expect(await begin("one more id")).toEqual({ ok: false, error: RETRY });
+});
+
+test("lists that exceed the memory for requests and responses are complete, and are built one at a time", async () => {
   await start();
   const count = 1 + (await fill());
   const list = async () => {
@@ -78,11 +86,10 @@ test("a long list is complete, and is retried later only while other lists take 
     ).ask(ListTransactionsRequest, ListTransactionsResponse, {});
     return [errorName(response.errorCode), new Set(response.transactionStates.map((one) => one.transactionalId)).size];
   };
-  shares().responses.limitBytes = 10_000;
-  expect(await list()).toEqual(["NONE", count]);
-  services().transactions.listedBytes += 10_000;
-  expect(await list()).toEqual([RETRY, 0]);
-  expect(services().transactions.listedBytes).toBe(10_000);
+  const { requests, responses, transactions } = shares();
+  requests.limitBytes = responses.limitBytes = 10_000;
+  expect(await Promise.all([list(), list(), list()])).toEqual([1, 2, 3].map(() => ["NONE", count]));
+  expect(requests.peakBytes).toBeLessThan(transactions.usedBytes / 3);
 });
 
 test("with the longest expiration, 24.8 days, a rejection frees the ids after 25 days but not after 24", async () => {

@@ -2,12 +2,42 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
 import { expect, test, vi } from "vitest";
+import type { LogState } from "../../../src/broker/log/log-state.js";
+import { StoredRead } from "../../../src/broker/log/read/stored-bytes.js";
+import type { ReadPlan } from "../../../src/broker/log/types.js";
+import type { ClientMemory } from "../../../src/broker/server/memory/client-memory.js";
+import { ResponseStream } from "../../../src/broker/server/memory/response-stream.js";
 import { canSendFiles } from "../../../src/platform/host/network/kernel-send.js";
+import type { DiskFile } from "../../../src/platform/world/disk.js";
+import { MemoryShare } from "../../../src/platform/world/memory.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import { drawsFrom } from "../../broker/log/world.js";
 import { hostMaking } from "./making.js";
 
 const KIB = 1024;
+const nothing = () => undefined;
+
+/** The log that the files belong to. */
+const logOf = () => ({ closed: false, cuts: 0, isHot: (): boolean => true });
+
+function stored(
+  file: DiskFile,
+  position: number,
+  bytes: number,
+  log = logOf(),
+  onFault: (error: unknown) => void = nothing,
+) {
+  const plan = { ranges: [{ file, position, bytes, hot: true }], fromDisk: false } as unknown as ReadPlan;
+  return new StoredRead(log as unknown as LogState, plan, onFault).parts(0, bytes);
+}
+
+function streamOf(connection: Connection, share = new MemoryShare("responses", Infinity)) {
+  const memory = { world: { own: nothing }, responses: { share } } as unknown as ClientMemory;
+  const owner = { chunkBytes: () => 100 * KIB, onProgress: nothing, onLost: () => connection.destroy() };
+  const stream = new ResponseStream(memory, null, connection, owner);
+  connection.onEnd(() => stream.close());
+  return stream;
+}
 
 test("the system's call is there on Linux, or records would be copied", () => {
   expect(canSendFiles()).toBe(process.platform === "linux");
@@ -27,26 +57,20 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4, 5, 6])(
       let lent = 0;
       const send = (connection: Connection): void => {
         expect(connection.sendsFiles).toBe(true);
+        const stream = streamOf(connection);
+        lent = 12;
         for (let i = 0; i < 12; i++) {
           const parts: Uint8Array[] = [];
-          const ends: (() => void)[] = [];
           for (let k = draw(5); k >= 0; k--) {
             const isOfFile = draw(3) > 0;
-            const bytes = 1 + draw(isOfFile ? 2000 * KIB : 100);
+            const bytes = 1 + draw(draw(3) > 0 ? 2000 * KIB : 100);
             const from = draw(content.length - bytes);
-            const part = isOfFile ? new Uint8Array(bytes) : Uint8Array.from(content.subarray(from, from + bytes));
-            if (isOfFile) ends.push(file.lend?.(from, part) ?? (() => undefined));
-            parts.push(part);
+            const log = { ...logOf(), isHot: () => draw(8) > 0 };
+            parts.push(...(isOfFile ? stored(file, from, bytes, log) : [content.subarray(from, from + bytes)]));
             sent.push(content.subarray(from, from + bytes));
           }
-          lent++;
-          connection.write(parts, () => {
-            lent--;
-            ends.forEach((end) => end());
-          });
+          stream.send(parts, () => (--lent === 0 ? connection.finish() : undefined));
         }
-        connection.finish();
-        setTimeout(() => file.close(), draw(30)); // who was lent its bytes gets them all the same
       };
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
         connection.onData(() => send(connection));
@@ -82,11 +106,8 @@ test.runIf(process.platform === "linux")("nobody gets what was meant for a clien
     });
     const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
       connection.onData(([which = 0]) => {
-        for (let i = 0; i < 4; i++) {
-          const part = new Uint8Array(3000 * KIB);
-          const end = files[which]?.lend?.(0, part);
-          connection.write([part], () => end?.());
-        }
+        const stream = streamOf(connection);
+        for (let i = 0; i < 4; i++) stream.send(stored(files[which] as DiskFile, 0, 3000 * KIB), nothing);
       });
     });
     let others = 0;
@@ -113,39 +134,39 @@ test.runIf(process.platform === "linux")("nobody gets what was meant for a clien
   }
 });
 
-test.runIf(process.platform === "linux")("what a client takes after a pause is read by other threads", async () => {
-  const making = await hostMaking();
-  try {
-    const { network, disk } = await making.world({ disk: "d" });
-    fs.writeFileSync(path.join(making.root, "d", "log"), Buffer.alloc(20_000 * KIB, 5));
-    const file = disk.open("log");
-    const reads = vi.spyOn(file, "read");
-    const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
-      connection.onData(() => {
-        const part = new Uint8Array(20_000 * KIB);
-        const end = file.lend?.(0, part);
-        connection.write([part], () => end?.());
-        connection.finish();
+test.runIf(process.platform === "linux")(
+  "a paused client holds one TLS record, and what has left the page cache meanwhile is read by other threads",
+  async () => {
+    const making = await hostMaking();
+    try {
+      const { network, disk } = await making.world({ disk: "d" });
+      fs.writeFileSync(path.join(making.root, "d", "log"), Buffer.alloc(20_000 * KIB, 5));
+      const file = disk.open("log");
+      const reads = vi.spyOn(file, "read");
+      const [log, share] = [logOf(), new MemoryShare("responses", Infinity)];
+      const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
+        connection.onData(() =>
+          streamOf(connection, share).send(stored(file, 0, 20_000 * KIB, log), () => connection.finish()),
+        );
       });
-    });
-    const client = await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
-    let received = 0;
-    await new Promise<void>((resolve) => {
-      client.onData((chunk) => {
-        if (received === 0) {
-          client.pause();
-          setTimeout(() => client.resume(), 1_200);
-        }
-        received += chunk.filter((byte) => byte === 5).length;
-      });
-      client.onFinish(resolve);
+      const client = await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
+      let received = 0;
+      const finished = new Promise<void>((resolve) => client.onFinish(resolve));
+      client.onData((chunk) => (received += chunk.filter((byte) => byte === 5).length));
+      client.pause();
       client.write([Uint8Array.of(1)]);
-    });
-    expect([received, reads.mock.calls.length]).toEqual([20_000 * KIB, 1]);
-  } finally {
-    await making.end();
-  }
-});
+      await vi.waitFor(() => expect(share.usedBytes).toBeGreaterThan(0));
+      expect([share.peakBytes, reads.mock.calls.length]).toEqual([16_000, 0]);
+      log.isHot = () => false;
+      client.resume();
+      await finished;
+      expect([received, share.peakBytes, share.usedBytes]).toEqual([20_000 * KIB, 100 * KIB, 0]);
+      expect(reads.mock.calls.length).toBeGreaterThan(100);
+    } finally {
+      await making.end();
+    }
+  },
+);
 
 test.runIf(process.platform === "linux")(
   "a truncated file ends the connections that are being sent what it loses, and no others",
@@ -158,10 +179,10 @@ test.runIf(process.platform === "linux")(
         return disk.open(name);
       });
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
+        const stream = streamOf(connection);
         connection.onData(([which = 0]) => {
-          const part = new Uint8Array(200 * KIB);
-          const end = files[which]?.lend?.(0, part);
-          connection.write([part], () => end?.());
+          const file = files[which];
+          stream.send(file === undefined ? [new Uint8Array(200 * KIB)] : stored(file, 0, 200 * KIB), nothing);
         });
       });
       const ends: string[] = [];
@@ -206,20 +227,14 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
       const { network, disk } = await making.world({ disk: "d" });
       fs.writeFileSync(path.join(making.root, "d", "log"), Buffer.alloc(BYTES, BEFORE));
       const file = disk.open("log");
+      const log = logOf();
       let answered = 0;
       /** Clients by their port whose whole response the kernel has taken: what waits in its buffers they read even after a reset, and checksums protect them. */
       const taken = new Set<number>();
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
         connection.onData(() => {
           answered++;
-          for (let at = 0; at < BYTES; at += 1000 * KIB) {
-            const part = new Uint8Array(1000 * KIB);
-            const end = file.lend?.(at, part);
-            connection.write([part], () => {
-              end?.();
-              if (at + 1000 * KIB >= BYTES) taken.add(connection.remote.port);
-            });
-          }
+          streamOf(connection).send(stored(file, 0, BYTES, log), () => taken.add(connection.remote.port));
         });
       });
       let before: ReadonlySet<number> = new Set(); // the truncation
@@ -249,6 +264,7 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
       before = new Set(taken);
       const to = draw(BYTES);
       file.truncate(to);
+      log.cuts++;
       file.writeAt(to, [Buffer.alloc(BYTES - to, AFTER)]);
       expect(await Promise.all(readers)).toEqual(readers.map(() => false));
       expect(making.halts).toEqual([]);
@@ -258,73 +274,28 @@ test.runIf(process.platform === "linux").each([1, 2, 3, 4])(
   },
 );
 
-test.runIf(process.platform === "linux")("a file that can no longer be read halts the node", async () => {
-  const making = await hostMaking();
-  try {
-    const { network, disk } = await making.world({ disk: "d" });
-    const log = path.join(making.root, "d", "log");
-    fs.writeFileSync(log, new Uint8Array(100 * KIB));
-    const file = disk.open("log");
-    const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
-      connection.onData(() => {
-        const part = new Uint8Array(100 * KIB);
-        file.lend?.(0, part);
-        fs.truncateSync(log, 50 * KIB); // by somebody else
-        connection.write([part]);
-      });
-    });
-    (await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 })).write([Uint8Array.of(1)]);
-    await vi.waitFor(() => expect(making.halts.map(({ reason }) => reason)).toEqual(["a log could not be read"]));
-  } finally {
-    await making.end();
-  }
-});
-
 test.runIf(process.platform === "linux")(
-  "what is written last, once there is room, leaves before the end",
+  "a file that was shortened by somebody else is reported as corrupt, and ends the connection",
   async () => {
     const making = await hostMaking();
     try {
       const { network, disk } = await making.world({ disk: "d" });
-      fs.writeFileSync(path.join(making.root, "d", "log"), new Uint8Array(20_000 * KIB));
+      const log = path.join(making.root, "d", "log");
+      fs.writeFileSync(log, new Uint8Array(100 * KIB));
       const file = disk.open("log");
+      vi.spyOn(file, "size").mockReturnValue(100 * KIB); // a log remembers the sizes of its files
+      fs.truncateSync(log, 50 * KIB);
+      const faults: unknown[] = [];
       const { port } = await network.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
-        connection.onData(() => {
-          const part = new Uint8Array(20_000 * KIB);
-          const end = file.lend?.(0, part);
-          connection.write([part], () => end?.());
-        });
-        connection.onDrain(() => {
-          connection.write([Uint8Array.of(7)]);
-          connection.finish();
-        });
+        const parts = stored(file, 0, 100 * KIB, logOf(), (error) => faults.push(error));
+        connection.onData(() => streamOf(connection).send(parts, nothing));
       });
       const client = await network.connect({ host: "127.0.0.1", port, timeoutMs: 5_000 });
-      let [received, last] = [0, 0];
-      await new Promise<void>((resolve) => {
-        client.onData((chunk) => {
-          received += chunk.length;
-          last = chunk.at(-1) ?? last;
-        });
-        client.onFinish(resolve);
-        client.onEnd(() => resolve());
-        client.write([Uint8Array.of(1)]);
-      });
-      expect([received, last]).toEqual([20_000 * KIB + 1, 7]);
+      client.write([Uint8Array.of(1)]);
+      await new Promise<unknown>((resolve) => (client.onEnd(resolve), client.onFinish(() => resolve(null))));
+      expect(faults).toMatchObject([{ code: "corrupt-batch" }]);
     } finally {
       await making.end();
     }
   },
 );
-
-test("bytes that a file does not have are not lent", async () => {
-  const making = await hostMaking();
-  try {
-    const { disk } = await making.world({ disk: "d" });
-    const file = disk.open("log", { create: true });
-    file.writeAt(0, [new Uint8Array(10)]);
-    expect([file.lend?.(0, new Uint8Array(11)), typeof file.lend?.(0, new Uint8Array(10))]).toEqual([null, "function"]);
-  } finally {
-    await making.end();
-  }
-});

@@ -14,8 +14,7 @@ test("a socket is given one piece at a time, in order, and a write is done after
       setImmediate(done);
     },
   });
-  const sender = new TlsSender(socket as Socket);
-  sender.limitBytes = 100;
+  const sender = new TlsSender(socket as Socket, 100);
   const writes = [[99], [100], [], [1, 101, 598]].map((sizes) => sizes.map((bytes) => randomBytes(bytes)));
   const doneAt = writes.map(
     (parts) => new Promise((done) => sender.send(parts, () => done(Buffer.concat(pieces).length))),

@@ -3,6 +3,7 @@ import type { World } from "../../../platform/world/world.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Disk } from "../../../platform/world/disk.js";
+import type { MemoryPool } from "../../../platform/world/memory-pool.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Journal } from "../journal/journal.js";
 import type { Pacer } from "../pace/pacer.js";
@@ -46,6 +47,8 @@ export interface DirectoryServices {
   readonly disk: Disk;
   readonly files: FilePool;
   readonly buffers: BufferPool;
+  /** Bounds the cold records that are being read for clients. A hung disk must not delay the reads of other disks. */
+  readonly coldReads: MemoryPool;
   readonly indexes: IndexFiles;
   readonly cacheTraffic: CacheTraffic;
   readonly searches: Searches;

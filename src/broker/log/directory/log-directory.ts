@@ -8,6 +8,7 @@ import { uuid, uuidToBytes, type Uuid } from "../../../platform/base/ids.js";
 import { unlinkDurably, writeFileAtomically } from "../../../platform/world/atomic-file.js";
 import { DiskFault, type Disk, type DiskLock } from "../../../platform/world/disk.js";
 import { ifRoom, untilRoom } from "../../../platform/world/full-disk.js";
+import { MemoryPool } from "../../../platform/world/memory-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { HIGH_WATERMARKS, decodeCheckpoint, encodeCheckpoint } from "./checkpoint-file.js";
@@ -94,7 +95,7 @@ export class LogDirectory {
     const reclaimer = new Reclaimer(world, state.room, pacer);
     this.#removals = new DelayedRemovals(world, state.room, reclaimer);
     this.#folders = new FolderNames(disk);
-    const cache = world.memoryBudget.shares["record-cache"];
+    const { "record-cache": cache, responses } = world.memoryBudget.shares;
     const files = new FilePool(disk, { openFilesMax: options.openFilesMax ?? 2048 });
     const syncs = new SyncScheduler(world, SYNCS_MAX, pacer);
     const { journalBytes = () => 0, journalHasHalves = () => true, caches = nodeCaches(world) } = options;
@@ -107,6 +108,9 @@ export class LogDirectory {
         keepMaxBytes: Math.min(READ_BUFFERS_MAX_BYTES, cache.limitBytes / 2),
         largestBytes: READ_MAX_BYTES,
         share: cache,
+      }),
+      coldReads: new MemoryPool(world, responses, {
+        limitBytes: () => Math.min(READ_BUFFERS_MAX_BYTES, responses.limitBytes / 8),
       }),
       searches: new Searches(disk, world.clock),
       indexes: new IndexFiles(disk, caches.indexPages),

@@ -4,7 +4,7 @@
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
-import { DiskFault, withDescriptor, type Disk, type DiskFile } from "../../../platform/world/disk.js";
+import { DiskFault, withDescriptor, type Disk, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
 import { overlayPlaceholders, type Placeholder } from "../recover/damaged-range.js";
 import { HeldBytes } from "./held-bytes.js";
 
@@ -177,9 +177,9 @@ export class PooledFile implements DiskFile {
     return reading.then((count) => this.#shown(position, inFile, count, held));
   }
 
-  lend(position: number, into: Uint8Array): (() => void) | null {
-    const isPlain = this.#placeholders.length === 0 && this.#inFile(position, into) === into;
-    return isPlain ? (this.#handle().lend?.(position, into) ?? null) : null;
+  region(position: number, length: number): FileRegion | null {
+    const isPlain = this.#placeholders.length === 0 && position + length <= (this.#held?.position ?? this.#bytes);
+    return isPlain ? (this.#handle().region?.(position, length) ?? null) : null;
   }
 
   /** The part of a read that lies before the held bytes. */

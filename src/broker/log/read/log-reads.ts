@@ -7,33 +7,23 @@ import { LogError, type FileRange, type LentBytes, type ReadPlan } from "../type
 
 /** The most that one call reads: a longer range comes in several parts, so that none blocks the event loop and every buffer fits the pool. */
 export const READ_MAX_BYTES = 1 << 20;
-/** Fewer bytes are as cheap to copy. */
-const LEND_FROM_BYTES = 32 * 1024;
 
-/** Reads synchronously, from memory or the page cache. @param sendsFiles bytes that need no checksum may stay there */
-export function readNow(plan: ReadPlan, pool: BufferPool, sendsFiles: boolean): LentBytes {
+/** Reads synchronously, from memory or the page cache. */
+export function readNow(plan: ReadPlan, pool: BufferPool): LentBytes {
   const buffers: Buffer[] = [];
   const parts: Uint8Array[] = [];
-  const inFiles: (() => void)[] = [];
   for (const { file, position, bytes } of pieces(plan)) {
     const buffer = pool.take(bytes);
     buffers.push(buffer);
     const part = buffer.subarray(0, bytes);
-    const end = sendsFiles && !plan.fromDisk && bytes >= LEND_FROM_BYTES ? file.lend?.(position, part) : null;
-    if (end !== null && end !== undefined) {
-      inFiles.push(end);
-      parts.push(part);
-      continue;
-    }
     const count = file.readAt(position, part);
     if (count < bytes) {
-      lend(pool, buffers, [], inFiles).release();
+      lend(pool, buffers, []).release();
       throw new LogError("corrupt-batch", `${file.path} ends before byte ${position + bytes}`);
     }
     parts.push(part);
   }
-  const lent = lend(pool, buffers, parts, inFiles);
-  return inFiles.length > 0 ? lent : checked(plan, lent);
+  return checked(plan, lend(pool, buffers, parts));
 }
 
 /**
@@ -80,19 +70,13 @@ function checked(plan: ReadPlan, lent: LentBytes): LentBytes {
   }
 }
 
-function lend(
-  pool: BufferPool,
-  buffers: readonly Buffer[],
-  parts: readonly Uint8Array[],
-  inFiles: readonly (() => void)[] = [],
-): LentBytes {
+function lend(pool: BufferPool, buffers: readonly Buffer[], parts: readonly Uint8Array[]): LentBytes {
   let lent = true;
   return {
     parts,
     release: () => {
       assert(lent, "lent bytes are released once");
       lent = false;
-      for (const end of inFiles) end();
       for (const buffer of buffers) pool.give(buffer);
     },
   };

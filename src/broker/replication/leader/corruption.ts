@@ -3,16 +3,19 @@
  * the corruption is reported to the controller, which elects one of them. This replica fetches the batches again once the new leader has shown that it has them
  * (follower-steps.ts). If it has the only copy, the log stays as it is and readers get an error, until an operator gives the batches up.
  */
+import { bytesTotal } from "../../../platform/base/bytes.js";
 import { offset as toOffset, type Offset } from "../../../platform/base/ids.js";
 import { isPromise } from "../../../platform/base/realm.js";
 import type { AbortedTransaction } from "../../log/producers/transactions.js";
 import { LogError, type LentBytes, type ReadPlan } from "../../log/partition-log.js";
 import type { LostRange } from "../../log/recover/log-repair.js";
 import { DiskFault, isFull } from "../../../platform/world/disk.js";
+import type { Lease } from "../../../platform/world/memory-pool.js";
 import type { World } from "../../../platform/world/world.js";
 import type { Replica } from "../replica.js";
 import { findAborted } from "../../log/read/find-aborted.js";
 import { StaleSearch } from "../../log/read/search.js";
+import { StoredRead } from "../../log/read/stored-bytes.js";
 
 /** What was read, up to `next`; or the reader's error. KAFKA_STORAGE_ERROR: another leader will serve it. CORRUPT_MESSAGE: no replica can. */
 export type Read = ReadRecords | CorruptionError | typeof INTERRUPTED;
@@ -21,16 +24,21 @@ export type CorruptionError = "KAFKA_STORAGE_ERROR" | "CORRUPT_MESSAGE";
 export interface ReadRecords extends LentBytes, Pick<ReadPlan, "begin" | "next"> {
   /** The aborted transactions that overlap the records; empty unless the read is `isolated`. */
   readonly aborted: readonly AbortedTransaction[];
+  /** Where the records are in the log; null unless a client reads. */
+  readonly stored: StoredRead | null;
 }
 
 export interface ReadOptions {
   /** The offset that the plan was made for. */
   readonly from: Offset;
-  /** See FetchOptions. */
-  readonly sendsFiles: boolean;
   readonly isolated?: boolean;
-  /** Called if the first batch turns out to be larger than a deferred plan's estimate. False makes the read empty. */
-  readonly admit?: (bytes: number) => boolean;
+  /** Set if a client reads. Its cold reads wait for memory; those of followers and coordinators never do. */
+  readonly client?: {
+    /** See `ReadMemory`. */
+    readonly storedFromBytes: number;
+    /** See `StoredRead`. */
+    readonly onFault: (error: unknown) => void;
+  } | null;
 }
 
 /** The log was truncated, compacted, moved or closed during a cold read. An empty result would pass for a compaction gap. */
@@ -39,6 +47,7 @@ export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
 /** More blocks of transaction indexes are not read on the event loop. */
 const HOT_READS_MAX = 4;
 const NONE: readonly never[] = [];
+const nothing = () => undefined;
 
 /** Reads hot ranges immediately, and cold ones through the thread pool. */
 export function readIntact(world: World, replica: Replica, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
@@ -53,7 +62,7 @@ export function readIntact(world: World, replica: Replica, plan: ReadPlan, optio
       const before = { maxBytes: plan.bytes, upTo: at as Offset, wholeFirstBatch: true, defersCold: true };
       const orDamage = (read: Read) => (typeof read === "string" || read.parts.length > 0 ? read : damage);
       const read = attempt(
-        () => readPlan(log, log.plan(from, before), { ...options, sendsFiles: false }),
+        () => readPlan(log, log.plan(from, before), options),
         () => damage, // the next read reports the offset
       );
       return isPromise(read) ? read.then(orDamage) : orDamage(read);
@@ -75,12 +84,8 @@ function attempt(read: () => Read | Promise<Read>, onCorrupt: (error: LogError) 
 }
 
 function readPlan(log: Replica["log"], plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
-  if (plan.deferred !== undefined) {
-    const isAdmitted = ({ bytes }: ReadPlan) => bytes <= plan.bytes || options.admit?.(bytes) !== false;
-    return plan
-      .deferred((exact) => (isAdmitted(exact) ? readPlan(log, exact, options) : emptyRead(options)))
-      .then((read) => read ?? INTERRUPTED);
-  }
+  if (plan.deferred !== undefined)
+    return plan.deferred((exact) => readPlan(log, exact, options)).then((read) => read ?? INTERRUPTED);
   if (options.isolated !== true || plan.bytes === 0) return readRanges(log, plan, options, NONE);
   // Given a transaction that ended before `begin`, a consumer would drop what its producer has written since.
   const { state, services } = log.parts;
@@ -106,26 +111,49 @@ function readRanges(
   aborted: ReadRecords["aborted"],
 ): Read | Promise<Read> {
   const { begin, next } = plan;
-  const done = ({ parts, release }: LentBytes): ReadRecords => ({ parts, release, begin, next, aborted });
-  if (plan.ranges.every((range) => range.hot)) return done(log.readNow(plan, options));
-  const { state } = log.parts;
-  const { cuts } = state;
-  return log.read(plan).then(
-    (lent) => {
-      if (state.cuts === cuts) return done(lent);
-      lent.release();
-      return INTERRUPTED;
-    },
-    (error: unknown) => {
-      if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
-      if (state.cuts === cuts || !isCorruption(error)) throw error;
-      return INTERRUPTED;
-    },
-  );
-}
-
-function emptyRead({ from }: ReadOptions): ReadRecords {
-  return { parts: NONE, release: () => undefined, begin: from, next: from, aborted: NONE };
+  const { state, services } = log.parts;
+  const { cuts, layout } = state;
+  const { client = null } = options;
+  const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
+  const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
+  const inLog = (bytes: number) => ({
+    parts: stored?.parts(0, bytes) ?? NONE,
+    release: nothing,
+    begin,
+    next,
+    aborted,
+    stored,
+  });
+  const done = ({ parts, release }: LentBytes): ReadRecords => {
+    if (!isLeftInLog) return { parts, release, begin, next, aborted, stored };
+    release(); // the records were read only to verify them
+    return inLog(bytesTotal(parts));
+  };
+  if (plan.ranges.every((range) => range.hot))
+    return isLeftInLog && !plan.fromDisk ? inLog(plan.bytes) : done(log.readNow(plan));
+  const readCold = (): Promise<Read> =>
+    log.read(plan).then(
+      (lent) => {
+        if (state.cuts === cuts) return done(lent);
+        lent.release();
+        return INTERRUPTED;
+      },
+      (error: unknown) => {
+        if (error instanceof DiskFault && error.code === "closed") return INTERRUPTED; // while it waited for a descriptor
+        if (state.cuts === cuts || !isCorruption(error)) throw error;
+        return INTERRUPTED;
+      },
+    );
+  if (client === null) return readCold();
+  const readWithin = async (lease: Lease) => {
+    try {
+      return state.closed || state.layout !== layout ? INTERRUPTED : await readCold();
+    } finally {
+      lease.release();
+    }
+  };
+  const lease = services.coldReads.take(plan.bytes);
+  return isPromise(lease) ? lease.then(readWithin) : readWithin(lease);
 }
 
 export function isCorruption(error: unknown): error is LogError {

@@ -96,7 +96,7 @@ export class LedPartitionLog {
     try {
       const plan = log.plan(at, { maxBytes, upTo: log.writtenEnd, wholeFirstBatch: true, defersCold: true });
       if (plan.bytes === 0) return { parts: [], release: () => undefined, next: plan.next };
-      const read = await readIntact(this.world, this.replica, plan, { from: at, sendsFiles: false });
+      const read = await readIntact(this.world, this.replica, plan, { from: at });
       if (typeof read !== "string") return read;
       if (read === INTERRUPTED && !this.leading) return { parts: [], release: () => undefined, next: at };
       if (read === INTERRUPTED && !log.isClosed) return this.read(from, maxBytes);

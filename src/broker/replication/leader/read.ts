@@ -16,7 +16,6 @@ import {
   type Divergence,
 } from "./leader-view.js";
 import { atEnd, failed, fetched, isEnough, redirected, served, stillHolds } from "./lookup.js";
-import { readWithin } from "./read-memory.js";
 import type { FetchedPartition, FetchItem, FetchOptions, FetchOutcome, Lookup } from "../replicas.js";
 import type { LocalReplicas } from "../local-replicas.js";
 import type { LogDirectories } from "../log-directories.js";
@@ -94,22 +93,10 @@ export class Reader {
   }
 
   #answer(lookups: readonly Lookup[], items: readonly FetchItem[], options: FetchOptions) {
-    if (!lookups.some(isUnconfirmed)) return this.#admit(lookups, items, options);
+    if (!lookups.some(isUnconfirmed)) return this.#respond(lookups, items, options);
     return this.#confirmed
       .run()
-      .then((confirmed) => this.#admit(this.#lookUpAll(items, options, confirmed), items, options));
-  }
-
-  #admit(
-    lookups: readonly Lookup[],
-    items: readonly FetchItem[],
-    options: FetchOptions,
-  ): FetchOutcome | Promise<FetchOutcome> {
-    const read = () => this.#respond(lookups, items, options);
-    return readWithin(options.memory, lookups, read, (memory) => {
-      const granted = { ...options, memory };
-      return this.#answer(this.#lookUpAll(items, granted), items, granted);
-    });
+      .then((confirmed) => this.#respond(this.#lookUpAll(items, options, confirmed), items, options));
   }
 
   /** Takes the followers' fetch offsets as their synced ends, if they have our leader epoch and do not diverge. */
@@ -299,26 +286,29 @@ export class Reader {
     return "KAFKA_STORAGE_ERROR";
   }
 
-  /** All reads begin in this turn. A failed read is an error of its partition alone. */
+  /** A failed read is an error of its partition alone. */
   #respond(
     initial: readonly Lookup[],
     items: readonly FetchItem[],
     options: FetchOptions,
   ): FetchOutcome | Promise<FetchOutcome> {
     const isolated = options.isolation === "read-committed" && options.replica === null;
-    const reads = initial.map((lookup, i) =>
-      lookup.plan === null || lookup.plan.bytes === 0 || lookup.replica === null
-        ? null
-        : this.#readRecords(lookup.replica, lookup.plan, {
-            from: toOffset(Number(items[i]?.fetchOffset)),
-            sendsFiles: options.sendsFiles === true,
-            isolated,
-          }),
-    );
+    const bytes = initial.reduce((sum, { plan }) => sum + (plan?.bytes ?? 0), 0);
+    const storedFromBytes = bytes === 0 ? Infinity : (options.memory?.storedFromBytes(bytes) ?? Infinity);
+    const reads = initial.map(({ plan, replica }, i) => {
+      if (plan === null || plan.bytes === 0 || replica === null) return null;
+      const from = toOffset(Number(items[i]?.fetchOffset));
+      const onFault = (error: unknown) =>
+        void (isCorruption(error) ? onCorruption(this.world, replica, error, from) : this.#diskError(replica, error));
+      const client = options.replica === null ? { storedFromBytes, onFault } : null;
+      return this.#readRecords(replica, plan, { from, isolated, client });
+    });
     if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], isolated, options);
-    return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) =>
-      this.#outcome(initial, all, isolated, options),
-    );
+    const onRead = options.memory?.onColdRead(bytes);
+    return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) => {
+      onRead?.();
+      return this.#outcome(initial, all, isolated, options);
+    });
   }
 
   #outcome(

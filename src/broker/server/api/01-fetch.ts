@@ -75,13 +75,10 @@ export function handleFetch(
       forgets = [connection.onClose(cancel)];
       if (replica !== null && connection.onNext !== undefined) forgets = [...forgets, connection.onNext(cancel)];
     },
-    sendsFiles: connection.sendsFiles === true && replica === null, // followers read uncommitted records, which may be truncated and rewritten
     trace: context.trace,
   });
   return andThen(reading, (read): FetchResult => {
     for (const forget of forgets) forget();
-    if (read.isWithheld === true)
-      return { body: { sessionId: services.fetchSessions.withhold(round), throttleTimeMs: 1 }, release: read.release };
     context.trace?.read(allowed, read.partitions, services.coordination.image);
     if (quotaMaxBytes < Infinity && quotas.withholds(context, bytesOf(read.partitions))) {
       read.release();

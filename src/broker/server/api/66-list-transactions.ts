@@ -14,13 +14,9 @@ import { handler } from "../handler.js";
 import { codeOf, type Refusal } from "./transactional.js";
 
 const KNOWN: ReadonlySet<string> = new Set(STATUS_NAMES);
-/** An item of the response without its id. */
-const ITEM_BYTES = 25;
-const SHORT_BYTES = 32 * 1024;
 
 export const listTransactions = handler("ListTransactions", async (services, request, context) => {
   const { transactions, peers } = services;
-  const { responses } = services.world.memoryBudget.shares;
   const { stateFilters, producerIdFilters, durationFilter } = request;
   const unknownStateFilters = stateFilters.filter((state) => !KNOWN.has(state));
   const refuse = (error: Refusal<"listTransactions">) => ({
@@ -32,35 +28,21 @@ export const listTransactions = handler("ListTransactions", async (services, req
   const sender = peers.linkState(context.connection);
   if (sender === "late") return refuse("COORDINATOR_NOT_AVAILABLE"); // the request may be meant for a broker that had our address before: it would take missing ids for lost ones
   const filter = { states: stateFilters, producerIds: producerIdFilters, longerThanMs: Number(durationFilter) };
-  const held = { bytes: 0, isRejected: false };
-  const hold = (bytes: number) => {
-    held.bytes += bytes;
-    transactions.listedBytes += bytes;
-  };
-  const release = () => hold(-held.bytes);
   const found = await transactions.collect(
     filter,
     () => new EncodedList(),
     (list, { transactionalId, producerId, state }) => {
-      if (held.isRejected) return false;
-      if (matcher !== null && !matcher.matches(transactionalId)) return true;
-      if (sender !== "peer" && !context.could("describe", "transactional-id", transactionalId)) return true;
+      if (matcher !== null && !matcher.matches(transactionalId)) return;
+      if (sender !== "peer" && !context.could("describe", "transactional-id", transactionalId)) return;
       const writer = list.add();
       writer.compactString(transactionalId);
       writer.int64(producerId);
       writer.compactString(state);
       writer.uvarint(0); // no tagged fields
-      hold(transactionalId.length + ITEM_BYTES);
-      // One list of any length is served. A long one is retried later if others already take the memory for responses.
-      held.isRejected = held.bytes > SHORT_BYTES && transactions.listedBytes - held.bytes > responses.limitBytes / 2;
-      if (held.isRejected) release();
-      return true;
     },
   );
-  if (found.ok && !held.isRejected)
-    return { body: { unknownStateFilters, transactionStates: EncodedList.join(found.value) }, release };
-  release();
-  return refuse(found.ok ? "COORDINATOR_LOAD_IN_PROGRESS" : found.error);
+  if (!found.ok) return refuse(found.error);
+  return { body: { unknownStateFilters, transactionStates: EncodedList.join(found.value) } };
 });
 
 function matcherOf(pattern: string): Matcher | "invalid" {

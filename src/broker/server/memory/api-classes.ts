@@ -2,7 +2,7 @@
 import { APIS, type ApiName, messagesOf } from "../../../protocol/wire/apis.js";
 import { AppendCopiedRequest } from "../../../protocol/wire/internal/append-copied.js";
 
-export type ApiClass = "produce" | "fetch" | "rebalance" | "heartbeat" | "listing" | "other";
+export type ApiClass = "produce" | "fetch" | "heartbeat" | "listing" | "other";
 
 const ofClass = (name: ApiClass, ...apis: ApiName[]) => apis.map((api) => [messagesOf(api).request.key, name] as const);
 
@@ -10,7 +10,6 @@ const CLASSES: ReadonlyMap<number, ApiClass> = new Map([
   [AppendCopiedRequest.key, "produce"],
   ...ofClass("produce", "Produce"),
   ...ofClass("fetch", "Fetch", "ShareFetch"),
-  ...ofClass("rebalance", "JoinGroup", "SyncGroup"),
   ...ofClass("heartbeat", "Heartbeat", "ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"),
   ...ofClass("listing", "ListGroups", "ListTransactions"),
 ]);

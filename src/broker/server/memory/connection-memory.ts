@@ -15,7 +15,7 @@ export interface ConnectionState {
   readonly canBegin: () => boolean;
   readonly isPaused: () => boolean;
   readonly resume: () => void;
-  readonly logClose: (reason: string) => void;
+  readonly logClose: (message: string, detail: string) => void;
 }
 
 export class ConnectionMemory implements AccountOwner {
@@ -38,7 +38,7 @@ export class ConnectionMemory implements AccountOwner {
     this.canBegin = state.canBegin;
     this.resume = state.resume;
     this.requests = new RequestAccount(memory, this, frames);
-    this.responses = new ResponseAccount(memory, this, connection);
+    this.responses = new ResponseAccount(memory, this, connection, frames);
   }
 
   open(): void {
@@ -80,9 +80,20 @@ export class ConnectionMemory implements AccountOwner {
   }
 
   evict(reason: string): void {
+    this.#close("connection closed: out of memory for clients", reason);
+  }
+
+  abort(): void {
+    this.#close(
+      "connection closed: response cannot be completed",
+      "its records were deleted, truncated or moved while it was sent",
+    );
+  }
+
+  #close(message: string, detail: string): void {
     if (this.#isEvicted) return;
     this.#isEvicted = true;
-    this.state.logClose(reason);
+    this.state.logClose(message, detail);
     this.connection.destroy();
   }
 
@@ -98,10 +109,11 @@ export class ConnectionMemory implements AccountOwner {
 
   readonly #reclaim = (nowMs: number): void => {
     if (this.isNode()) return;
-    if (this.responses.stalledMs(nowMs) > STALLED_MS)
+    const delaysOthers = this.responses.delaysOthers || this.requests.delaysOthers;
+    if (delaysOthers && this.responses.stalledMs(nowMs) > STALLED_MS)
       return this.evict(`the client has not read its responses for ${STALLED_MS} ms`);
-    if (this.#memory.requestGroup.waiting === 0) return;
-    if (this.requests.reclaim()) this.responses.endWait();
+    if (!this.#memory.requests.isUnderPressure) return;
+    this.requests.reclaim();
     if (this.state.isPaused())
       this.resume(); // a throttle may no longer apply
     else if (this.requests.isStalled(nowMs))

@@ -13,7 +13,6 @@ export const CONNECTION_BYTES = {
 export const SPARE_SLOTS = 128;
 /** This many connections may wait for request memory even if the share is full. */
 const PAUSED_MIN = 64;
-const TLS_PIECE_MIN_BYTES = 16_000;
 
 export interface SlotOwner {
   readonly isTls: boolean;
@@ -33,8 +32,8 @@ export class ConnectionSlots {
   constructor(private readonly share: MemoryShare) {}
 
   /** A TLS socket permanently keeps a buffer as large as its largest write, so writes shrink as connections are added. */
-  get tlsPieceBytes(): number {
-    return Math.max(TLS_PIECE_MIN_BYTES, Math.floor(this.share.freeBytes / 8 / Math.max(1, this.#regular.size)));
+  get tlsWriteBytes(): number {
+    return this.share.freeBytes / 8 / Math.max(1, this.#regular.size);
   }
 
   open(owner: SlotOwner): void {

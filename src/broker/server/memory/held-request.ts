@@ -1,8 +1,8 @@
 /** The memory of one request, from its first bytes until it is answered and its records are written. */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
+import type { Lease } from "../../../platform/world/memory-pool.js";
 import { apiKeyOf } from "./api-classes.js";
 import { ELEMENT_BYTES } from "./client-memory.js";
-import type { Lease } from "./pools.js";
 
 /** Heap for the context and the closures of a request. */
 export const REQUEST_BYTES = 1024;

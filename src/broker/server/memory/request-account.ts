@@ -1,46 +1,52 @@
 /**
- * The request memory of one connection. A frame is reserved whole before it is received, so half-received frames cannot
- * wait for each other. Until then the connection is not read, and TCP holds the client back.
+ * The request memory of one connection. A frame is charged as it arrives, so a slow upload holds only about what it has
+ * sent. While the pool does not admit the rest, the connection is not read, and TCP holds the client back.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { assert } from "../../../platform/base/assert.js";
+import { Lease, type MemoryPool } from "../../../platform/world/memory-pool.js";
 import { ELEMENTS_MAX, ProtocolError } from "../../../protocol/wire/reader.js";
 import { type ApiClass, apiKeyOf, classOf } from "./api-classes.js";
-import { type ClientMemory, FAST_MS, STALLED_MS } from "./client-memory.js";
+import { type ClientMemory, STALLED_MS } from "./client-memory.js";
 import type { SlotOwner } from "./connection-slots.js";
 import { HeldRequest, REQUEST_BYTES } from "./held-request.js";
-import type { Lease, MemoryPool } from "./pools.js";
 
-/** A request up to this size does not wait, and a larger one reserves nothing until this much has arrived. */
+/** A few requests up to this size never wait, and a larger one is charged only once this much has arrived. */
 const SMALL_BYTES = 1024;
 const SMALL_REQUESTS_MAX = 4;
 /** The expected ratio of heap to encoded bytes. It is corrected after decoding. */
 const DECODED_FACTOR = 16;
+/** A request before authentication counts this many times, so that strangers cannot fill the memory. */
+const UNAUTHENTICATED_FACTOR = 64;
 
 export interface AccountOwner extends SlotOwner {
   isNode(): boolean;
   isAuthenticated(): boolean;
   /** Whether a request that arrived now would begin immediately. */
   canBegin(): boolean;
-  /** Called when memory has become available. */
-  resume(): void;
+  /** Called when memory has become available, or a response has been sent. */
+  readonly resume: () => void;
+  /** Closes the connection in the middle of a response. */
+  abort(): void;
 }
 
-type NextFrame =
-  /** "blocked": it waits for the earlier requests of its own connection. */
-  | { readonly is: "unknown" | "blocked" }
-  | { readonly is: "waiting"; readonly leave: () => void }
-  | { readonly is: "granted" | "arriving"; readonly lease: Lease };
+interface ArrivingFrame {
+  readonly size: number;
+  readonly api: ApiClass;
+  readonly lease: Lease;
+  /** What the handler needs in addition to the frame, before and after it has decoded the request. */
+  readonly estimatedBytes: number;
+  readonly minBytes: number;
+}
 
-const UNKNOWN: NextFrame = { is: "unknown" };
+/** Why the splitter keeps bytes back. "blocked": the frame waits for the earlier requests of its own connection. */
+type Delay = { readonly is: "blocked" | "granted" } | { readonly is: "waiting"; readonly leave: () => void };
 
 export class RequestAccount {
-  #next = UNKNOWN;
-  /** Requests that are received and not answered. */
+  #arriving: ArrivingFrame | null = null;
+  #delay: Delay | null = null;
+  /** Requests that are received and not answered, or whose records are not written yet. */
   readonly #held = new Set<HeldRequest>();
-  #isFast = false;
-  /** When the current frame was admitted; null if it arrived in one piece. */
-  #admittedMs: number | null = null;
   #progressMs = 0;
   #bytesSinceProgress = 0;
 
@@ -50,32 +56,33 @@ export class RequestAccount {
     private readonly frames: BufferPool | null,
   ) {}
 
-  /** Whether a frame is held back in the splitter. */
   get isDeferring(): boolean {
-    return this.#next.is !== "unknown" && this.#next.is !== "arriving";
+    return this.#delay !== null;
   }
 
   get shouldRetry(): boolean {
-    return this.#next.is === "granted" || (this.#next.is === "blocked" && this.owner.canBegin());
+    return this.#delay?.is === "granted" || (this.#delay?.is === "blocked" && this.owner.canBegin());
   }
 
-  get isArriving(): boolean {
-    return this.#next.is === "arriving";
-  }
-
-  /** See `FrameSplitter.admits`. @throws ProtocolError for a request that this broker can never hold */
-  readonly admits = (size: number, received: Uint8Array): boolean => {
-    if (this.#next.is === "waiting" || received.length < Math.min(size, SMALL_BYTES)) return false;
-    const { connections, world } = this.memory;
-    const lease = this.#next.is === "granted" ? this.#next.lease : this.#reserve(size, received);
-    if (lease === null) {
-      if (received.length > SMALL_BYTES) connections.pause(this.owner);
-      return false;
+  /** See `FrameSplitter.reserve`. @throws ProtocolError for a request that this broker can never hold */
+  readonly reserve = (size: number, neededBytes: number, received: Uint8Array): number => {
+    if (this.#delay?.is === "waiting") return 0;
+    if (this.#arriving === null && neededBytes < Math.min(size, SMALL_BYTES)) return 0;
+    const frame = (this.#arriving ??= this.#begin(size, received));
+    const { lease } = frame;
+    // While memory is plentiful the frame is allocated whole, which avoids copying it as it grows.
+    const isWhole = lease.pool === null || lease.pool.freeBytes - size >= 0.75 * lease.pool.limitBytes;
+    const wasDeferring = this.isDeferring;
+    this.#delay = lease.pool === null ? null : this.#delayOf(frame, lease.pool, isWhole);
+    if (this.#delay !== null) {
+      if (received.length > SMALL_BYTES) this.memory.connections.pause(this.owner);
+      return 0;
     }
-    if (this.isDeferring) connections.resume(this.owner);
-    this.#next = { is: "arriving", lease };
-    this.#admittedMs = received.length >= size ? null : (this.#progressMs = world.clock.nowMs());
-    return true;
+    if (wasDeferring) this.memory.connections.resume(this.owner);
+    if (neededBytes < size) this.onResume();
+    const bytes = isWhole ? size : Math.min(size, 2 ** Math.ceil(Math.log2(neededBytes)));
+    lease.resize(bytes < size ? bytes : size + frame.estimatedBytes);
+    return bytes;
   };
 
   onData(bytes: number, nowMs: number): void {
@@ -91,36 +98,25 @@ export class RequestAccount {
   }
 
   onFrame(frame: Uint8Array): HeldRequest {
-    assert(this.#next.is === "arriving", "a frame is admitted before it is received");
-    const { world, requestMax } = this.memory;
-    if (this.#admittedMs !== null) this.#isFast = world.clock.nowMs() - this.#admittedMs <= FAST_MS;
-    const elementsMax = this.owner.isNode() ? ELEMENTS_MAX : requestMax.elements;
-    const minBytes = this.#minBytes(classOf(apiKeyOf(frame)));
-    const request = new HeldRequest(frame, this.#next.lease, elementsMax, minBytes, this.frames);
-    this.#next = UNKNOWN;
+    assert(this.#arriving !== null, "a frame is charged before it is received");
+    const { lease, size, estimatedBytes, minBytes } = this.#arriving;
+    const elementsMax = this.owner.isNode() ? ELEMENTS_MAX : this.memory.requestMax.elements;
+    const request = new HeldRequest(frame, lease.resize(size + estimatedBytes), elementsMax, minBytes, this.frames);
+    this.#arriving = null;
     this.#held.add(request);
     return request;
   }
 
   /** The request is answered, or will never begin. */
   finish(request: HeldRequest): void {
-    this.#held.delete(request);
-    if (!request.release()) this.memory.releaseLater(() => request.release());
+    const tryRelease = () => request.release() && this.#held.delete(request);
+    if (!tryRelease()) this.memory.releaseLater(tryRelease);
   }
 
-  /**
-   * Frees what parked requests hold: written records that wait for followers, and fetches that wait for records.
-   * @returns whether others wait for the memory of a fetch
-   */
-  reclaim(): boolean {
-    let isFetchWanted = false;
-    for (const request of [...this.#held]) {
-      request.releaseRecords();
-      if (request.lease.pool.waiters.length === 0) continue;
-      request.endWait?.();
-      isFetchWanted ||= classOf(request.apiKey) === "fetch" && this.#held.has(request);
-    }
-    return isFetchWanted;
+  /** Frees what parked requests hold: written records that wait for followers, and fetches that wait for records. */
+  reclaim(): void {
+    for (const request of this.#held) request.releaseRecords();
+    if (this.delaysOthers) for (const request of [...this.#held]) request.endWait?.();
   }
 
   /** The connection has ended, so `reclaim` is no longer called. */
@@ -130,70 +126,75 @@ export class RequestAccount {
   }
 
   isStalled(nowMs: number): boolean {
-    return this.isArriving && nowMs - this.#progressMs > STALLED_MS;
+    return this.#arriving !== null && nowMs - this.#progressMs > STALLED_MS;
   }
 
-  /** Whether others wait for the memory of the arriving frame, or of one of these requests. */
-  delaysOthers(queued: readonly HeldRequest[]): boolean {
-    const isWanted = ({ lease }: { readonly lease: Lease }) => lease.pool.waiters.length > 0;
-    return ("lease" in this.#next && isWanted(this.#next)) || queued.some(isWanted);
+  /** Whether others wait for the memory that this connection holds. */
+  get delaysOthers(): boolean {
+    const { requests } = this.memory;
+    if (!requests.isUnderPressure) return false;
+    const heldBytes = this.#heldBytes() + (this.#arriving?.lease.bytes ?? 0);
+    const holders = this.#arriving === null ? [...this.#held] : [...this.#held, this.#arriving];
+    return holders.some(
+      ({ lease }) => lease.pool !== null && lease.bytes > 0 && requests.isDelayedBy(lease, heldBytes),
+    );
   }
 
   /** The next frame will not become a request. */
   discardNext(): void {
-    if ("leave" in this.#next) this.#next.leave();
-    if ("lease" in this.#next) this.#next.lease.release();
-    this.#next = UNKNOWN;
+    if (this.#delay?.is === "waiting") this.#delay.leave();
+    this.#arriving?.lease.release();
+    this.#arriving = this.#delay = null;
   }
 
-  #reserve(size: number, received: Uint8Array): Lease | null {
-    const { requests, nodes, requestGroup, world } = this.memory;
-    if (this.owner.isNode()) return nodes.take(size);
+  #begin(size: number, received: Uint8Array): ArrivingFrame {
+    const { requests, requestMax } = this.memory;
     const api = this.owner.isAuthenticated() ? classOf(apiKeyOf(received)) : "other";
+    const frame = (lease: Lease, minBytes = REQUEST_BYTES, decodedBytes = 0) =>
+      ({ size, api, lease, minBytes, estimatedBytes: minBytes + decodedBytes }) satisfies ArrivingFrame;
+    if (this.owner.isNode()) return frame(new Lease(null)); // brokers are few, and commits wait for their requests
     if (size <= SMALL_BYTES && api !== "produce" && api !== "listing" && this.#held.size < SMALL_REQUESTS_MAX)
-      return requests.small.take(size + REQUEST_BYTES);
-    this.#checkSize(size, api);
-    const { share } = requestGroup;
-    const decodedBytes = api === "produce" ? 0 : Math.min(size * DECODED_FACTOR, share.limitBytes >> 3);
-    const bytes = size + this.#minBytes(api) + decodedBytes;
-    // Behind a parked or throttled request, it would hold scarce memory for as long as that one waits.
-    if (share.usedBytes + bytes > share.limitBytes / 4 && !this.owner.canBegin()) {
-      this.#next = { is: "blocked" };
-      return null;
+      return frame(new Lease(requests.share));
+    const maxBytes = api === "produce" ? requestMax.produceBytes : requestMax.otherBytes;
+    if (size > maxBytes) {
+      requests.share.noteRejection(this.owner.client());
+      throw new ProtocolError(
+        `a request of ${size} bytes exceeds this broker's memory limit of ${maxBytes}: send smaller requests, or add memory`,
+      );
     }
-    const pool = this.#poolFor(size, api, received.length >= size);
-    const lease = pool.tryTake(bytes);
-    if (lease !== null) return lease;
-    share.attribute(this.owner.client(), bytes);
-    const onGrant = (granted: Lease) => {
-      this.#next = { is: "granted", lease: granted };
+    if (api === "produce" || !this.owner.isAuthenticated()) return frame(requests.lease());
+    // A listing collects its entries over many turns. An entry takes at most about a quarter of its state.
+    const { groups, transactions } = this.memory.world.memoryBudget.shares;
+    if (api === "listing")
+      return frame(requests.lease(), REQUEST_BYTES + Math.ceil((groups.usedBytes + transactions.usedBytes) / 4));
+    return frame(requests.lease(), REQUEST_BYTES, Math.min(size * DECODED_FACTOR, Math.ceil(requests.limitBytes / 16)));
+  }
+
+  #delayOf(frame: ArrivingFrame, pool: MemoryPool, isPlentiful: boolean): Delay | null {
+    const { lease } = frame;
+    // Behind a parked or throttled request, it would hold scarce memory for as long as that one waits.
+    const isNew = lease.bytes === 0 && this.#delay?.is !== "granted";
+    if (isNew && !isPlentiful && !this.owner.canBegin()) return { is: "blocked" };
+    if (pool.admits(lease, this.#wantedBytes(frame))) return null;
+    pool.share.attribute(this.owner.client(), frame.size - lease.bytes);
+    const resume = () => {
+      this.#delay = { is: "granted" };
       this.owner.resume();
     };
-    this.#next = { is: "waiting", leave: pool.wait({ bytes, sinceMs: world.clock.nowMs(), onGrant }) };
-    return null;
+    return { is: "waiting", leave: pool.wait({ lease, wantedBytes: () => this.#wantedBytes(frame), resume }) };
   }
 
-  /** A listing collects its entries over many turns, so only a few may run concurrently. */
-  #minBytes(api: ApiClass): number {
-    return REQUEST_BYTES + (api === "listing" ? this.memory.requestGroup.share.limitBytes >> 3 : 0);
+  /** The rest of the frame and the connection's earlier requests, so that a client with a deep pipeline waits first. */
+  #wantedBytes({ size, api, lease, estimatedBytes }: ArrivingFrame): number {
+    const bytes = this.#heldBytes() + size + estimatedBytes - lease.bytes;
+    if (!this.owner.isAuthenticated()) return bytes * UNAUTHENTICATED_FACTOR;
+    // Records for a hung disk stay in memory. They must not take the last of it from consumers and administrators.
+    return api === "produce" ? bytes + this.memory.requests.limitBytes / 32 : bytes;
   }
 
-  #poolFor(size: number, api: ApiClass, isComplete: boolean): MemoryPool {
-    const { requests, requestGroup } = this.memory;
-    if (!this.owner.isAuthenticated()) return requests.unauthenticated;
-    if (api === "rebalance") return requests.rebalance; // it may be parked for minutes, and must not block other APIs
-    if (size > requestGroup.share.limitBytes / 8) return requests.oversized;
-    if (isComplete || this.#isFast) return requests[api];
-    return api === "produce" ? requests.slowProduce : requests.slowOther;
-  }
-
-  #checkSize(size: number, api: ApiClass): void {
-    const { requestMax, requestGroup } = this.memory;
-    const maxBytes = api === "produce" ? requestMax.produceBytes : requestMax.otherBytes;
-    if (size <= maxBytes) return;
-    requestGroup.share.noteRejection(this.owner.client());
-    throw new ProtocolError(
-      `a request of ${size} bytes exceeds this broker's memory limit of ${maxBytes}: send smaller requests, or add memory`,
-    );
+  #heldBytes(): number {
+    let bytes = 0;
+    for (const { lease } of this.#held) bytes += lease.bytes;
+    return bytes;
   }
 }

@@ -1,118 +1,148 @@
 /**
- * The response memory of one connection. Clients that have received their last fetch quickly use a pool of their own, so
- * slow and frozen clients only delay each other.
+ * The responses of one connection, from their encoding until the kernel has them. Records beyond one chunk stay in the
+ * log. Other large responses exist only in memory, so those that can be built again wait while there is none.
  */
+import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
+import { Lease } from "../../../platform/world/memory-pool.js";
 import type { Connection } from "../../../platform/world/network.js";
+import { DeferredBytes } from "../../../platform/base/deferred-bytes.js";
 import type { ReadMemory } from "../../replication/replicas.js";
 import { replicationBytes } from "../../replication/transfer-size.js";
 import type { Reply } from "../reply.js";
-import { classOf, isRepeatable } from "./api-classes.js";
-import { type ClientMemory, FAST_MS } from "./client-memory.js";
-import type { Lease, MemoryPool } from "./pools.js";
+import { isRepeatable } from "./api-classes.js";
+import type { ClientMemory } from "./client-memory.js";
 import type { AccountOwner } from "./request-account.js";
+import { ResponseStream, SENDFILE_MIN_BYTES, type StreamOwner } from "./response-stream.js";
 
-/** A connection may hold this much without waiting. */
+/** Every connection may hold this much. With more, its next request waits until the response is sent, as in Kafka. */
 const SMALL_BYTES = 16 * 1024;
 /** Heap for the parts and callbacks of a response. */
 const RESPONSE_BYTES = 512;
-const FETCH_MIN_BYTES = 64 * 1024;
-/** Above the default of max.message.bytes. */
-const FAST_MIN_BYTES = 1280 * 1024;
-/** A slow client stays out of the fast pool for this many times the duration of its transfer. */
-const PENALTY_FACTOR = 10;
-/** A fetch is answered without records after this long, well within clients' request timeouts. */
-const WAIT_MAX_MS = 5_000;
 /** Checking the progress of a socket costs a system call. */
 const PROBE_MS = 1_000;
 
-export class ResponseAccount implements ReadMemory {
+const isStored = (part: Uint8Array) => part instanceof DeferredBytes;
+const nothing = () => undefined;
+
+export class ResponseAccount implements ReadMemory, StreamOwner {
   /** When bytes were last seen to leave, or a response was queued on an idle connection. */
   progressMs = -Infinity;
   #probed = { atMs: -Infinity, mark: NaN };
   #unsentBytes = 0;
-  /** What the running request has reserved. */
-  #leases: Lease[] = [];
-  /** The largest response that may use the fast pool. */
-  #fastBytes = 0;
-  #slowUntilMs = -Infinity;
-  /** Kept when a wait times out, so that the next fetch has the same place in the queue. */
-  #waitingSinceMs: number | null = null;
-  #waiting: { readonly isFetch: boolean; readonly end: () => void } | null = null;
+  /** The part of `#unsentBytes` that is in memory and counts against the limit. */
+  #pooledBytes = 0;
+  /** Created for the first response that needs it. */
+  #stream: ResponseStream | null = null;
+  /** Ends the wait of `waitToRepeat`. */
+  #endWait: (() => void) | null = null;
   #isClosed = false;
 
   constructor(
     private readonly memory: ClientMemory,
     private readonly owner: AccountOwner,
     private readonly connection: Connection,
+    private readonly buffers: BufferPool | null,
   ) {}
 
-  /** Whether the connection has to send what it holds before its next request begins. */
   get isBacklogged(): boolean {
-    const { share } = this.memory.responseGroup;
-    return this.#unsentBytes > SMALL_BYTES && share.usedBytes > share.limitBytes / 2 && !this.owner.isNode();
+    return this.#unsentBytes > SMALL_BYTES && !this.owner.isNode();
+  }
+
+  /** Whether bytes have yet to be passed to the connection. */
+  get isStreaming(): boolean {
+    return this.#stream?.isBusy === true;
+  }
+
+  /** Whether others wait for memory that this connection would release by reading. */
+  get delaysOthers(): boolean {
+    return this.#pooledBytes > 0 && this.memory.responses.isUnderPressure;
   }
 
   get maxBytes(): number {
-    const { responses, responseGroup, nodes } = this.memory;
-    if (this.owner.isNode()) return replicationBytes(nodes.group.share, 2);
-    const minBytes = Math.min(FETCH_MIN_BYTES, responseGroup.share.limitBytes / 8);
-    const slowBytes = responses.slow.waiters.length > 0 ? 0 : responses.slow.freeBytes / 4;
-    return Math.ceil(Math.max(minBytes, slowBytes, Math.min(this.#fastBytes, responses.fast.freeBytes / 4)));
+    return this.owner.isNode() ? replicationBytes(this.memory.replication, 2) : this.memory.fetchMaxBytes;
   }
 
-  tryTake(bytes: number, isTailing = false): Lease | null {
-    if (isTailing && this.#slowUntilMs === -Infinity) this.#fastBytes ||= FAST_MIN_BYTES;
-    const lease = this.#takeExempt(bytes) ?? this.#poolFor(bytes).tryTake(bytes);
-    if (lease !== null) this.#onLease(lease);
-    return lease;
+  storedFromBytes(totalBytes: number): number {
+    if (this.owner.isNode()) return Infinity; // followers read uncommitted records, which may be truncated
+    const chunkBytes = this.chunkBytes();
+    if (totalBytes > chunkBytes) return 1;
+    return this.connection.sendsFiles === true ? Math.min(SENDFILE_MIN_BYTES, chunkBytes + 1) : chunkBytes + 1;
   }
 
-  wait(bytes: number): Promise<Lease | null> {
-    return this.#wait(this.#poolFor(bytes), bytes, WAIT_MAX_MS);
+  onColdRead(bytes: number): () => void {
+    return this.owner.isNode() ? nothing : this.memory.onColdRead(bytes);
   }
 
-  /** Waits for the memory of a response that `hold` has rejected. Null if the connection ends first. */
-  waitToRepeat({ parts, release }: Reply): Promise<Lease | null> {
-    release?.();
-    return this.#wait(this.memory.responses.other, bytesTotal(parts), null);
+  chunkBytes(): number {
+    return this.memory.chunkBytes(this.owner.isTls);
   }
 
   /**
    * Counts a response until it is sent.
    * @param granted from `waitToRepeat`
-   * @returns null if it does not fit: the caller discards it, and repeats the request later
+   * @returns null if it does not fit: the caller repeats the request after `waitToRepeat`
    */
   hold(apiKey: number, reply: Reply, granted: Lease | null): Reply | null {
     if (reply.parts.length === 0) {
       granted?.release();
       return reply;
     }
-    const { responses, world, connections } = this.memory;
-    const bytes = bytesTotal(reply.parts) + RESPONSE_BYTES;
-    const isFetch = classOf(apiKey) === "fetch";
-    let lease = granted?.resize(bytes) ?? null;
-    if (isFetch) {
-      const restBytes = Math.max(0, bytes - this.#leases.reduce((sum, one) => sum + one.bytes, 0));
-      lease = this.#takeExempt(restBytes) ?? this.#poolFor(bytes).take(restBytes);
-      this.#leases = [];
+    let [bytes, heldBytes] = [0, RESPONSE_BYTES];
+    for (const part of reply.parts) {
+      bytes += part.length;
+      if (!isStored(part)) heldBytes += part.length;
     }
-    lease ??= this.#takeExempt(bytes) ?? responses.other[isRepeatable(apiKey) ? "tryTake" : "take"](bytes);
-    if (lease === null) return null;
-    if (bytes > SMALL_BYTES && !this.owner.isNode()) this.connection.limitTlsWrites?.(connections.tlsPieceBytes);
-    const readyMs = world.clock.nowMs();
-    if (this.connection.queuedBytes() === 0) this.progressMs = readyMs;
-    this.#unsentBytes += bytes;
+    const lease = granted ?? this.#leaseFor(heldBytes);
+    if (granted === null && lease.pool?.admits(lease, heldBytes) === false && isRepeatable(apiKey)) return null;
+    lease.resize(heldBytes);
+    const pooledBytes = lease.pool === null ? 0 : heldBytes;
+    if (this.#unsentBytes === 0) this.progressMs = this.memory.world.clock.nowMs();
+    this.#count(bytes, pooledBytes);
     const release = () => {
-      const mayBeBacklogged = this.#unsentBytes > SMALL_BYTES;
-      this.#unsentBytes -= bytes;
       lease.release();
       reply.release?.();
       this.#probed.mark = NaN;
-      if (isFetch) this.#onFetchSent(bytes, readyMs);
-      if (mayBeBacklogged && this.#unsentBytes <= SMALL_BYTES) world.clock.soon(() => this.owner.resume());
+      this.#count(-bytes, -pooledBytes);
     };
     return { ...reply, release };
+  }
+
+  /** Discards a response that `hold` has rejected, and waits for its memory. Null if the connection ends first. */
+  waitToRepeat({ parts, release }: Reply): Promise<Lease | null> {
+    release?.();
+    if (this.#isClosed) return Promise.resolve(null);
+    const { responses } = this.memory;
+    const [lease, bytes] = [responses.lease(), bytesTotal(parts) + RESPONSE_BYTES];
+    responses.share.attribute(this.owner.client(), bytes);
+    return new Promise((resolve) => {
+      const leave = responses.wait({ lease, wantedBytes: () => bytes, resume: () => resolve(lease.resize(bytes)) });
+      this.#endWait = () => {
+        leave();
+        resolve(null);
+      };
+    });
+  }
+
+  /** @returns false if the caller has to wait for the connection's `onDrain` */
+  send({ parts, release }: Reply): boolean {
+    const isChunked = this.isBacklogged && this.#unsentBytes > this.chunkBytes();
+    if (!isChunked && !this.isStreaming && !parts.some(isStored))
+      return this.connection.write(parts, release ?? undefined);
+    this.#stream ??= new ResponseStream(this.memory, this.buffers, this.connection, this);
+    this.#stream.send(parts, () => {
+      release?.();
+      this.#resumeSoon();
+    });
+    return true;
+  }
+
+  onProgress(): void {
+    this.progressMs = this.memory.world.clock.nowMs();
+  }
+
+  onLost(): void {
+    this.owner.abort();
   }
 
   /** For how long queued bytes have not moved. */
@@ -129,55 +159,26 @@ export class ResponseAccount implements ReadMemory {
 
   close(): void {
     this.#isClosed = true;
-    this.#waiting?.end();
+    this.#endWait?.();
+    this.#stream?.close();
   }
 
-  /** Ends a fetch's wait as if it had timed out. Other requests have no empty response, so they keep waiting. */
-  endWait(): void {
-    if (this.#waiting?.isFetch === true) this.#waiting.end();
+  #leaseFor(bytes: number): Lease {
+    const { replication, responses } = this.memory;
+    if (this.owner.isNode()) return new Lease(replication);
+    return bytes <= SMALL_BYTES ? new Lease(responses.share) : responses.lease();
   }
 
-  #takeExempt(bytes: number): Lease | null {
-    if (this.owner.isNode()) return this.memory.nodes.take(bytes);
-    const { small } = this.memory.responses;
-    return bytes <= Math.min(SMALL_BYTES, small.group.share.limitBytes / 8) ? small.take(bytes) : null;
+  #count(bytes: number, pooledBytes: number): void {
+    const wasLarge = this.#unsentBytes > SMALL_BYTES;
+    this.#unsentBytes += bytes;
+    this.#pooledBytes += pooledBytes;
+    if (wasLarge === this.#unsentBytes > SMALL_BYTES) return;
+    this.memory.transfers += wasLarge ? -1 : 1;
+    if (wasLarge && !this.isStreaming) this.#resumeSoon();
   }
 
-  #poolFor(bytes: number): MemoryPool {
-    return bytes <= this.#fastBytes ? this.memory.responses.fast : this.memory.responses.slow;
-  }
-
-  #onLease(lease: Lease): void {
-    this.#waitingSinceMs = null;
-    if (this.#leases.at(-1)?.bytes === 0) this.#leases.pop();
-    this.#leases.push(lease);
-  }
-
-  #wait(pool: MemoryPool, bytes: number, timeoutMs: number | null): Promise<Lease | null> {
-    if (this.#isClosed) return Promise.resolve(null);
-    const { clock } = this.memory.world;
-    pool.group.share.attribute(this.owner.client(), bytes);
-    return new Promise((resolve) => {
-      const end = (lease: Lease | null = null) => {
-        this.#waiting = null;
-        timer?.cancel();
-        if (lease === null) leave();
-        else if (timeoutMs !== null) this.#onLease(lease);
-        resolve(lease);
-      };
-      const timer = timeoutMs === null ? null : clock.after(timeoutMs, () => end());
-      const sinceMs = timeoutMs === null ? clock.nowMs() : (this.#waitingSinceMs ??= clock.nowMs());
-      const leave = pool.wait({ bytes, sinceMs, onGrant: end });
-      this.#waiting = { isFetch: timeoutMs !== null, end };
-    });
-  }
-
-  #onFetchSent(bytes: number, readyMs: number): void {
-    const nowMs = this.memory.world.clock.nowMs();
-    if (nowMs - readyMs > FAST_MS) {
-      this.#fastBytes = 0;
-      this.#slowUntilMs = nowMs + PENALTY_FACTOR * (nowMs - readyMs);
-    } else if (nowMs >= this.#slowUntilMs && this.#waitingSinceMs === null)
-      this.#fastBytes = Math.max(this.#fastBytes, FAST_MIN_BYTES, 2 * bytes);
+  #resumeSoon(): void {
+    if (!this.#isClosed) this.memory.world.clock.soon(this.owner.resume);
   }
 }

@@ -1,8 +1,8 @@
 /** One open file. Appends and tail reads are synchronous calls into the page cache; calls that may wait for a device use the thread pool. */
 import * as fs from "node:fs";
-import { DiskFault, type DiskFile } from "../../world/disk.js";
+import { DiskFault, type DiskFile, type FileRegion } from "../../world/disk.js";
 import { diskFault } from "./fault.js";
-import { FileBytes, resetReaders } from "../network/kernel-send.js";
+import { resetReaders } from "../network/kernel-send.js";
 import type { DiskTraffic } from "./traffic.js";
 import { never } from "../../world/lifetime.js";
 import type { Life } from "../process/life.js";
@@ -12,7 +12,6 @@ const WRITE_MAX_PARTS = 1000; // IOV_MAX is 1024
 
 export class HostFile implements DiskFile {
   readonly #forget: () => void;
-  readonly #lent = new Set<FileBytes>();
   /** Null until needed. */
   #inode: number | null = null;
   #pending = 0; // reads and syncs in flight: they need the descriptor
@@ -90,20 +89,9 @@ export class HostFile implements DiskFile {
     });
   }
 
-  lend(position: number, into: Uint8Array): (() => void) | null {
-    if (this.size() < position + into.length) return null; // reading it reports the fault
-    const lent = new FileBytes(this.fd, this.#inodeNumber(), position, into, async () => {
-      const bytes = new Uint8Array(into.length); // `into` may have another owner by then
-      await this.read(position, bytes);
-      if (!lent.isInFile) return;
-      into.set(bytes);
-      lent.inMemory();
-    });
-    this.#lent.add(lent);
-    return () => {
-      lent.inMemory();
-      this.#lent.delete(lent);
-    };
+  region(position: number, length: number): FileRegion {
+    this.#check();
+    return { fd: this.fd, inode: this.#inode ?? this.#try(() => this.#inodeNumber()), position, length };
   }
 
   sync(): Promise<void> {
@@ -119,7 +107,6 @@ export class HostFile implements DiskFile {
   truncate(bytes: number): void {
     this.#check();
     this.#try(() => {
-      for (const lent of this.#lent) if (lent.end > bytes) lent.readAll(); // unsent bytes must not change
       resetReaders(this.#inodeNumber(), bytes);
       fs.ftruncateSync(this.fd, bytes);
     });
@@ -131,7 +118,6 @@ export class HostFile implements DiskFile {
 
   close(): void {
     this.life.check();
-    if (this.#state === "open") this.#try(() => this.#lent.forEach((lent) => lent.readAll())); // they outlive the descriptor
     this.#close();
   }
 

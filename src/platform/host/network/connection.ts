@@ -3,10 +3,10 @@
  * the largest cost of receiving in Node. The writes of one event loop turn are sent in one writev at its end (pass.ts).
  */
 import type * as net from "node:net";
+import type { FileRegion } from "../../world/disk.js";
 import { type Connection, type ConnectionEnd, CONNECTION_MARKS, type Remote } from "../../world/network.js";
 import type { TlsPeer } from "../../world/tls.js";
-import { FileSender } from "./file-sender.js";
-import { canSendFiles, isInFile } from "./kernel-send.js";
+import { canSendFiles, forgetSocket, sendNow } from "./kernel-send.js";
 import type { Life } from "../process/life.js";
 import { plainHost } from "./listening.js";
 import { connectionEnd } from "./network-fault.js";
@@ -44,8 +44,7 @@ export class HostConnection implements Connection {
   readonly #flushSoon: () => void;
   /** The writes that Node has not completed yet, oldest first. */
   readonly #sent: Batch[] = [];
-  /** Sends file ranges with sendfile (zero-copy). Null if the socket does not support that. */
-  readonly #files: FileSender | null;
+  readonly #descriptor: number;
   /** Splits large TLS writes. Null on a plaintext connection. */
   readonly #pieces: TlsSender | null;
   /** The bytes accepted by `write` whose socket write has not completed. */
@@ -70,10 +69,7 @@ export class HostConnection implements Connection {
     this.#flushSoon = life.pass.step("send", () => this.#flush());
     if (tls !== undefined) this.tls = tls;
     if ("servername" in socket && typeof socket.servername === "string") this.serverName = socket.servername;
-    this.#files =
-      descriptor < 0
-        ? null
-        : new FileSender({ socket, descriptor, onFault: (error) => life.halt("a log could not be read", error) });
+    this.#descriptor = descriptor;
     this.#pieces = tls === undefined ? null : new TlsSender(socket);
     socket.setKeepAlive(true, KEEPALIVE_MS);
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 };
@@ -87,7 +83,7 @@ export class HostConnection implements Connection {
   }
 
   get sendsFiles(): boolean {
-    return this.#files !== null && canSendFiles();
+    return this.#descriptor >= 0 && canSendFiles();
   }
 
   /** Receives bytes from the socket's reader. `chunk` is valid only until this method returns. */
@@ -131,6 +127,13 @@ export class HostConnection implements Connection {
     return !this.#aboveHigh;
   }
 
+  sendNow(bytes: Uint8Array | FileRegion, hasMore: boolean): number {
+    this.life.check();
+    // The descriptor of a destroyed socket may belong to another connection by now.
+    if (this.#descriptor < 0 || this.#queuedBytes > 0 || this.#finishing || this.socket.destroyed) return 0;
+    return sendNow(this.socket, this.#descriptor, bytes, hasMore);
+  }
+
   queuedBytes(): number {
     return this.#queuedBytes;
   }
@@ -141,10 +144,6 @@ export class HostConnection implements Connection {
 
   sendProgress(): number {
     return this.socket.bytesWritten - unacknowledgedBytes(this.socket);
-  }
-
-  limitTlsWrites(bytes: number): void {
-    if (this.#pieces !== null) this.#pieces.limitBytes = bytes;
   }
 
   pause(): void {
@@ -202,9 +201,8 @@ export class HostConnection implements Connection {
 
   #send(parts: Uint8Array[], batch: Batch): void {
     this.#sent.push(batch);
-    const sender = this.#senderFor(parts, batch.bytes);
-    if (sender !== null) {
-      sender.send(parts, () => {
+    if (this.#pieces?.isNeededFor(batch.bytes) === true) {
+      this.#pieces.send(parts, () => {
         this.#written();
         this.#endIfDone();
       });
@@ -219,20 +217,13 @@ export class HostConnection implements Connection {
     }
   }
 
-  #senderFor(parts: readonly Uint8Array[], bytes: number): FileSender | TlsSender | null {
-    const pieces = this.#pieces;
-    if (pieces !== null)
-      return pieces.isBusy || (bytes > 0 && bytes + this.socket.writableLength > pieces.pieceBytes) ? pieces : null;
-    return this.#files !== null && (this.#files.isBusy || parts.some(isInFile)) ? this.#files : null;
-  }
-
   readonly #onWrite = (error?: Error | null): void => {
     if (error === null || error === undefined) this.#written();
   };
 
   /** Half-closes the socket after `finish`, but only once all pending bytes have been passed to Node or the kernel. */
   #endIfDone(): void {
-    if (this.#finishing && !this.#isFlushScheduled && (this.#files ?? this.#pieces)?.isBusy !== true) this.socket.end();
+    if (this.#finishing && !this.#isFlushScheduled && this.#pieces?.isBusy !== true) this.socket.end();
   }
 
   /** Completes the oldest batch, because Node completes writes in the order of their submission. */
@@ -252,7 +243,7 @@ export class HostConnection implements Connection {
     if (this.#ended) return;
     this.#ended = true;
     this.#unregister();
-    this.#files?.clear();
+    forgetSocket(this.socket);
     this.#pieces?.clear();
     this.#parts = [];
     this.#queuedBytes = 0;

@@ -2,8 +2,8 @@
  * Sends bytes of files from the kernel's page cache (sendfile), without copying them through our memory. Node has no call for it, so a native package is used.
  * Without that package, or on other systems than Linux, files are read and written as usual.
  */
-import * as fs from "node:fs";
 import type * as net from "node:net";
+import type { FileRegion } from "../../world/disk.js";
 import { loopTime } from "../process/loop-time.js";
 import { withSystemLibrary } from "../system-library.js";
 
@@ -19,55 +19,8 @@ const UNACKNOWLEDGED = 0x5411;
 const AT_ONCE = 0x4040;
 const MORE = 0x8000;
 
-/** A placeholder for bytes of an open file, until they are read into its memory. */
-export class FileBytes {
-  #isInFile = true;
-
-  /**
-   * @param inode the file's, which stays the same when it is opened again
-   * @param readLater reads them in another thread
-   */
-  constructor(
-    readonly fd: number,
-    readonly inode: number,
-    readonly position: number,
-    readonly memory: Uint8Array,
-    readonly readLater: () => Promise<void>,
-  ) {
-    views.set(memory, { of: this, from: 0 });
-  }
-
-  get isInFile(): boolean {
-    return this.#isInFile;
-  }
-
-  get end(): number {
-    return this.position + this.memory.length;
-  }
-
-  /** Reads all bytes now. From then on it is ordinary memory. */
-  readAll(): void {
-    if (this.#isInFile) this.read(0, this.memory);
-    this.inMemory();
-  }
-
-  inMemory(): void {
-    this.#isInFile = false;
-  }
-
-  read(from: number, into: Uint8Array): void {
-    for (let filled = 0; filled < into.length;) {
-      const count = fs.readSync(this.fd, into, filled, into.length - filled, this.position + from + filled);
-      if (count === 0) throw new Error("the file is shorter than the range to send");
-      filled += count;
-    }
-  }
-}
-
 /** Files that a connection remembers before it asks the kernel what has arrived: that costs as much as the rest of a small response. */
 const FILES_MAX = 64;
-/** Placeholders by their memory, and by the rest of it after a part was sent. */
-const views = new WeakMap<Uint8Array, { readonly of: FileBytes; readonly from: number }>();
 const position = new BigInt64Array(1);
 /** Sockets that were sent pages of files. */
 const sendfileSockets = new Map<net.Socket, SentPages>();
@@ -75,32 +28,6 @@ let calls: SystemCalls | null | undefined;
 
 export function canSendFiles(): boolean {
   return systemCalls() !== null;
-}
-
-export function isInFile(bytes: Uint8Array): boolean {
-  return views.get(bytes)?.of.isInFile === true;
-}
-
-/** Resolves when these bytes are in memory. */
-export function readLater(bytes: Uint8Array): Promise<void> {
-  const view = views.get(bytes);
-  return view?.of.isInFile === true ? view.of.readLater() : Promise.resolve();
-}
-
-/** The bytes from `from` on. */
-export function behind(bytes: Uint8Array, from: number): Uint8Array {
-  const rest = bytes.subarray(from);
-  const view = views.get(bytes);
-  if (view !== undefined) views.set(rest, { of: view.of, from: view.from + from });
-  return rest;
-}
-
-/** The first bytes, at most `most`, read into memory. */
-export function firstBytes(bytes: Uint8Array, most: number): Uint8Array {
-  const first = bytes.subarray(0, most);
-  const view = views.get(bytes);
-  if (view?.of.isInFile === true) view.of.read(view.from, first);
-  return first;
 }
 
 /**
@@ -119,7 +46,7 @@ class SentPages {
   ) {}
 
   /** @param bytes how many the kernel has accepted; Node has written everything before them */
-  add({ inode }: FileBytes, end: number, bytes: number): void {
+  add(inode: number, end: number, bytes: number): void {
     const { bytesRead: receivedBytes, bytesWritten } = this.socket;
     this.#bytes += bytes;
     const sentBytes = this.#bytes + bytesWritten;
@@ -175,27 +102,21 @@ export function forgetSocket(socket: net.Socket): void {
   sendfileSockets.delete(socket);
 }
 
-/** Writes what the kernel accepts without waiting. An error counts as nothing written: it recurs when the caller sends the rest. @returns the rest */
-export function sendNow(to: net.Socket, socket: number, parts: readonly Uint8Array[]): readonly Uint8Array[] {
+/** See `Connection.sendNow`. */
+export function sendNow(to: net.Socket, socket: number, bytes: Uint8Array | FileRegion, hasMore: boolean): number {
   const system = systemCalls();
-  if (system === null) return parts;
+  if (system === null) return 0;
   let pages = sendfileSockets.get(to);
   if (pages === undefined) sendfileSockets.set(to, (pages = new SentPages(to, socket)));
-  for (const [i, part] of parts.entries()) {
-    const view = views.get(part);
-    let taken: number;
-    if (view?.of.isInFile === true) {
-      const from = view.of.position + view.from;
-      position[0] = BigInt(from);
-      taken = loopTime.inDiskCall(() => system.sendfile(socket, view.of.fd, position, part.length));
-      if (taken > 0) pages.add(view.of, from + taken, taken);
-    } else {
-      taken = system.send(socket, part, part.length, i < parts.length - 1 ? AT_ONCE | MORE : AT_ONCE);
-      if (taken > 0) pages.addMemory(taken);
-    }
-    if (taken < part.length) return [taken > 0 ? behind(part, taken) : part, ...parts.slice(i + 1)];
+  if (!("fd" in bytes)) {
+    const taken = Math.max(0, system.send(socket, bytes, bytes.length, hasMore ? AT_ONCE | MORE : AT_ONCE));
+    pages.addMemory(taken);
+    return taken;
   }
-  return [];
+  position[0] = BigInt(bytes.position);
+  const taken = loopTime.inDiskCall(() => system.sendfile(socket, bytes.fd, position, bytes.length));
+  if (taken > 0) pages.add(bytes.inode, bytes.position + taken, taken);
+  return Math.max(0, taken);
 }
 
 function systemCalls(): SystemCalls | null {

@@ -4,44 +4,35 @@
  */
 import type * as net from "node:net";
 
-const PIECE_MAX_BYTES = 1024 * 1024;
-const PIECE_MIN_BYTES = 16_000;
-/** A sender encrypts one piece per turn of the event loop. Those with a limit share this many bytes. */
-const TURN_BYTES = 4 * 1024 * 1024;
-
-let busySenders = 0;
+const PIECE_BYTES = 1024 * 1024;
 
 export class TlsSender {
-  /** Null: the connection does not compete with others, such as one between brokers. */
-  limitBytes: number | null = null;
   /** Bytes that the socket has not been given yet. */
   pendingBytes = 0;
   /** `parts` is in reverse order. */
   readonly #waiting: { readonly parts: Uint8Array[]; readonly done: () => void }[] = [];
 
-  constructor(private readonly socket: net.Socket) {}
+  constructor(
+    private readonly socket: net.Socket,
+    private readonly pieceBytes = PIECE_BYTES,
+  ) {}
 
   /** While it is, all writes must go through here, to keep their order. */
   get isBusy(): boolean {
     return this.#waiting.length > 0;
   }
 
-  get pieceBytes(): number {
-    if (this.limitBytes === null) return PIECE_MAX_BYTES;
-    const fairBytes = Math.max(PIECE_MIN_BYTES, Math.floor(TURN_BYTES / (busySenders + 1)));
-    return Math.min(PIECE_MAX_BYTES, this.limitBytes, fairBytes);
+  isNeededFor(bytes: number): boolean {
+    return this.isBusy || (bytes > 0 && bytes + this.socket.writableLength > this.pieceBytes);
   }
 
   /** @param done called when the kernel has accepted all of it; never if the connection ends before */
   send(parts: readonly Uint8Array[], done: () => void): void {
     for (const part of parts) this.pendingBytes += part.length;
-    if (this.#waiting.push({ parts: parts.toReversed(), done }) > 1) return;
-    busySenders++;
-    this.#next();
+    if (this.#waiting.push({ parts: parts.toReversed(), done }) === 1) this.#next();
   }
 
   clear(): void {
-    if (this.isBusy) busySenders--;
     this.#waiting.length = this.pendingBytes = 0;
   }
 
@@ -50,7 +41,6 @@ export class TlsSender {
     for (let [first] = this.#waiting; first !== undefined; [first] = this.#waiting) {
       if (first.parts.length > 0) return this.#writePiece(first.parts);
       this.#waiting.shift();
-      if (!this.isBusy) busySenders--;
       first.done();
     }
   };

@@ -39,13 +39,39 @@ test("requests that wait for a dead follower do not block other partitions", asy
   expect(await Promise.all(waiting)).not.toContain(null);
 });
 
-test("half-sent requests do not delay a fast producer, and are closed for a new one", async () => {
-  const half = produceFrame("a", BATCH).subarray(0, BATCH / 2);
-  for (const { connection } of await broker.connectMany(20)) connection.write([half]);
+test("uploads hold about what they have sent, so those that announce more than the limit delay nobody", async () => {
+  const begun = produceFrame("a", LIMIT / 4).subarray(0, 30_000);
+  for (const { connection } of await broker.connectMany(40)) connection.write([begun]);
   await broker.sim.sleep(500);
-  expect(await broker.durationMs(() => client.produce("b", BATCH))).toBeLessThan(500);
-  expect(await (await broker.connect()).produce("a", BATCH)).toBe(0);
-  expect(broker.listener.connectionCount).toBeLessThan(20);
+  expect(broker.shares.requests.usedBytes).toBeLessThan(LIMIT / 4 + 40 * 2 * begun.length);
+  expect(await broker.durationMs(async () => (await broker.connect()).produce("b", LIMIT / 8))).toBeLessThan(500);
+  expect(broker.shares.requests.waits).toBe(0);
+});
+
+test("distant producers upload concurrently, and a local one does not wait for them", async () => {
+  const distant = await Promise.all(range(8).map((i) => broker.connect(`far${i}`)));
+  for (const i of range(8)) broker.sim.network.shape([`far${i}`], ["n1"], { bytesPerSecond: 15_000 });
+  const uploads = broker.durationMs(() => Promise.all(distant.map((one) => one.produce("a", 300_000))));
+  await broker.sim.sleep(15_000);
+  expect(await broker.durationMs(async () => (await broker.connect()).produce("b", 300_000))).toBeLessThan(500);
+  expect(await uploads).toBeLessThan(25_000);
+});
+
+test("half-sent requests that fill the memory do not delay a small one, and are closed for a large one", async () => {
+  const most = produceFrame("a", BATCH).subarray(0, BATCH - 1_000);
+  for (const { connection } of await broker.connectMany(25)) connection.write([most]);
+  await broker.sim.sleep(500);
+  expect(await broker.durationMs(() => client.produce("b", 16_000))).toBeLessThan(500);
+  expect(await (await broker.connect()).produce("a", 2 * BATCH)).toBe(0);
+  expect(broker.listener.connectionCount).toBeLessThan(25);
+});
+
+test("uploads that together exceed the limit many times all complete", async () => {
+  const clients = await broker.connectMany(30);
+  const errors = await Promise.all(clients.map((one, i) => one.produce("a", (1 + (i % 6)) * BATCH)));
+  expect(new Set(errors)).toEqual(new Set([0]));
+  expect(broker.shares.requests.waits).toBeGreaterThan(0);
+  expect(broker.shares.requests.peakBytes).toBeLessThanOrEqual(LIMIT + 6.1 * BATCH);
 });
 
 test("slow uploads complete under pressure", async () => {

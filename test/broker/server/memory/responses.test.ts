@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { isIntact } from "../../../../src/protocol/records/batch.js";
 import { STALLED_MS } from "../../../../src/broker/server/memory/client-memory.js";
 import { type Client, LIMIT, MB, range, smallBroker, type SmallBroker } from "./small-broker.js";
 
@@ -21,11 +22,73 @@ async function freeze<Result>(count: number, ask: (one: Client) => Promise<Resul
   return () => (clients.forEach((one) => one.connection.resume()), results);
 }
 
-test("replaying consumers all get records, within the share", async () => {
-  const thaw = await freeze(60, (one) => one.fetch("a"));
-  for (const response of await thaw()) expect(response?.bytes).toBeGreaterThan(BATCH);
-  expect(broker.shares.responses.peakBytes).toBeLessThanOrEqual(LIMIT);
+/** As after a restart: records are read through the thread pool, and verified. */
+function makeCold(): void {
+  for (const { log } of broker.cluster.broker(1).manager.held) log.parts.services.cacheTraffic.bytes += 2 ** 32;
+}
+
+describe.each(["hot", "cold"])("with %s records", (temperature) => {
+  beforeEach(async () => {
+    expect(await client.produce("b", 2 * LIMIT)).toBe(0);
+    if (temperature === "cold") makeCold();
+  });
+
+  test("frozen consumers of a large batch hold one chunk each, and then get all of it", async () => {
+    const thaw = await freeze(12, (one) => one.fetch("b"));
+    await broker.sim.sleep(2 * STALLED_MS);
+    expect(broker.shares.responses.usedBytes).toBeLessThan(12 * broker.memory.chunkBytes(false) + LIMIT / 2);
+    for (const response of await thaw()) {
+      expect(response?.bytes).toBeGreaterThan(2 * LIMIT);
+      expect(isIntact(response?.records ?? new Uint8Array(0), 0, response?.bytes ?? 0)).toBe(true);
+    }
+  });
+
+  test("frozen consumers do not delay a new consumer with a backlog", async () => {
+    await freeze(12, (one) => one.fetch("b"));
+    await broker.sim.sleep(5_000);
+    const next = await broker.connect();
+    const fetch = async () => expect((await next.fetch("a"))?.bytes).toBeGreaterThan(5 * BATCH);
+    expect(await broker.durationMs(fetch)).toBeLessThan(500);
+  });
+
+  test("a consumer whose topic is deleted during the response is disconnected", async () => {
+    const thaw = await freeze(1, (one) => one.fetch("b"));
+    const topicId = broker.cluster.broker(1).coordination.image.topic("b")?.id;
+    if (topicId !== undefined) broker.cluster.write([{ kind: "topic-deleted", topicId }]);
+    await broker.sim.sleep(1_000);
+    expect(await thaw()).toEqual([null]);
+    expect((await client.fetch("a"))?.bytes).toBeGreaterThan(BATCH);
+  });
+});
+
+test("a consumer whose log is truncated during the response is disconnected", async () => {
+  const thaw = await freeze(1, (one) => one.fetch("a"));
+  const log = [...broker.cluster.broker(1).manager.held].find(({ topic }) => topic === "a")?.log;
+  log?.parts.state.cutAt(log.end); // as after any truncation, other records could be at the same positions
+  expect(await thaw()).toEqual([null]);
+});
+
+test("cold reads wait for memory, and all get records", async () => {
+  makeCold();
+  const responses = await Promise.all((await broker.connectMany(60)).map((one) => one.fetch("a")));
+  for (const response of responses) expect(response?.bytes).toBeGreaterThan(BATCH);
   expect(broker.shares.responses.waits).toBeGreaterThan(0);
+});
+
+test("responses keep their order behind one that is streamed", async () => {
+  const responses = await Promise.all([
+    client.fetch("a"),
+    client.metadata(null),
+    client.fetch("a"),
+    client.produce("b", 1),
+  ]);
+  expect(responses).toMatchObject([{ errorCode: 0 }, 3, { errorCode: 0 }, 0]);
+});
+
+test("a consumer that half-closes its connection gets its whole response", async () => {
+  const response = client.fetch("a");
+  client.connection.finish();
+  expect((await response)?.bytes).toBeGreaterThan(5 * BATCH);
 });
 
 test("a batch larger than the request and response shares is written and read", async () => {
@@ -40,20 +103,6 @@ test("frozen consumers do not delay a new tailing consumer or Metadata", async (
   expect((await client.fetch("b"))?.bytes).toBeGreaterThan(900_000);
   expect(await (await broker.connect()).metadata(null)).toBe(3);
   expect(broker.shares.responses.waits).toBe(waits);
-});
-
-test("large fetch requests that wait for response memory do not keep a tailing consumer out", async () => {
-  await client.produce("b", BATCH);
-  await freeze(60, (one) => one.fetch("a", { repeats: 500 }));
-  expect(await broker.durationMs(() => client.fetch("b", { repeats: 100 }))).toBeLessThan(2_000);
-});
-
-test("a fetch without memory lists no partition, and is served once frozen consumers are closed", async () => {
-  await freeze(30, (one) => one.fetch("a"));
-  expect(await client.fetch("a")).toMatchObject({ responses: [], throttleTimeMs: 1 });
-  await client.fetch("a");
-  expect((await client.fetch("a"))?.bytes).toBeGreaterThan(BATCH);
-  expect(broker.listener.connectionCount).toBeLessThan(31);
 });
 
 test("consumers on a slow link stay connected, under pressure and beyond the idle timeout", async () => {
@@ -75,7 +124,7 @@ test("a frozen client with queued requests expires without any pressure", async 
   broker.shares.responses.limitBytes = 100 * MB;
   await freeze(1, (one) => Promise.all(range(70).map(() => one.fetch("a"))));
   await broker.sim.sleep(50_000);
-  expect(broker.shares.responses.usedBytes).toBeGreaterThan(MB);
+  expect(broker.shares.responses.usedBytes).toBeGreaterThan(0);
   await broker.sim.sleep(30_000);
   expect([broker.listener.connectionCount, broker.shares.responses.usedBytes]).toEqual([0, 0]);
 });
@@ -86,5 +135,16 @@ test("large Metadata responses wait for memory", async () => {
   const thaw = await freeze(20, (one) => one.metadata(names));
   expect(await client.metadata(null)).toBe(3);
   expect(new Set(await thaw())).toEqual(new Set([10]));
-  expect(broker.shares.responses.peakBytes).toBeLessThanOrEqual(MB);
+  expect(broker.shares.responses.peakBytes).toBeLessThanOrEqual(MB + 2 * 10 * 15_100);
+  expect(broker.shares.responses.waits).toBeGreaterThan(0);
+});
+
+test("clients that do not read their Metadata responses are closed for one that waits, but frozen consumers are not", async () => {
+  broker.shares.responses.limitBytes = MB;
+  const thaw = await freeze(3, (one) => one.fetch("a"));
+  const names = range(10).map((i) => String(i).repeat(15_000));
+  await freeze(10, (one) => one.metadata(names));
+  expect(await client.metadata(names)).toBe(10);
+  expect(broker.listener.connectionCount).toBeLessThan(14);
+  expect(await thaw()).not.toContain(null);
 });

@@ -22,11 +22,13 @@ const HEADER = { correlationId: 1, clientId: "test" };
 
 export const range = (length: number) => Array.from({ length }, (_, i) => i);
 
+const batchOf = (bytes: number) => buildBatch([{ key: null, value: Buffer.alloc(bytes, "0123456789a"), timestamp: 1 }]);
+
 export function produceFrame(topic: string, bytes: number, { acks = -1, timeoutMs = 60_000 } = {}): Buffer {
   const topicData = [
     {
       name: topic,
-      partitionData: [{ index: 0, records: buildBatch([{ key: null, value: Buffer.alloc(bytes), timestamp: 1 }]) }],
+      partitionData: [{ index: 0, records: batchOf(bytes) }],
     },
   ];
   return Buffer.concat(encodeRequestFrame(ProduceRequest, 7, HEADER, { acks, timeoutMs, topicData }));
@@ -63,7 +65,13 @@ export class Client {
     const request = { maxWaitMs, minBytes, maxBytes: 50 * MB, sessionEpoch: -1, topics: [{ topic, partitions }] };
     const frame = await this.send(encodeRequestFrame(FetchRequest, 10, HEADER, request));
     const body = frame && decodeResponse(FetchResponse, 10, frame).body;
-    return body && { ...body, bytes: body.responses[0]?.partitions[0]?.records?.length ?? 0 };
+    return (
+      body && {
+        ...body,
+        records: body.responses[0]?.partitions[0]?.records,
+        bytes: body.responses[0]?.partitions[0]?.records?.length ?? 0,
+      }
+    );
   }
 
   /** @returns the number of topics in the response */

@@ -57,16 +57,16 @@ test("members whose JoinGroup requests together exceed the request share join on
 test("a response that waits for memory is still sent when others want the memory of the fetch behind it", async () => {
   const { requests, responses } = broker.memory;
   const client = await broker.connect();
-  const otherResponses = responses.other.take(LIMIT);
+  const otherResponses = responses.lease().resize(LIMIT);
+  const overdraft = await responses.take(LIMIT);
   const answered: unknown[] = [];
   void client.metadata(["x".repeat(20_000)]).then((topics) => answered.push(topics));
   void client.fetch("a", { repeats: 50 }).then((response) => answered.push(response?.bytes));
   await broker.sim.sleep(500);
-  const otherRequests = requests.fetch.take(LIMIT);
-  const leave = requests.fetch.wait({ bytes: LIMIT, sinceMs: 0, onGrant: (lease) => lease.release() });
+  const otherRequests = requests.lease().resize(2 * LIMIT);
   await broker.sim.sleep(500);
   expect(answered).toEqual([]);
-  leave();
+  overdraft.release();
   otherRequests.release();
   otherResponses.release();
   await broker.sim.sleep(1_000);

@@ -1,0 +1,102 @@
+/** Records that stay in their segment until a socket has space for them, so that a slow reader holds no memory. */
+import { DEFERRED_MAX_BYTES, DeferredBytes } from "../../../platform/base/deferred-bytes.js";
+import { DiskFault, type DiskFile, type FileRegion } from "../../../platform/world/disk.js";
+import type { LogState } from "../log-state.js";
+import { LogError, type ReadPlan } from "../types.js";
+
+/** What the parts of one read have in common. */
+export class StoredRead {
+  readonly #cuts: number;
+  /** The page cache generation in which the records were read for verification; null if they were not read. */
+  readonly #generation: number | null;
+
+  /** @param onFault receives a corruption or a disk fault. It throws if the broker cannot continue. */
+  constructor(
+    private readonly state: LogState,
+    private readonly plan: ReadPlan,
+    readonly onFault: (error: unknown) => void,
+  ) {
+    this.#cuts = state.cuts;
+    this.#generation = plan.fromDisk ? state.services.cacheTraffic.generation : null;
+  }
+
+  /** After a truncation, other records may be at the same positions. */
+  get isValid(): boolean {
+    return !this.state.closed && this.state.cuts === this.#cuts;
+  }
+
+  /** Whether the page cache probably has the records: see recent-writes.ts. */
+  get isCached(): boolean {
+    const { state } = this;
+    if (this.#generation === null) return state.isHot(this.plan.begin);
+    return state.services.cacheTraffic.generation - this.#generation <= 1;
+  }
+
+  /** @param from counts from the first byte of the plan */
+  parts(from: number, bytes: number): DeferredBytes[] {
+    const parts: StoredBytes[] = [];
+    let rangeAt = 0;
+    for (const range of this.plan.ranges) {
+      const end = Math.min(range.bytes, from + bytes - rangeAt);
+      for (let at = Math.max(0, from - rangeAt); at < end; at += DEFERRED_MAX_BYTES)
+        parts.push(new StoredBytes(this, range.file, range.position + at, Math.min(DEFERRED_MAX_BYTES, end - at)));
+      rangeAt += range.bytes;
+    }
+    return parts;
+  }
+}
+
+class StoredBytes extends DeferredBytes {
+  constructor(
+    private readonly source: StoredRead,
+    private readonly file: DiskFile,
+    private readonly position: number,
+    length: number,
+  ) {
+    super(length);
+  }
+
+  get isCached(): boolean {
+    return this.source.isCached;
+  }
+
+  region(from: number): FileRegion | null {
+    if (!this.source.isValid || !this.source.isCached) return null;
+    try {
+      return this.file.region?.(this.position + from, this.length - from) ?? null;
+    } catch (error) {
+      if (error instanceof DiskFault) return null;
+      throw error;
+    }
+  }
+
+  readNow(from: number, into: Uint8Array): boolean {
+    try {
+      return this.source.isValid && this.#isComplete(from, into, this.file.readAt(this.position + from, into));
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  async read(from: number, into: Uint8Array): Promise<boolean> {
+    try {
+      return this.source.isValid && this.#isComplete(from, into, await this.file.read(this.position + from, into));
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  #isComplete(from: number, into: Uint8Array, count: number): boolean {
+    const end = this.position + from + into.length;
+    // A truncation shortens the file before it counts in `isValid`.
+    if (!this.source.isValid || this.file.size() < end) return false;
+    if (count < into.length) throw new LogError("corrupt-batch", `${this.file.path} ends before byte ${end}`);
+    return true;
+  }
+
+  #fail(error: unknown): false {
+    const isRemoved = error instanceof DiskFault && (error.code === "closed" || error.code === "crowded");
+    if (!isRemoved && this.source.isValid) this.source.onFault(error);
+    return false;
+  }
+}
