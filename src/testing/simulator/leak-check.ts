@@ -39,6 +39,8 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals
     const left = leftOfMove(node);
     if (left !== null) return `node ${id} has ${left}, though nothing moves between its folders`;
     if (!isUp || current === null) return `node ${id} is down`;
+    const held = memoryInFlight(node);
+    if (held !== null && of !== "connections") return `node ${id} ${held}`;
     const image = current.controller?.inspect().image ?? current.zookeeper?.image;
     const partitions =
       image === undefined ? 0 : [...image.topics()].reduce((sum, topic) => sum + topic.partitionCount, 0);
@@ -56,6 +58,19 @@ export function leakIn({ nodes, ensemble }: SimCluster, of: "others" | "removals
     }
   }
   return null;
+}
+
+/** Requests, responses and replicated records are transient, so an idle broker holds none. */
+function memoryInFlight({ current }: SimNode): string | null {
+  const services = current?.broker?.services;
+  if (services === undefined) return null;
+  const { requests, responses, replication } = services.world.memoryBudget.shares;
+  const leaked = [requests, responses, replication].find(({ usedBytes }) => usedBytes !== 0);
+  if (leaked !== undefined)
+    return `holds ${leaked.usedBytes} bytes of the memory for ${leaked.name}, though it has no clients`;
+  return services.memory.transfers === 0
+    ? null
+    : `counts ${services.memory.transfers} transfers, though it has no clients`;
 }
 
 /** Each has a timer until `file.delete.delay.ms` is over, and compaction may have left many just now. */

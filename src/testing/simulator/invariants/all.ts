@@ -45,6 +45,7 @@ import {
 import { type Checker, type Invariant, watchAll } from "./invariant.js";
 import { isrByCompareAndSet, laggardsLeave, minIsr } from "./isr.js";
 import { leaderInIsrOrElr, oneLeaderPerEpoch, partitionEpochs, placeLost, replicasLeaveLast } from "./leadership.js";
+import { memoryNotNegative } from "./memory.js";
 import { renewalCovered } from "./leases.js";
 import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
@@ -117,6 +118,8 @@ export const INVARIANTS: readonly Invariant[] = [
   emptyDiskFollows,
   stalledDiskYields,
   reportsExplained,
+  // memory
+  memoryNotNegative,
 ];
 
 /** For `Parts.invariants` of a run. */
