@@ -30,3 +30,10 @@ export function parseArgs(config) {
     process.exit(2);
   }
 }
+
+/** Returns the names that an option lists, in the order of `known`. */
+export function selection(options, option, known) {
+  const names = options[option].split(",");
+  for (const name of names) if (!known.includes(name)) fail(`--${option}: "${name}" is not one of ${known.join(", ")}`);
+  return known.filter((name) => names.includes(name));
+}

@@ -17,7 +17,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
-import { fail, parseArgs } from "../arguments.mjs";
+import { fail, parseArgs, selection } from "../arguments.mjs";
 import { CgroupError } from "./cgroups.mjs";
 import { Cluster } from "./cluster.mjs";
 import { measure } from "./measure.mjs";
@@ -41,14 +41,8 @@ const { values: options } = parseArgs({
   },
 });
 
-function selection(option, known) {
-  const names = options[option].split(",");
-  for (const name of names) if (!known.includes(name)) fail(`--${option}: "${name}" is not one of ${known.join(", ")}`);
-  return known.filter((name) => names.includes(name));
-}
-
-const systems = selection("systems", ["kontiki", "kafka"]);
-const names = selection("only", Object.keys(SITUATIONS));
+const systems = selection(options, "systems", ["kontiki", "kafka"]);
+const names = selection(options, "only", Object.keys(SITUATIONS));
 const size = sizeOf(options.quick);
 const memoryMib = Number(options.memory);
 if (!Number.isInteger(memoryMib) || memoryMib <= 0) fail("--memory takes a number of MiB");

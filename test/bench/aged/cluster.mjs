@@ -1,5 +1,5 @@
-/** Three nodes of Kontiki or Apache Kafka, each in its own memory cgroup. */
-import { execFileSync, spawn } from "node:child_process";
+/** Nodes of Kontiki or Apache Kafka, each in its own memory cgroup. */
+import { execFileSync } from "node:child_process";
 import { EventEmitter } from "node:events";
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -19,8 +19,8 @@ export class Cluster extends Nodes {
   #cgroups = [];
   #stopping = new WeakSet();
 
-  async configure({ system, memoryMib, cgroup, logPrefix, retentionCheckMs }) {
-    Object.assign(this, { isKafka: system === "kafka", memoryMib, logPrefix, retentionCheckMs });
+  async configure({ system, memoryMib, cgroup, logPrefix, retentionCheckMs, reportsStretches = true }) {
+    Object.assign(this, { isKafka: system === "kafka", memoryMib, logPrefix, retentionCheckMs, reportsStretches });
     for (const id of this.ids) this.#cgroups.push(new Cgroup(`${basename(this.data)}-${id}`, memoryMib * MIB, cgroup));
     this.tlsPorts = await freePorts(this.count);
     this.httpPorts = await freePorts(this.count);
@@ -45,8 +45,8 @@ export class Cluster extends Nodes {
     const cgroup = this.#cgroups[id - 1];
     const [program, ...args] = cgroup.wrap(this.#command(id, settings));
     const [startMs, oomKills] = [performance.now(), cgroup.oomKills()];
-    const child = spawn(program, args, { cwd: this.data, stdio: ["ignore", "pipe", "pipe", "pipe"] });
-    this.children.set(id, child);
+    const env = { ...process.env, ...this.environment };
+    const child = this.spawn(id, program, args, { cwd: this.data, env, stdio: ["ignore", "pipe", "pipe", "pipe"] });
     this.#follow(id, child);
     child.once("exit", (code, signal) => {
       if (this.#stopping.has(child)) return;
@@ -123,7 +123,8 @@ export class Cluster extends Nodes {
       ...settings,
     });
     if (!this.isKafka) {
-      const flags = ["--require", join(import.meta.dirname, "stretches.cjs"), ...this.nodeOptions];
+      const preload = this.reportsStretches ? ["--require", join(import.meta.dirname, "stretches.cjs")] : [];
+      const flags = [...preload, ...this.nodeOptions];
       return [process.execPath, ...flags, join(this.dist, "main.js"), "node", "--config", file];
     }
     const java = (...args) => javaCommand([`-Xmx${this.memoryMib >> 1}m`, "-XX:+ExitOnOutOfMemoryError"], ...args);
