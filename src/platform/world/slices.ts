@@ -7,8 +7,9 @@
  *       check(log);
  *     }
  *
- * All tasks of a thread share one slice per turn of the event loop, and take turns. Otherwise fifty coordinators that
- * load concurrently would hold the loop for fifty slices.
+ * All tasks of a thread share one slice per turn of the event loop. Otherwise fifty coordinators that load concurrently
+ * would hold the loop for fifty slices. Slices rotate among the names of waiting tasks, so the number of tasks with one
+ * name does not delay a task with another.
  */
 import type { Clock } from "./clock.js";
 import { WorkTimes } from "./work-times.js";
@@ -20,8 +21,15 @@ export const SLICE_STEPS = 10_000;
 export interface Slice {
   /** Counts the steps that the caller is about to take. A step is about a microsecond of work, or one small entry. */
   isOver(steps?: number): boolean;
-  /** Waits for this task's next slice. State that was read before may be stale afterwards. */
+  /** Waits for a slice in a later turn. State that was read before may be stale afterwards. */
   next(): Promise<void>;
+}
+
+interface Waiter {
+  /** The number of the slice in which the task began to wait. */
+  readonly slice: number;
+  readonly steps: number;
+  readonly resume: () => void;
 }
 
 export class Slices {
@@ -31,7 +39,9 @@ export class Slices {
   /** Start of the current turn's slice; null while no task runs or waits. */
   #startMs: number | null = null;
   #steps = 0;
-  readonly #waiting: (() => void)[] = [];
+  #number = 0;
+  /** By name, in the order in which the names get a slice. No set is empty. */
+  readonly #waiting = new Map<string, Set<Waiter>>();
 
   constructor(
     private readonly clock: Pick<Clock, "nowMs" | "yield">,
@@ -41,21 +51,19 @@ export class Slices {
 
   /** @param name what an operator would call the work, such as "group expiry" */
   task(name: string): Slice {
+    let lastSteps = 0;
     return {
       isOver: (steps = 1) => {
-        const startMs = this.#open();
+        this.#open();
         this.#time(name);
-        this.#steps += steps;
-        return this.#steps >= this.stepsMax || this.clock.nowMs() - startMs >= SLICE_MS;
+        this.#steps += lastSteps = steps;
+        return this.#isOver();
       },
       next: () => {
         this.#open();
-        return new Promise((resolve) =>
-          this.#waiting.push(() => {
-            resolve();
-            this.#time(name);
-          }),
-        );
+        const waiters = this.#waiting.get(name) ?? new Set();
+        this.#waiting.set(name, waiters);
+        return new Promise((resume) => waiters.add({ slice: this.#number, steps: lastSteps, resume }));
       },
     };
   }
@@ -82,18 +90,35 @@ export class Slices {
     );
   }
 
-  #open(): number {
-    if (this.#startMs !== null) return this.#startMs;
-    this.#steps = 0;
-    this.own(this.clock.yield().then(() => this.#close()));
-    return (this.#startMs = this.clock.nowMs());
+  #isOver(): boolean {
+    return this.#startMs === null || this.#steps >= this.stepsMax || this.clock.nowMs() - this.#startMs >= SLICE_MS;
   }
 
-  #close(): void {
+  #open(): void {
+    if (this.#startMs !== null) return;
+    this.#number++;
+    this.#steps = 0;
+    this.#startMs = this.clock.nowMs();
+    this.own(this.clock.yield().then(() => this.#nextTurn()));
+  }
+
+  /** Resumes tasks until the new slice is over. Most need only microseconds of it. */
+  async #nextTurn(): Promise<void> {
     this.#startMs = null;
-    const resume = this.#waiting.shift();
-    if (resume === undefined) return;
+    if (this.#waiting.size === 0) return;
     this.#open();
-    resume();
+    for (const [name, waiters] of [...this.#waiting]) {
+      for (const waiter of waiters) {
+        if (waiter.slice === this.#number) break;
+        waiters.delete(waiter);
+        this.#waiting.delete(name);
+        if (waiters.size > 0) this.#waiting.set(name, waiters);
+        this.#steps += waiter.steps;
+        waiter.resume();
+        this.#time(name);
+        await Promise.resolve(); // the task runs until its next `await`
+        if (this.#isOver()) return;
+      }
+    }
   }
 }
