@@ -1,6 +1,8 @@
 /**
  * The leader's checks as a job for a worker thread: the batch goes in, a small verdict comes out, with the re-encoded batch if there is one.
  */
+import type { Clock } from "../../platform/world/clock.js";
+import { SLICE_STEPS } from "../../platform/world/slices.js";
 import type { OffloadParameters, World, ZstdDecoder } from "../../platform/world/world.js";
 import { attributesAt, CODECS } from "./batch.js";
 import { initCodecs } from "./codecs.js";
@@ -27,6 +29,8 @@ export const VALIDATE_JOB = "validate-produce";
 /** Compressing is several times slower than decompressing. */
 const INLINE_RECOMPRESSED_BYTES = INLINE_BYTES / 4;
 const BATCH_STEPS = 50;
+/** What a request validates as it begins. The count applies in a simulation, where work takes no time. */
+const IMMEDIATE = { ms: 5, batches: SLICE_STEPS / BATCH_STEPS };
 /** Re-encoded batches are held until the whole request is validated. The producer retries those that did not fit. */
 const GROWN_TOO_MUCH: Refused = {
   ok: false,
@@ -45,13 +49,24 @@ export async function validateBatch(
   bytes: Uint8Array,
   rules: ProduceRules,
 ): Promise<Validated> {
+  return validateInline(world, bytes, rules) ?? (await validateInWorker(world, bytes, rules));
+}
+
+/** @returns null if the batch is too expensive for the event loop */
+function validateInline(world: Pick<World, "zstdDecoder">, bytes: Uint8Array, rules: ProduceRules): Validated | null {
   if (!needsCodec(bytes, rules)) return validateProduce(bytes, rules);
-  if (!isExpensive(bytes, rules) && !hasManyFrames(bytes)) {
-    // Only decompressing shows how much a small batch expands: the sizes in its headers are optional or unverified.
-    const memoryBytes = mayRecompress(bytes, rules) ? INLINE_RECOMPRESSED_BYTES : INLINE_BYTES;
-    const validated = validateProduce(bytes, { ...rules, memoryBytes }, world.zstdDecoder);
-    if (validated.ok || validated.error !== "MESSAGE_TOO_LARGE") return validated;
-  }
+  if (isExpensive(bytes, rules) || hasManyFrames(bytes)) return null;
+  // Only decompressing shows how much a small batch expands: the sizes in its headers are optional or unverified.
+  const memoryBytes = mayRecompress(bytes, rules) ? INLINE_RECOMPRESSED_BYTES : INLINE_BYTES;
+  const validated = validateProduce(bytes, { ...rules, memoryBytes }, world.zstdDecoder);
+  return validated.ok || validated.error !== "MESSAGE_TOO_LARGE" ? validated : null;
+}
+
+async function validateInWorker(
+  world: Pick<World, "offload">,
+  bytes: Uint8Array,
+  rules: ProduceRules,
+): Promise<Validated> {
   try {
     return applyVerdict(bytes, readVerdict(await world.offload(VALIDATE_JOB, bytes, { ...rules })));
   } catch (error) {
@@ -63,27 +78,36 @@ const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>
   compression !== "producer" && compression !== CODECS[attributesAt(bytes) & 7];
 
 /**
- * Returns `validateBatch` for the batches of one request. Small batches are checked one after the other, in slices: a
+ * Returns `validateBatch` for the batches of one request. The first small batches are validated synchronously, so they
+ * count as the request's own time and never wait for background work. The others follow one at a time, in slices: a
  * request can have thousands, which would block the event loop, or overflow the queue of the worker threads.
  */
 export function requestValidator(
-  world: Pick<World, "offload" | "slices" | "memoryBudget" | "zstdDecoder">,
+  world: Pick<World, "offload" | "slices" | "memoryBudget" | "zstdDecoder"> & { readonly clock: Pick<Clock, "nowMs"> },
   pool?: ValidationPool,
 ): (bytes: Uint8Array, rules: ProduceRules) => Promise<Validated> {
   const slice = world.slices.task("batch validation");
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
+  const immediateEndMs = world.clock.nowMs() + IMMEDIATE.ms;
+  let immediateLeft = IMMEDIATE.batches;
   let growthLeftBytes = memoryBytes / 4;
   let previous: Promise<unknown> = Promise.resolve();
-  const validateAlone = (bytes: Uint8Array, rules: ProduceRules) => {
-    const validate = async () => {
-      const result = await validateBatch(world, bytes, rules);
+  const validateAlone = (bytes: Uint8Array, rules: ProduceRules): Promise<Validated> => {
+    const limitGrowth = (result: Validated) => {
       if (!result.ok || result.batch.length <= bytes.length) return result;
       if (growthLeftBytes <= 0) return GROWN_TOO_MUCH;
       growthLeftBytes -= result.batch.length - bytes.length;
       return result;
     };
+    const validate = () => validateBatch(world, bytes, rules).then(limitGrowth);
     if (isExpensive(bytes, rules)) return validate();
-    const validated = previous.then(() => (slice.isOver(BATCH_STEPS) ? slice.next().then(validate) : validate()));
+    let step = () => (slice.isOver(BATCH_STEPS) ? slice.next().then(validate) : validate());
+    if (immediateLeft-- > 0 && world.clock.nowMs() < immediateEndMs) {
+      const result = validateInline(world, bytes, rules);
+      if (result !== null) return Promise.resolve(limitGrowth(result));
+      step = () => validateInWorker(world, bytes, rules).then(limitGrowth);
+    }
+    const validated = previous.then(step);
     previous = validated;
     return validated;
   };

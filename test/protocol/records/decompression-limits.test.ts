@@ -41,6 +41,7 @@ function countingWorld(processBytes = 512 * MIB) {
   const clock = { nowMs: () => 0, yield: () => nextTurn().then(() => void counts.turns++) };
   return {
     counts,
+    clock,
     slices: new Slices(clock, () => undefined),
     memoryBudget: new MemoryBudget({ processBytes, heapBytes: processBytes / 2 }),
     async offload(name: string, input: Uint8Array, parameters: OffloadParameters) {
@@ -129,7 +130,23 @@ test("a request's small batches are validated in slices", async () => {
   const [world, batch] = [countingWorld(), zeros("lz4", 40)];
   const validate = requestValidator(world);
   await Promise.all(Array.from({ length: 1100 }, () => validate(batch, RULES)));
-  expect(world.counts).toMatchObject({ turns: 5, jobs: 0 });
+  expect(world.counts).toMatchObject({ turns: 4, jobs: 0 }); // the first 200 need no slice
+});
+
+test.each([
+  [200, 0, 200],
+  [201, 0, 200],
+  [10, 1, 4],
+])("of %i small batches that take %i ms each, %i do not wait for background work", async (count, ms, immediate) => {
+  let [nowMs, done] = [0, 0];
+  const world = { ...countingWorld(), clock: { nowMs: () => (nowMs += ms) } };
+  expect(world.slices.task("coordinator loading").isOver(Infinity)).toBe(true);
+  const [validate, batch] = [requestValidator(world), zeros("gzip", 40)];
+  const validating = Array.from({ length: count }, () => validate(batch, RULES).then(() => done++));
+  await validating[immediate - 1];
+  expect([done, world.counts.turns]).toEqual([immediate, 0]);
+  await Promise.all(validating);
+  expect(world.counts.turns).toBe(count > immediate ? 1 : 0);
 });
 
 test("a request's small batches wait for the worker threads one at a time", async () => {
