@@ -3,6 +3,7 @@
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "../../controller/metadata/image.js";
+import { isInternalTopic } from "../../controller/metadata/topic-name.js";
 import { effectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { expiryOf } from "../../platform/world/expiry.js";
@@ -235,13 +236,15 @@ export class LocalReplicas {
     if (present !== undefined) return present;
     await this.lanes.left(topic, index);
     await this.#withoutId.clear(topic, index);
-    await this.lanes.pace();
+    // Coordinators do not wait behind the thousands of partitions that one request can create.
+    const isUrgent = isInternalTopic(topic);
+    if (!isUrgent) await this.lanes.pace();
     if (!isWanted()) return null; // its disk may have failed meanwhile
     const rules = this.#rules(topic);
     const found = this.#found.get(key);
     this.#found.delete(key);
     found?.configure(rules.log);
-    const which = { topic, partition: index, topicId, settings: rules.log, durable: rules.durable };
+    const which = { topic, partition: index, topicId, settings: rules.log, durable: rules.durable, isUrgent };
     const log = found ?? (await this.#create(key, which, () => isWanted() && !this.#closed));
     if (log === null) return null;
     const { highWatermarks } = this.parts.directories.slotOf(log);

@@ -39,7 +39,11 @@ import { SyncScheduler } from "../append/sync-scheduler.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
 
 const SMALL_WRITES_MAX = 16;
-const OPENS_MAX = 16;
+/**
+ * Each disk call takes a turn of the event loop, and a busy broker has few turns. So logs that wait for the shared sync of
+ * the log directory do not keep others from recovery.
+ */
+const OPENS_MAX = { all: 64, recovering: 16 };
 const SYNCS_MAX = 8;
 const READ_BUFFERS_MAX_BYTES = 32 * 1024 * 1024;
 
@@ -69,7 +73,8 @@ export class LogDirectory {
   readonly #unopened = new Set<string>();
   readonly #removals: DelayedRemovals;
   readonly #syncRoot: Coalesced;
-  readonly #opens = new Semaphore(OPENS_MAX);
+  readonly #opens = new Semaphore(OPENS_MAX.all);
+  readonly #recoveries = new Semaphore(OPENS_MAX.recovering);
   readonly #writes = new Semaphore(SMALL_WRITES_MAX);
   readonly #folders: FolderNames;
   #meta: MetaProperties;
@@ -159,13 +164,15 @@ export class LogDirectory {
     readonly topicId: Uuid;
     readonly settings: LogSettings;
     readonly durable: boolean;
+    /** Skips the queue of logs that wait to be opened. */
+    readonly isUrgent?: boolean;
   }): Promise<PartitionLog> {
     assert(!this.#closed, "the directory is open");
     const key = folderName(which.topic, which.partition);
     const before = this.#logs.get(key);
     assert(before === undefined || before.isClosed, `${key} is open already`);
-    const open = async () => {
-      const folder = `${this.path}/${key}`;
+    const folder = `${this.path}/${key}`;
+    const recover = async () => {
       const isNew = (await this.#settleFolder(key, folder, which.topicId)) || this.#unopened.has(key);
       if (isNew) this.#unopened.add(key);
       const recovered = await recoverLog(this.services, {
@@ -180,6 +187,10 @@ export class LogDirectory {
         settings: which.settings,
         nowMs: this.#world.clock.wallMs(),
       });
+      return { isNew, recovered };
+    };
+    const open = async () => {
+      const { isNew, recovered } = await this.#recoveries.run(recover);
       // Nothing is appended before a creation is complete, so only that of an empty log can have been interrupted.
       const isDoubtful = !isNew && !this.cleanShutdown && before === undefined && recovered.end === 0;
       if (isDoubtful) await confirmTopicId(this.disk, folder, which.topicId);
@@ -203,7 +214,8 @@ export class LogDirectory {
         this.#world.logger.warn({ log: key, end, ...report }, "log repaired during recovery");
       return log;
     };
-    return this.#opens.run(() => this.#folders.use(key, this.#logs.keys(), open));
+    const use = () => this.#folders.use(key, this.#logs.keys(), open);
+    return which.isUrgent === true ? use() : this.#opens.run(use);
   }
 
   /** Creates the folder if there is none for this topic id. Its name and files are durable after recovery and the sync of the parent folder. */
