@@ -1,6 +1,7 @@
 /**
  * Holds a request briefly while this broker is becoming its coordinator. FindCoordinator answers from the metadata,
- * before the log is open and loaded. Kafka returns NOT_COORDINATOR in that window, which some clients do not retry.
+ * before the log is open and loaded. Some clients do not retry errors in that window. After the hold, the handler
+ * responds as for any coordinator that is loading.
  */
 import type { ApiName, Messages, OwnApiName } from "../../protocol/wire/apis.js";
 import type { Infer } from "../../protocol/wire/schema.js";

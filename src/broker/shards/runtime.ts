@@ -96,12 +96,23 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     );
   }
 
-  /** The shard that a group or transactional id belongs to, if it may be asked now. */
+  /**
+   * The shard that a group or transactional id belongs to, if it may be asked now. Loading begins when the metadata
+   * names this broker, because FindCoordinator sends clients here from then on, even if the log is not open yet.
+   */
   find(name: string): Found<Shard> {
     const topic = this.coordination.image.topic(this.options.topic);
-    const context = topic === null ? undefined : this.#contexts.get(coordinatorPartition(name, topic.partitionCount));
-    if (context === undefined || !context.leading) return { ok: false, error: "NOT_COORDINATOR" };
-    return context.loaded ? { ok: true, context } : { ok: false, error: "COORDINATOR_LOAD_IN_PROGRESS" };
+    if (topic === null) return { ok: false, error: "NOT_COORDINATOR" };
+    const partition = coordinatorPartition(name, topic.partitionCount);
+    const context = this.#contexts.get(partition);
+    if (context?.leading === true && context.loaded) return { ok: true, context };
+    // Without a lease the metadata may be stale, and a client that is told to wait would never look for the new coordinator.
+    const isLoading =
+      context?.leading ??
+      (topic.partition(partition)?.leader === this.replicas.parts.nodeId &&
+        this.coordination.undisputed &&
+        !this.#closed);
+    return { ok: false, error: isLoading ? "COORDINATOR_LOAD_IN_PROGRESS" : "NOT_COORDINATOR" };
   }
 
   /**

@@ -84,6 +84,21 @@ describe("failover", () => {
     expect(await list()).toMatchObject({ errorCode: 0, groups: [{ groupId: "g" }] });
   });
 
+  test("a broker that is the leader in its metadata is loading until it has opened the log, while it has a lease", async () => {
+    const sim = await GroupSim.started();
+    const a = new Consumer(sim);
+    await stable(sim, [a]);
+    sim.resign();
+    sim.groups.close();
+    sim.make();
+    const errors = async () => [await a.committed(1), await a.fetch(), await a.heartbeat(), named(await a.sync())];
+    const loading = "COORDINATOR_LOAD_IN_PROGRESS";
+    expect(await errors()).toEqual([loading, loading, "NONE", "REBALANCE_IN_PROGRESS"]);
+    expect(named(await new Consumer(sim).join())).toBe(loading);
+    sim.leased = false;
+    expect(new Set(await errors())).toEqual(new Set(["NOT_COORDINATOR"]));
+  });
+
   test("nothing is served before the high watermark has reached what was read", async () => {
     const sim = await GroupSim.started();
     const a = new Consumer(sim);

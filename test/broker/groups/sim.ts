@@ -85,6 +85,8 @@ export class GroupSim {
   #listener: ((partition: number, leadership: { readonly epoch: Epoch } | null) => void) | null = null;
   #images: ImageListener[] = [];
   #log: LeaderLog | null = null;
+  /** Of every partition, in the metadata. */
+  #leader = nodeId(1);
   #seen = { topics: "", position: 0n };
 
   constructor(readonly settings: { readonly [name: string]: number } = {}) {}
@@ -100,6 +102,7 @@ export class GroupSim {
   /** A fresh process: nothing is remembered but the partition. */
   make(): void {
     this.#images = [];
+    this.#leader = nodeId(1);
     this.groups = new GroupCoordinator(this.clock.world(), {
       replicas: this.#replicas(),
       coordination: this.coordination(),
@@ -119,11 +122,13 @@ export class GroupSim {
   }
 
   lead(): void {
+    this.#leader = nodeId(1);
     this.#log = this.partition.beginLeadership();
     this.#listener?.(0, { epoch: this.#log.epoch });
   }
 
   resign(): void {
+    this.#leader = nodeId(2);
     this.partition.endLeadership();
     this.#log = null;
     this.#listener?.(0, null);
@@ -191,7 +196,7 @@ export class GroupSim {
               isr: [nodeId(1)],
               elr: [],
               lastKnownElr: [],
-              leader: nodeId(1),
+              leader: this.#leader,
               leaderEpoch: epoch(1),
               partitionEpoch: 1,
               recovering: false,
