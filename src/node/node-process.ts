@@ -34,6 +34,7 @@ import { CatchingUp } from "./catching-up.js";
 import type { ConsoleConfig } from "./console/config.js";
 import { serveRoutes, type NodeView } from "./http-routes.js";
 import { keptKafkaFiles } from "./kafka-beside.js";
+import { logMemoryLimit } from "./memory-limit.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
 import type { RegistryConfig } from "./schemas/config.js";
@@ -72,6 +73,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
   const log = openLog({ level });
   const lines = log.logger({ node: config.nodeId }, null);
   for (const warning of warnings) lines.warn({ detail: warning }, "setting");
+  logMemoryLimit(lines);
   warnOfOutdatedRuntime(lines);
   warnOfAuthenticationBypass(lines, config);
   const running: Running = {

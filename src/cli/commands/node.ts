@@ -16,13 +16,15 @@ export function nodeCommand(program: Command): void {
     .examples("kontiki node --config server.properties")
     .action(async ({ config }: { config?: readonly string[] }) => {
       const { nodeSettings, settingsSource } = await import("../../node/load-settings.js");
-      const { runNode } = await import("../../node/run-node.js");
+      const { applyMemoryLimit } = await import("../../node/memory-limit.js");
       const { takeOverFirst } = await import("../takeover/before-start.js");
       const files = config ?? null;
       checkLogFormat();
       const source = settingsSource(files, environment());
       const given = await takeOverFirst(source, { files }, logLevel());
       const { settings, warnings } = nodeSettings(source, given);
+      await applyMemoryLimit(settings);
+      const { runNode } = await import("../../node/run-node.js");
       await runNode(settings, logLevel(), warnings);
     });
 }

@@ -2,6 +2,7 @@
 import { imageSettings, imageSource } from "../../node/image/image-settings.js";
 import { createInitialState } from "../../node/image/initial-state.js";
 import type { InitialUser } from "../../node/image/initial-users.js";
+import { applyMemoryLimit } from "../../node/memory-limit.js";
 import { readProperties } from "../../node/properties.js";
 import { runNode } from "../../node/run-node.js";
 import { exists, mountPoints, takePrivateFile, appendPrivateFile } from "../../platform/host/process/container.js";
@@ -28,6 +29,7 @@ export async function startServer(given: readonly string[]): Promise<void> {
   checkLogFormat();
   const read = await takeOverFirst(imageSource(container, image), { image }, logLevel());
   const { settings, warnings, topics, users } = imageSettings(container, image, read);
+  await applyMemoryLimit(settings); // before the file of users is removed, since the process may restart
   const formatted = takePrivateFile(USERS_FILE).split("\n").filter(Boolean).map(readScramUser);
   await runNode(settings, logLevel(), warnings, async (broker) => {
     await createInitialState(broker, { topics, users: [...users, ...formatted] });

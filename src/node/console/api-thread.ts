@@ -1,7 +1,8 @@
 /** The console's thread, as the listener sees it. It starts at the first request, and ends when it is not used. If it fails or hangs, the next request starts another. */
 import { isError } from "../../platform/base/realm.js";
 import { deadline, pathBeside } from "../../platform/host/process/process.js";
-import { memoryLimitMb, type RoleThread, startThread } from "../../platform/host/threads/thread.js";
+import { processLimit } from "../../platform/host/process/memory-limits.js";
+import { type RoleThread, startThread } from "../../platform/host/threads/thread.js";
 import { type Api, type ApiCall, type ApiResponse, type ApiSettings, failure, type LogLine } from "./api-call.js";
 
 export interface ThreadOptions {
@@ -15,7 +16,7 @@ export interface ThreadOptions {
 
 const THREAD: ThreadOptions = {
   module: pathBeside(__dirname, "../../console/server/thread.js"),
-  heapMaxMb: Math.min(512, Math.ceil(memoryLimitMb() / 4)),
+  heapMaxMb: Math.min(512, Math.ceil(processLimit().bytes / 2 ** 20 / 4)),
   hangMs: 15_000,
   idleMs: 5 * 60_000,
 };

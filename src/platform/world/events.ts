@@ -56,6 +56,8 @@ export const EVENTS = {
   "sockets-untuned":
     "Socket buffers are not limited and connections are accepted one at a time, because the node does not run on 64-bit Linux or `koffi` is missing.",
   "runtime-outdated": "This version of Node.js has known memory errors in HTTP/2. `use` is the release to upgrade to.",
+  "memory-limit":
+    "The node's memory limit in `limitBytes`, its `source`, and the heap limit in `heapBytes`. `detail` explains how to raise a heap limit that is below half of the memory.",
   "node-ready": "The node is ready to serve clients.",
   "node-stopping": "The node has started a controlled shutdown, and transfers leadership before it exits.",
   "node-failed": "The node is exiting because of the fatal error in `reason` and `cause`.",

@@ -7,12 +7,20 @@ import { sizeText } from "../../format/sizes.js";
 
 const CHUNK_BYTES = 64 * 1024;
 
+let streamsRead = 0;
+
+/** Whether this thread has read an input that a restarted process could not read again, such as a pipe. */
+export const hasReadStream = (): boolean => streamsRead > 0;
+
+export const isDescriptorPath = (path: string): boolean => /^\/(dev|proc\/[^/]+)\/(fd\/|stdin$)/.test(path);
+
 /** @returns the content, or what is wrong with the path */
 export function readInputFile(
   path: string,
   mostBytes = Infinity,
 ): Uint8Array | { readonly wrong: string; readonly isMissing?: true } {
   try {
+    if (isDescriptorPath(path) || !fs.statSync(path).isFile()) streamsRead++;
     return mostBytes === Infinity ? readFileSync(path) : readUpTo(path, mostBytes);
   } catch (error) {
     const code = isError(error) && "code" in error ? error.code : null;

@@ -123,11 +123,6 @@ export function startThread(options: {
   };
 }
 
-/** That of the container; Infinity where there is none. */
-export function memoryLimitMb(): number {
-  return (process.constrainedMemory() || Infinity) / 2 ** 20;
-}
-
 /** For a thread started by `startThread`; null in the main thread. */
 export function threadSide(): ThreadSide | null {
   const port = parentPort;
