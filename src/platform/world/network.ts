@@ -7,7 +7,10 @@ export interface Remote {
   readonly port: number;
 }
 
-/** Limits the kernel's buffers of each accepted connection. A size of zero or less keeps the system's default. */
+/**
+ * Limits the kernel's buffers of each accepted connection to twice these sizes, as SO_RCVBUF does on Linux. A size of
+ * zero or less keeps the system's default.
+ */
 export interface SocketBuffers {
   /** Written bytes that wait to be sent. Bytes in flight are not limited. */
   readonly unsentBytes: number;

@@ -18,7 +18,7 @@ test.skipIf(process.platform !== "linux")(
     const cluster = await startCluster({ nodes: 3, settings: { "socket.receive.buffer.bytes": 70_000 } });
     onTestFinished(() => cluster.close());
     await withClient(cluster, (client) => createTopic(client, "t", { partitions: 1, replicas: 3, configs: [] }));
-    await vi.waitFor(() => expect(valuesOf(TCP_NOTSENT_LOWAT)).toEqual(new Set([102_400, 0])), 20_000);
+    await vi.waitFor(() => expect(valuesOf(TCP_NOTSENT_LOWAT)).toEqual(new Set([204_800, 0])), 20_000);
     expect(valuesOf(SO_RCVBUF)).toEqual(new Set([70_000]));
   },
 );

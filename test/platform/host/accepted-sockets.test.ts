@@ -52,14 +52,14 @@ async function accept(buffers: SocketBuffers, isSecure = false) {
 describe.skipIf(process.platform !== "linux")("on Linux", () => {
   test.each([false, true])("a client's buffers are limited until it is exempted (TLS: %s)", async (isSecure) => {
     const { listener, connection, sizes } = await accept(BUFFERS, isSecure);
-    expect([listener.isTuned, sizes()]).toEqual([true, { unsent: 50_000, receive: 80_000 }]);
+    expect([listener.isTuned, sizes()]).toEqual([true, { unsent: 100_000, receive: 80_000 }]);
     listener.exempt?.(connection);
     expect(sizes().unsent).toBe(0);
   });
 
   test("a distant client's receive buffer is not fixed", async () => {
     const { sizes } = await accept({ ...BUFFERS, autotunedFromMs: 0.001 });
-    expect(sizes().unsent).toBe(50_000);
+    expect(sizes().unsent).toBe(100_000);
     expect(sizes().receive).not.toBe(80_000);
   });
 

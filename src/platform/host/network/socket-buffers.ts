@@ -21,17 +21,22 @@ const INT_MAX = 2 ** 31 - 1;
 
 export function limitBuffers(socket: net.Socket, { unsentBytes, receiveBytes, autotunedFromMs }: SocketBuffers): void {
   // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a long link.
-  if (unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, unsentBytes);
+  if (unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(unsentBytes));
   if (receiveBytes <= 0 || roundTripMs(socket) >= autotunedFromMs) return;
   set(socket, SO_RCVBUF, receiveBytes);
   // The handshake limited the window to the default buffer, and only autotuning would raise that limit.
-  set(socket, TCP_WINDOW_CLAMP, Math.min(INT_MAX, 2 * receiveBytes));
+  set(socket, TCP_WINDOW_CLAMP, doubled(receiveBytes));
 }
 
 /** Returns to the system's defaults. Before Linux 5.15, the receive buffer keeps its size. */
 export function unlimitBuffers(socket: net.Socket): void {
   set(socket, TCP_NOTSENT_LOWAT, 0);
   set(socket, SO_BUF_LOCK, 0);
+}
+
+/** Linux doubles SO_SNDBUF and SO_RCVBUF, so this is how much a socket of Kafka holds with the same setting. */
+function doubled(bytes: number): number {
+  return Math.min(INT_MAX, 2 * bytes);
 }
 
 /** A failure is ignored: the socket is closed, or the kernel does not have the option. */
