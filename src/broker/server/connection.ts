@@ -301,7 +301,6 @@ export class ClientConnection {
         this.#queue.admit(slot);
         if (!this.#isBeginning && this.#hasNext) world.clock.soon(this.#run);
       },
-      recycle: () => held.recycle(),
       logRefusal: this.#logRefusal,
     });
     if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);

@@ -33,7 +33,7 @@ import type { BrokerServices } from "./services.js";
 import { HANDLERS } from "./table.js";
 
 /** The parts of a connection that the handling of a request uses. */
-export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "recycle" | "held"> {
+export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "held"> {
   /** Logs why the connection is closed. */
   logRefusal(facts: RefusalFacts, message: string): void;
 }
@@ -92,13 +92,13 @@ function handle(
   handler: Handler,
   { apiKey, apiVersion, clientId, correlationId, bytes }: RequestHeader,
   frame: Uint8Array,
-  { connection, admit, recycle, held, logRefusal }: Arrival,
+  { connection, admit, held, logRefusal }: Arrival,
 ): Dispatched {
   const { admission, authorizer, memory, quotas, times, tracing, world } = services;
   // No closure may capture `body`, because a Produce request frees its frame before the response is sent.
   const body = frame.subarray(bytes);
   const bodyBytes = body.length;
-  const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, recycle, held });
+  const context = new RequestContext({ authorizer, connection, version: apiVersion, clientId, admit, held });
   connection.clientId ??= clientId === null ? null : short(clientId);
   const isReplica = connection.softwareName === REPLICA_SOFTWARE;
   if (tracing.recorder !== null && !isReplica)

@@ -62,6 +62,7 @@ function limitText(share: MemoryShare): string {
 }
 
 function isNamed(share: MemoryShare): boolean {
+  if (share.name === "partitions") return true;
   return share.isState && (share.pressure().ownFill >= NAMED_FILL || share.fixedLimit() !== null);
 }
 

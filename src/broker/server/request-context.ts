@@ -63,7 +63,6 @@ export interface RequestParts {
   readonly clientId: string | null;
   readonly held?: HeldRequest | undefined;
   admit(): void;
-  recycle(): void;
 }
 
 export class RequestContext {
@@ -145,11 +144,6 @@ export class RequestContext {
   /** Calls back if other requests wait for the memory that this one holds. */
   onPressure(endWait: () => void): void {
     if (this.parts.held !== undefined) this.parts.held.endWait = endWait;
-  }
-
-  /** The request's bytes are no longer used: their memory can be reused. Optional: without it they are garbage collected. */
-  recycle(): void {
-    this.parts.recycle();
   }
 }
 

@@ -80,18 +80,16 @@ export class CoordinatorMemory {
   readonly shards = new Set<ShardMemory>();
   #placement = placementOf(null);
 
-  /** @param shardMinBytes what each shard accepts under any limit */
   constructor(
     readonly share: MemoryShare,
     readonly clock: Pick<Clock, "soon">,
     private readonly topic: () => Topic,
-    private readonly shardMinBytes = 0,
   ) {}
 
   fits(asking: ShardMemory, demand: Demand, bytes: number, client: MemoryClient | null): boolean {
     const { share } = this;
     const heldBytes = asking.usedBytes + asking.reservedBytes;
-    if (heldBytes + bytes <= (heldBytes === 0 ? FIRST_ENTRY_MAX_BYTES : this.shardMinBytes)) return true;
+    if (heldBytes === 0 && bytes <= FIRST_ENTRY_MAX_BYTES) return true;
     this.updateWeight();
     let [pendingBytes, unsettledBytes] = [bytes, bytes];
     for (const { usedBytes, reservedBytes, settledBytes } of this.shards) {

@@ -41,8 +41,6 @@ export interface RuntimeOptions<Shard extends CoordinatorShard> extends ContextO
   readonly shard: (memory: ShardMemory) => Shard;
   /** The share of the memory budget that limits the state. */
   readonly share?: ShareName;
-  /** The quota of a partition is at least this, however small the share is. */
-  readonly quotaMinBytes?: number;
   /**
    * The shard is kept while this broker leads consecutive leader epochs, as it does when followers are reassigned.
    * Transaction coordinators reload, as in Kafka, because their pending markers carry the epoch.
@@ -87,7 +85,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     this.#loads = new Signal(world);
     const share = options.share && world.memoryBudget.shares[options.share];
     const topic = () => coordination.image.topic(options.topic);
-    this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic, options.quotaMinBytes);
+    this.#memory = share === undefined ? null : new CoordinatorMemory(share, world.clock, topic);
     this.#lease = new Coalesced(() => coordination.confirmLease(CONFIRM_MS));
     replicas.onLeadership(options.topic, (partition, leadership) => this.#onLeadership(partition, leadership));
     replicas.onTransactionEnd(

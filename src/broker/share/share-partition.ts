@@ -318,7 +318,7 @@ export class SharePartition {
     const { "share-sessions": own, "share-state": stored } = this.world.memoryBudget.shares;
     if (fits(own, "growth", null) && fits(stored, "growth", null)) return;
     this.#nextOffset = Infinity;
-    own.noteWait();
+    own.waits++;
   }
 
   #count(): void {

@@ -53,9 +53,6 @@ const COMMIT_TIMEOUT_MS = 5_000;
 /** How long a request may wait for the markers of the last transaction. One from another broker holds up all producers there, since they share a connection. */
 const ENDING_WAIT_MS = { client: 500, broker: 20 };
 
-/** Each partition of the topic may hold some hundred ids under any limit. */
-const QUOTA_MIN_BYTES = 32 * 1024;
-
 type Rule<Reply> = (transaction: Transaction | null, context: DecideContext) => Decision<Reply>;
 
 export interface TransactionParts {
@@ -94,7 +91,6 @@ export class TransactionCoordinator {
     this.#runtime = new CoordinatorRuntime(world, replicas, coordination, {
       topic: TRANSACTIONS_TOPIC,
       share: "transactions",
-      quotaMinBytes: QUOTA_MIN_BYTES,
       shard: (memory) => new TransactionShard(world, markers, memory),
       loadBytes: settings.number("transaction.state.log.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,

@@ -9,6 +9,11 @@
 import type { MemoryShare } from "./memory.js";
 import type { World } from "./world.js";
 
+/** The sum of the leases of one client. */
+export interface Holder {
+  bytes: number;
+}
+
 /** Memory that is counted in a share. Without a pool it delays nobody, so something else has to bound it. */
 export class Lease {
   bytes = 0;
@@ -16,12 +21,14 @@ export class Lease {
   constructor(
     private readonly share: MemoryShare | null,
     readonly pool: MemoryPool | null = null,
+    readonly holder: Holder = { bytes: 0 },
   ) {}
 
   /** Never waits: the caller has asked the pool before, or corrects an estimate of memory that is already in use. */
   resize(bytes: number): this {
     const change = bytes - this.bytes;
     this.bytes = bytes;
+    this.holder.bytes += change;
     this.share?.add(change);
     this.pool?.onResize(this, change);
     return this;
@@ -65,23 +72,24 @@ export class MemoryPool {
     return this.#waiters.size > 0 || this.freeBytes < 0;
   }
 
-  lease(): Lease {
-    return new Lease(this.share, this);
+  lease(holder?: Holder): Lease {
+    return new Lease(this.share, this, holder);
   }
 
   admits(lease: Lease, wantedBytes: number): boolean {
     return lease === this.#overdraft || 2 * wantedBytes <= this.freeBytes;
   }
 
-  /** Whether others wait for a holder of this lease and of this many bytes in total. */
-  isDelayedBy(lease: Lease, heldBytes: number): boolean {
-    return this.isUnderPressure && (lease === this.#overdraft || 2 * heldBytes > this.freeBytes);
+  /** Whether others wait for this holder's memory. */
+  isDelayedBy(holder: Holder): boolean {
+    if (holder.bytes === 0 || !this.isUnderPressure) return false;
+    return holder === this.#overdraft?.holder || 2 * holder.bytes > this.freeBytes;
   }
 
   /** Calls `resume` once `admits` is true. @returns a function that leaves the queue */
   wait(waiter: Waiter): () => void {
     this.#waiters.add(waiter);
-    this.share.noteWait();
+    this.share.waits++;
     this.#wakeSoon();
     this.options.onPressure?.();
     return () => void this.#waiters.delete(waiter);
@@ -99,12 +107,10 @@ export class MemoryPool {
   /** Only for `Lease`. */
   onResize(lease: Lease, change: number): void {
     this.#usedBytes += change;
-    if (change > 0)
-      return this.options.onPressure !== undefined && this.freeBytes < 0 ? this.options.onPressure() : undefined;
-    const isRepaid =
-      lease === this.#overdraft && (lease.bytes === 0 || (change < 0 && this.#usedBytes <= this.limitBytes));
-    if (isRepaid) this.#overdraft = null;
-    this.#wakeSoon();
+    const isRepaid = lease.bytes === 0 || (change < 0 && this.#usedBytes <= this.limitBytes);
+    if (isRepaid && lease === this.#overdraft) this.#overdraft = null;
+    if (change <= 0) this.#wakeSoon();
+    else if (this.freeBytes < 0) this.options.onPressure?.();
   }
 
   /** A microtask runs before the next socket is read, so new arrivals cannot take the memory first. */

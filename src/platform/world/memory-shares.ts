@@ -10,8 +10,8 @@ export interface MemoryLimits {
 
 /** The kinds of state that other brokers have to hold too, as followers or after a failover. */
 const REPLICATED = ["producers", "schemas", "groups", "transactions", "share-state"] as const;
-/** These have one limit in common. */
-export const STATE_NAMES = [...REPLICATED, "share-sessions", "partitions"] as const;
+/** These have one limit in common, which replicas count against too. */
+export const STATE_NAMES = [...REPLICATED, "share-sessions"] as const;
 const STATE_FRACTION = 0.7;
 /** Nothing is rejected until this fraction of the limit for state is in use. */
 export const OPEN_FILL = 0.75;
@@ -26,7 +26,8 @@ interface ShareRule {
   readonly borrowsTo?: number;
 }
 
-const BUFFER_RULES = {
+/** The shares that have a limit of their own. */
+const OWN_RULES = {
   requests: { of: "process", fraction: 1 / 16, borrowsTo: 1 / 4 },
   responses: { of: "process", fraction: 1 / 16, borrowsTo: 1 / 4 },
   connections: { of: "process", fraction: 1 / 4, borrowsTo: 3 / 8 },
@@ -34,16 +35,18 @@ const BUFFER_RULES = {
   "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 96 * MIB },
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
   compaction: { of: "process", fraction: 1 / 16 },
+  // Replicas leave a quarter of the limit for state to the producers and groups that use them.
+  partitions: { of: "heap", fraction: OPEN_FILL * STATE_FRACTION },
   "fetch-sessions": { of: "heap", fraction: 0.03 },
   "group-history": { of: "heap", fraction: 0.01 },
   "group-progress": { of: "heap", fraction: 0.01 },
 } as const satisfies Record<string, ShareRule>;
 
-export type BufferName = keyof typeof BUFFER_RULES;
-export type ShareName = BufferName | (typeof STATE_NAMES)[number];
+export type OwnName = keyof typeof OWN_RULES;
+export type ShareName = OwnName | (typeof STATE_NAMES)[number];
 
-export const BUFFER_NAMES = Object.keys(BUFFER_RULES) as readonly BufferName[];
-export const SHARE_NAMES: readonly ShareName[] = [...BUFFER_NAMES, ...STATE_NAMES];
+export const OWN_NAMES = Object.keys(OWN_RULES) as readonly OwnName[];
+export const SHARE_NAMES: readonly ShareName[] = [...OWN_NAMES, ...STATE_NAMES];
 
 export const isReplicated = (name: ShareName): boolean => (REPLICATED as readonly string[]).includes(name);
 
@@ -55,8 +58,8 @@ export function usableHeapBytes({ processBytes, heapBytes }: MemoryLimits): numb
 export const stateLimitBytes = (heapBytes: number): number => Math.floor(STATE_FRACTION * heapBytes);
 
 /** @param unusedBytes what this share may borrow */
-export function bufferBytes(name: BufferName, limits: MemoryLimits, unusedBytes = 0): number {
-  const { of, fraction, maxBytes = Infinity, borrowsTo = fraction }: ShareRule = BUFFER_RULES[name];
+export function ownLimitBytes(name: OwnName, limits: MemoryLimits, unusedBytes = 0): number {
+  const { of, fraction, maxBytes = Infinity, borrowsTo = fraction }: ShareRule = OWN_RULES[name];
   const totalBytes = of === "heap" ? usableHeapBytes(limits) : limits.processBytes;
   return Math.floor(Math.min(totalBytes * fraction + Math.max(0, unusedBytes), totalBytes * borrowsTo, maxBytes));
 }
@@ -64,8 +67,7 @@ export function bufferBytes(name: BufferName, limits: MemoryLimits, unusedBytes 
 /** The measured heap of an idle replica with its metadata. */
 export const REPLICA_BYTES = 10 * 1024;
 
-/** Replicas leave a quarter of the limit to the producers and groups that use them. */
 export function replicasMax(heapBytes: number, stateBytes: number): number {
-  const limitBytes = stateLimitBytes(heapBytes);
-  return Math.max(0, Math.floor(Math.min(OPEN_FILL * limitBytes, limitBytes - stateBytes) / REPLICA_BYTES));
+  const bytes = Math.min(OWN_RULES.partitions.fraction * heapBytes, stateLimitBytes(heapBytes) - stateBytes);
+  return Math.max(0, Math.floor(bytes / REPLICA_BYTES));
 }

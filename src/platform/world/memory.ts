@@ -7,8 +7,8 @@
  */
 import { ClientUsage, type MemoryClient } from "./client-usage.js";
 import {
-  BUFFER_NAMES,
-  bufferBytes,
+  OWN_NAMES,
+  ownLimitBytes,
   isReplicated,
   type MemoryLimits,
   OPEN_FILL,
@@ -50,18 +50,13 @@ export interface Pressure {
  */
 const rejectedAt = (demand: Demand, held: number) => Math.max(OPEN_FILL, LEVELS[demand] - Math.sqrt(held) / 4);
 
-interface StateLimit {
-  readonly limitBytes: number;
-  readonly claimedBytes: number;
-}
-
 export class MemoryShare {
   usedBytes = 0;
   /** The highest `usedBytes` so far. */
   peakBytes = 0;
   rejections = 0;
   waits = 0;
-  /** What it counts for in the limit for state, as a multiple of `usedBytes`. Above 1, it reserves memory for a failover. */
+  /** How many times `usedBytes` counts against the limit for state. Above 1, it reserves memory for a failover. */
   weight = 1;
   /** An upper bound for the limit. */
   maxBytes = Infinity;
@@ -81,7 +76,7 @@ export class MemoryShare {
   /** @param source the share's own limit, or the one for all state */
   constructor(
     readonly name: ShareName,
-    public source: number | StateLimit,
+    public source: number | MemoryBudget,
   ) {}
 
   get isState(): boolean {
@@ -106,10 +101,9 @@ export class MemoryShare {
 
   /** 1 where the first client would wait or be rejected. */
   fillRatio(): number {
-    if (!this.isState) return this.usedBytes / this.limitBytes;
+    if (!this.isState) return this.usedBytes / Math.max(1, this.limitBytes);
     const { fill, ownFill } = this.pressure();
-    const ratio =
-      ownFill === 0 ? 0 : ownFill / Math.max(ownFill + rejectedAt("new", ownFill) - fill, Math.min(ownFill, OPEN_FILL));
+    const ratio = ownFill / Math.max(ownFill + rejectedAt("new", ownFill) - fill, Math.min(ownFill || 1, OPEN_FILL));
     return Math.max(ratio, this.usedBytes / this.maxBytes, this.fixedLimit()?.fillRatio ?? 0);
   }
 
@@ -143,14 +137,9 @@ export class MemoryShare {
     this.rejections++;
     this.onRejection?.(client);
   }
-
-  /** Records that a request had to wait for memory. */
-  noteWait(): void {
-    this.waits++;
-  }
 }
 
-export class MemoryBudget implements StateLimit {
+export class MemoryBudget {
   readonly shares: { readonly [Name in ShareName]: MemoryShare };
   /** The limit for state. */
   limitBytes = 0;
@@ -162,13 +151,9 @@ export class MemoryBudget implements StateLimit {
     overrides: ShareLimits = {},
   ) {
     this.#state = STATE_NAMES.map((name) => new MemoryShare(name, this));
-    const all = [...BUFFER_NAMES.map((name) => new MemoryShare(name, bufferBytes(name, limits))), ...this.#state];
+    const all = [...OWN_NAMES.map((name) => new MemoryShare(name, ownLimitBytes(name, limits))), ...this.#state];
     for (const share of all) share.fixedBytes = overrides[share.name] ?? null;
     this.shares = Object.fromEntries(all.map((share) => [share.name, share])) as MemoryBudget["shares"];
-    const { partitions } = this.shares;
-    partitions.maxBytes = replicasMax(usableHeapBytes(limits), 0) * REPLICA_BYTES;
-    partitions.fillRatio = () =>
-      partitions.usedBytes / REPLICA_BYTES / Math.max(1, replicasMax(usableHeapBytes(limits), this.stateBytes));
     this.adjust(Infinity, 0);
   }
 
@@ -179,13 +164,14 @@ export class MemoryBudget implements StateLimit {
 
   /** What counts against the limit for state. Borrowed request and response memory does not: it returns in seconds. */
   get claimedBytes(): number {
-    let bytes = this.#borrowedByConnections;
+    const { partitions } = this.shares;
+    let bytes = partitions.usedBytes * partitions.weight + this.#borrowedByConnections;
     for (const { usedBytes, weight } of this.#state) bytes += usedBytes * weight;
     return bytes;
   }
 
   get #borrowedByConnections(): number {
-    return Math.max(0, this.shares.connections.usedBytes - bufferBytes("connections", this.limits));
+    return Math.max(0, this.shares.connections.usedBytes - ownLimitBytes("connections", this.limits));
   }
 
   /** Limits state to what the smallest broker can hold, and lends what is unused. Called every few seconds. */
@@ -194,18 +180,18 @@ export class MemoryBudget implements StateLimit {
     const ownHeapBytes = usableHeapBytes(this.limits);
     const heapBytes = Math.min(smallestHeapBytes, ownHeapBytes);
     this.limitBytes = stateLimitBytes(heapBytes);
-    for (const share of this.#state)
-      share.loweredBy = heapBytes < ownHeapBytes && share !== partitions ? "a broker with less memory" : null;
+    for (const share of this.#state) share.loweredBy = heapBytes < ownHeapBytes ? "a broker with less memory" : null;
     // Only the registry's leader knows the size of the schemas, so the others keep a fixed part free for them.
     schemas.maxBytes = Math.floor((1 - OPEN_FILL) * this.limitBytes);
     partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
+    partitions.source = replicasMax(ownHeapBytes, this.stateBytes) * REPLICA_BYTES;
     // A smaller broker hosts fewer replicas than this one may.
     partitions.weight = Math.min(1, replicasMax(heapBytes, 0) / Math.max(1, replicas));
     const unusedBytes =
       stateLimitBytes(ownHeapBytes) - this.claimedBytes - partitions.usedBytes * (1 - partitions.weight);
-    requests.source = bufferBytes("requests", this.limits, unusedBytes / 2);
-    responses.source = bufferBytes("responses", this.limits, unusedBytes / 2);
+    requests.source = ownLimitBytes("requests", this.limits, unusedBytes / 2);
+    responses.source = ownLimitBytes("responses", this.limits, unusedBytes / 2);
     const openBytes = OPEN_FILL * this.limitBytes - this.claimedBytes + this.#borrowedByConnections;
-    connections.source = bufferBytes("connections", this.limits, openBytes);
+    connections.source = ownLimitBytes("connections", this.limits, openBytes);
   }
 }

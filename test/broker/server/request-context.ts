@@ -31,7 +31,6 @@ export function requestContext(
     version: 0,
     clientId: null,
     admit: nothing,
-    recycle: nothing,
     ...parts,
     connection: { ...PLAIN, ...connection },
   });

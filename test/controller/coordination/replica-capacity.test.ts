@@ -9,7 +9,7 @@ function cluster() {
   model.up(1, 2);
   const image = () =>
     model.image.with({
-      brokerList: model.image.brokers().map((one) => (one.id === 2 ? { ...one, heapBytes: 200 * REPLICA_BYTES } : one)),
+      brokerList: model.image.brokers().map((one) => (one.id === 2 ? { ...one, heapBytes: 191 * REPLICA_BYTES } : one)),
     });
   const create = (counts: Record<string, number>, replicationFactor = 2, stateBytes = 0) => {
     const topics = Object.entries(counts).map(([name, partitions]) => {
@@ -42,5 +42,5 @@ test("only a broker's own replicas count", () => {
 });
 
 test("producer and coordinator state leaves less memory for replicas", () => {
-  expect(cluster().create({ a: 41, b: 40 }, 2, 100 * REPLICA_BYTES)).toEqual([beyond(41, 40), null]);
+  expect(cluster().create({ a: 41, b: 40 }, 2, 93 * REPLICA_BYTES)).toEqual([beyond(41, 40), null]);
 });

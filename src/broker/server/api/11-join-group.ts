@@ -58,7 +58,7 @@ async function join(
   const joined = services.groups.join(groupId, member, client);
   // The group has copied and counted the member. The members that it waits for need this request's memory to join.
   for (const protocol of protocols) Object.assign(protocol, { metadata: NO_BYTES });
-  context.recycle();
+  context.held?.recycle();
   context.held?.release();
   return await joined;
 }

@@ -63,8 +63,8 @@ export class ClientMemory {
   /** How much of a response a connection may have in memory. It shrinks as transfers are added, to bound their sum. */
   chunkBytes(isTls: boolean): number {
     const fairBytes = Math.min(TURN_BYTES / (this.transfers + 1), isTls ? this.connections.tlsWriteBytes : Infinity);
-    const bytes = Math.min(CHUNK_MAX_BYTES, Math.max(CHUNK_MIN_BYTES, fairBytes), this.responses.limitBytes / 8);
-    return Math.ceil(bytes);
+    const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(CHUNK_MAX_BYTES, fairBytes))); // the sizes of pooled buffers
+    return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(this.responses.limitBytes / 8));
   }
 
   /** Cold records are verified before the response begins, so responses shrink while fetches queue for a disk. */

@@ -79,18 +79,7 @@ export class ConnectionMemory implements AccountOwner {
     else this.#memory.connections.attribute(this);
   }
 
-  evict(reason: string): void {
-    this.#close("connection closed: out of memory for clients", reason);
-  }
-
-  abort(): void {
-    this.#close(
-      "connection closed: response cannot be completed",
-      "its records were deleted, truncated or moved while it was sent",
-    );
-  }
-
-  #close(message: string, detail: string): void {
+  evict(detail: string, message = "connection closed: out of memory for clients"): void {
     if (this.#isEvicted) return;
     this.#isEvicted = true;
     this.state.logClose(message, detail);

@@ -1,6 +1,7 @@
 /**
  * Bounds the number of connections by their memory. Who has connected is unknown until the first request, so connections
- * beyond the share get a spare slot: it serves other brokers, heartbeats and `kontiki status`, but no records.
+ * beyond the share get a spare slot: it serves other brokers, heartbeats and `kontiki status`. For records, it takes
+ * a slot from the host that has the most.
  */
 import type { MemoryClient, MemoryShare } from "../../../platform/world/memory.js";
 
@@ -16,14 +17,16 @@ const PAUSED_MIN = 64;
 
 export interface SlotOwner {
   readonly isTls: boolean;
+  isNode(): boolean;
   client(): MemoryClient;
-  evict(reason: string): void;
+  evict(detail: string, message?: string): void;
 }
 
 const costOf = ({ isTls }: SlotOwner) => CONNECTION_BYTES[isTls ? "tls" : "plain"];
 
 export class ConnectionSlots {
-  readonly #regular = new Set<SlotOwner>();
+  /** By host, oldest first. */
+  readonly #regular = new Map<string, Set<SlotOwner>>();
   /** Least recently used first. */
   readonly #spare = new Set<SlotOwner>();
   readonly #paused = new Set<SlotOwner>();
@@ -33,7 +36,7 @@ export class ConnectionSlots {
 
   /** A TLS socket permanently keeps a buffer as large as its largest write, so writes shrink as connections are added. */
   get tlsWriteBytes(): number {
-    return this.share.freeBytes / 8 / Math.max(1, this.#regular.size);
+    return this.share.freeBytes / 8 / Math.max(1, this.#regularBytes / CONNECTION_BYTES.tls.open);
   }
 
   open(owner: SlotOwner): void {
@@ -47,7 +50,7 @@ export class ConnectionSlots {
   /** Called before each request. @returns false if the connection was closed instead */
   use(owner: SlotOwner, purpose: "node" | "records" | "other"): boolean {
     if (this.#spare.size === 0 || !this.#spare.has(owner) || this.#promote(owner, purpose === "node")) return true;
-    if (purpose === "records") return this.#reject(owner);
+    if (purpose === "records") return this.#displace(owner) ? this.#promote(owner, true) : this.#reject(owner);
     this.#spare.delete(owner);
     this.#spare.add(owner);
     return true;
@@ -73,17 +76,28 @@ export class ConnectionSlots {
 
   close(owner: SlotOwner): void {
     this.resume(owner);
-    if (this.#regular.delete(owner)) this.#regularBytes -= costOf(owner).open;
+    const { host } = owner.client();
+    if (this.#regular.get(host)?.delete(owner) === true) this.#regularBytes -= costOf(owner).open;
     else if (!this.#spare.delete(owner)) return;
+    if (this.#regular.get(host)?.size === 0) this.#regular.delete(host);
     this.share.add(-costOf(owner).open);
   }
 
   #promote(owner: SlotOwner, isForced: boolean): boolean {
     if (!isForced && this.#regularBytes >= this.share.limitBytes) return false;
     this.#spare.delete(owner);
-    this.#regular.add(owner);
+    const { host } = owner.client();
+    this.#regular.set(host, (this.#regular.get(host) ?? new Set<SlotOwner>()).add(owner));
     this.#regularBytes += costOf(owner).open;
     return true;
+  }
+
+  /** Closes the oldest connection of the host with the most, if it has over twice as many as the owner's will. */
+  #displace(owner: SlotOwner): boolean {
+    const largest = [...this.#regular.values()].reduce((most, one) => (one.size > most.size ? one : most), new Set());
+    if (largest.size <= 2 * ((this.#regular.get(owner.client().host)?.size ?? 0) + 1)) return false;
+    for (const oldest of largest) if (!oldest.isNode()) return !this.#reject(oldest);
+    return false;
   }
 
   #reject(owner: SlotOwner): false {

@@ -20,14 +20,11 @@ const DECODED_FACTOR = 16;
 const UNAUTHENTICATED_FACTOR = 64;
 
 export interface AccountOwner extends SlotOwner {
-  isNode(): boolean;
   isAuthenticated(): boolean;
   /** Whether a request that arrived now would begin immediately. */
   canBegin(): boolean;
   /** Called when memory has become available, or a response has been sent. */
   readonly resume: () => void;
-  /** Closes the connection in the middle of a response. */
-  abort(): void;
 }
 
 interface ArrivingFrame {
@@ -45,8 +42,9 @@ type Delay = { readonly is: "blocked" | "granted" } | { readonly is: "waiting"; 
 export class RequestAccount {
   #arriving: ArrivingFrame | null = null;
   #delay: Delay | null = null;
-  /** Requests that are received and not answered, or whose records are not written yet. */
+  /** Requests that are received and not answered. */
   readonly #held = new Set<HeldRequest>();
+  readonly #holder = { bytes: 0 };
   #progressMs = 0;
   #bytesSinceProgress = 0;
 
@@ -109,8 +107,8 @@ export class RequestAccount {
 
   /** The request is answered, or will never begin. */
   finish(request: HeldRequest): void {
-    const tryRelease = () => request.release() && this.#held.delete(request);
-    if (!tryRelease()) this.memory.releaseLater(tryRelease);
+    this.#held.delete(request);
+    if (!request.release()) this.memory.releaseLater(() => request.release());
   }
 
   /** Frees what parked requests hold: written records that wait for followers, and fetches that wait for records. */
@@ -131,13 +129,7 @@ export class RequestAccount {
 
   /** Whether others wait for the memory that this connection holds. */
   get delaysOthers(): boolean {
-    const { requests } = this.memory;
-    if (!requests.isUnderPressure) return false;
-    const heldBytes = this.#heldBytes() + (this.#arriving?.lease.bytes ?? 0);
-    const holders = this.#arriving === null ? [...this.#held] : [...this.#held, this.#arriving];
-    return holders.some(
-      ({ lease }) => lease.pool !== null && lease.bytes > 0 && requests.isDelayedBy(lease, heldBytes),
-    );
+    return this.memory.requests.isDelayedBy(this.#holder);
   }
 
   /** The next frame will not become a request. */
@@ -148,13 +140,15 @@ export class RequestAccount {
   }
 
   #begin(size: number, received: Uint8Array): ArrivingFrame {
-    const { requests, requestMax } = this.memory;
-    const api = this.owner.isAuthenticated() ? classOf(apiKeyOf(received)) : "other";
-    const frame = (lease: Lease, minBytes = REQUEST_BYTES, decodedBytes = 0) =>
-      ({ size, api, lease, minBytes, estimatedBytes: minBytes + decodedBytes }) satisfies ArrivingFrame;
-    if (this.owner.isNode()) return frame(new Lease(null)); // brokers are few, and commits wait for their requests
-    if (size <= SMALL_BYTES && api !== "produce" && api !== "listing" && this.#held.size < SMALL_REQUESTS_MAX)
-      return frame(new Lease(requests.share));
+    const { requests, requestMax, world } = this.memory;
+    const isAuthenticated = this.owner.isAuthenticated();
+    const api = isAuthenticated ? classOf(apiKeyOf(received)) : "other";
+    let [minBytes, estimatedBytes] = [REQUEST_BYTES, REQUEST_BYTES];
+    const isSmall =
+      size <= SMALL_BYTES && api !== "produce" && api !== "listing" && this.#held.size < SMALL_REQUESTS_MAX;
+    // Other brokers are few, and commits wait for their requests, so those are not counted.
+    if (isSmall || this.owner.isNode())
+      return { size, api, minBytes, estimatedBytes, lease: new Lease(this.owner.isNode() ? null : requests.share) };
     const maxBytes = api === "produce" ? requestMax.produceBytes : requestMax.otherBytes;
     if (size > maxBytes) {
       requests.share.noteRejection(this.owner.client());
@@ -162,12 +156,13 @@ export class RequestAccount {
         `a request of ${size} bytes exceeds this broker's memory limit of ${maxBytes}: send smaller requests, or add memory`,
       );
     }
-    if (api === "produce" || !this.owner.isAuthenticated()) return frame(requests.lease());
-    // A listing collects its entries over many turns. An entry takes at most about a quarter of its state.
-    const { groups, transactions } = this.memory.world.memoryBudget.shares;
-    if (api === "listing")
-      return frame(requests.lease(), REQUEST_BYTES + Math.ceil((groups.usedBytes + transactions.usedBytes) / 4));
-    return frame(requests.lease(), REQUEST_BYTES, Math.min(size * DECODED_FACTOR, Math.ceil(requests.limitBytes / 16)));
+    if (api === "listing") {
+      // It collects its entries over many turns. An entry takes at most about a quarter of its state.
+      const { groups, transactions } = world.memoryBudget.shares;
+      estimatedBytes = minBytes += Math.ceil((groups.usedBytes + transactions.usedBytes) / 4);
+    } else if (api !== "produce" && isAuthenticated)
+      estimatedBytes += Math.min(size * DECODED_FACTOR, Math.ceil(requests.limitBytes / 16));
+    return { size, api, minBytes, estimatedBytes, lease: requests.lease(this.#holder) };
   }
 
   #delayOf(frame: ArrivingFrame, pool: MemoryPool, isPlentiful: boolean): Delay | null {
@@ -176,7 +171,6 @@ export class RequestAccount {
     const isNew = lease.bytes === 0 && this.#delay?.is !== "granted";
     if (isNew && !isPlentiful && !this.owner.canBegin()) return { is: "blocked" };
     if (pool.admits(lease, this.#wantedBytes(frame))) return null;
-    pool.share.attribute(this.owner.client(), frame.size - lease.bytes);
     const resume = () => {
       this.#delay = { is: "granted" };
       this.owner.resume();
@@ -186,15 +180,9 @@ export class RequestAccount {
 
   /** The rest of the frame and the connection's earlier requests, so that a client with a deep pipeline waits first. */
   #wantedBytes({ size, api, lease, estimatedBytes }: ArrivingFrame): number {
-    const bytes = this.#heldBytes() + size + estimatedBytes - lease.bytes;
+    const bytes = this.#holder.bytes + size + estimatedBytes - 2 * lease.bytes;
     if (!this.owner.isAuthenticated()) return bytes * UNAUTHENTICATED_FACTOR;
     // Records for a hung disk stay in memory. They must not take the last of it from consumers and administrators.
     return api === "produce" ? bytes + this.memory.requests.limitBytes / 32 : bytes;
-  }
-
-  #heldBytes(): number {
-    let bytes = 0;
-    for (const { lease } of this.#held) bytes += lease.bytes;
-    return bytes;
   }
 }

@@ -13,7 +13,7 @@ import type { Reply } from "../reply.js";
 import { isRepeatable } from "./api-classes.js";
 import type { ClientMemory } from "./client-memory.js";
 import type { AccountOwner } from "./request-account.js";
-import { ResponseStream, SENDFILE_MIN_BYTES, type StreamOwner } from "./response-stream.js";
+import { ResponseStream, SENDFILE_MIN_BYTES } from "./response-stream.js";
 
 /** Every connection may hold this much. With more, its next request waits until the response is sent, as in Kafka. */
 const SMALL_BYTES = 16 * 1024;
@@ -25,13 +25,12 @@ const PROBE_MS = 1_000;
 const isStored = (part: Uint8Array) => part instanceof DeferredBytes;
 const nothing = () => undefined;
 
-export class ResponseAccount implements ReadMemory, StreamOwner {
+export class ResponseAccount implements ReadMemory {
   /** When bytes were last seen to leave, or a response was queued on an idle connection. */
   progressMs = -Infinity;
   #probed = { atMs: -Infinity, mark: NaN };
   #unsentBytes = 0;
-  /** The part of `#unsentBytes` that is in memory and counts against the limit. */
-  #pooledBytes = 0;
+  readonly #holder = { bytes: 0 };
   /** Created for the first response that needs it. */
   #stream: ResponseStream | null = null;
   /** Ends the wait of `waitToRepeat`. */
@@ -56,7 +55,7 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
 
   /** Whether others wait for memory that this connection would release by reading. */
   get delaysOthers(): boolean {
-    return this.#pooledBytes > 0 && this.memory.responses.isUnderPressure;
+    return this.memory.responses.isDelayedBy(this.#holder);
   }
 
   get maxBytes(): number {
@@ -65,7 +64,7 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
 
   storedFromBytes(totalBytes: number): number {
     if (this.owner.isNode()) return Infinity; // followers read uncommitted records, which may be truncated
-    const chunkBytes = this.chunkBytes();
+    const chunkBytes = this.#chunkBytes;
     if (totalBytes > chunkBytes) return 1;
     return this.connection.sendsFiles === true ? Math.min(SENDFILE_MIN_BYTES, chunkBytes + 1) : chunkBytes + 1;
   }
@@ -74,7 +73,7 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
     return this.owner.isNode() ? nothing : this.memory.onColdRead(bytes);
   }
 
-  chunkBytes(): number {
+  get #chunkBytes(): number {
     return this.memory.chunkBytes(this.owner.isTls);
   }
 
@@ -96,14 +95,13 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
     const lease = granted ?? this.#leaseFor(heldBytes);
     if (granted === null && lease.pool?.admits(lease, heldBytes) === false && isRepeatable(apiKey)) return null;
     lease.resize(heldBytes);
-    const pooledBytes = lease.pool === null ? 0 : heldBytes;
     if (this.#unsentBytes === 0) this.progressMs = this.memory.world.clock.nowMs();
-    this.#count(bytes, pooledBytes);
+    this.#count(bytes);
     const release = () => {
       lease.release();
       reply.release?.();
       this.#probed.mark = NaN;
-      this.#count(-bytes, -pooledBytes);
+      this.#count(-bytes);
     };
     return { ...reply, release };
   }
@@ -113,8 +111,7 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
     release?.();
     if (this.#isClosed) return Promise.resolve(null);
     const { responses } = this.memory;
-    const [lease, bytes] = [responses.lease(), bytesTotal(parts) + RESPONSE_BYTES];
-    responses.share.attribute(this.owner.client(), bytes);
+    const [lease, bytes] = [responses.lease(this.#holder), bytesTotal(parts) + RESPONSE_BYTES];
     return new Promise((resolve) => {
       const leave = responses.wait({ lease, wantedBytes: () => bytes, resume: () => resolve(lease.resize(bytes)) });
       this.#endWait = () => {
@@ -126,23 +123,20 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
 
   /** @returns false if the caller has to wait for the connection's `onDrain` */
   send({ parts, release }: Reply): boolean {
-    const isChunked = this.isBacklogged && this.#unsentBytes > this.chunkBytes();
+    const isChunked = this.isBacklogged && this.#unsentBytes > this.#chunkBytes;
     if (!isChunked && !this.isStreaming && !parts.some(isStored))
       return this.connection.write(parts, release ?? undefined);
-    this.#stream ??= new ResponseStream(this.memory, this.buffers, this.connection, this);
+    this.#stream ??= new ResponseStream(this.memory, this.buffers, this.connection, {
+      chunkBytes: () => this.#chunkBytes,
+      onProgress: () => (this.progressMs = this.memory.world.clock.nowMs()),
+      onLost: () =>
+        this.owner.evict("its records were deleted, truncated or moved", "connection closed: incomplete response"),
+    });
     this.#stream.send(parts, () => {
       release?.();
       this.#resumeSoon();
     });
     return true;
-  }
-
-  onProgress(): void {
-    this.progressMs = this.memory.world.clock.nowMs();
-  }
-
-  onLost(): void {
-    this.owner.abort();
   }
 
   /** For how long queued bytes have not moved. */
@@ -166,13 +160,12 @@ export class ResponseAccount implements ReadMemory, StreamOwner {
   #leaseFor(bytes: number): Lease {
     const { replication, responses } = this.memory;
     if (this.owner.isNode()) return new Lease(replication);
-    return bytes <= SMALL_BYTES ? new Lease(responses.share) : responses.lease();
+    return bytes <= SMALL_BYTES ? new Lease(responses.share) : responses.lease(this.#holder);
   }
 
-  #count(bytes: number, pooledBytes: number): void {
+  #count(bytes: number): void {
     const wasLarge = this.#unsentBytes > SMALL_BYTES;
     this.#unsentBytes += bytes;
-    this.#pooledBytes += pooledBytes;
     if (wasLarge === this.#unsentBytes > SMALL_BYTES) return;
     this.memory.transfers += wasLarge ? -1 : 1;
     if (wasLarge && !this.isStreaming) this.#resumeSoon();

@@ -96,7 +96,8 @@ export class ResponseStream {
       if (part !== first && this.#isZeroCopy(part)) break;
       const count = Math.min(leftBytes, part.length - this.#at);
       if (part instanceof DeferredBytes) {
-        buffer ??= this.#allocate(Math.min(leftBytes, restBytes(parts, leftBytes + this.#at) - this.#at), lease);
+        buffer ??= this.buffers?.take(leftBytes) ?? Buffer.allocUnsafe(leftBytes);
+        lease.resize(buffer.length);
         const piece = buffer.subarray(filled, (filled += count));
         if (part.isCached) isComplete = part.readNow(this.#at, piece);
         else reads.push(part.read(this.#at, piece));
@@ -123,11 +124,6 @@ export class ResponseStream {
     else world.own(Promise.all(reads).then(write), "reading a response");
   }
 
-  #allocate(bytes: number, lease: Lease): Buffer {
-    lease.resize(bytes);
-    return this.buffers?.takes(bytes) === true ? this.buffers.take(bytes) : Buffer.allocUnsafe(bytes);
-  }
-
   /** @returns whether the part is finished */
   #advance(parts: Uint8Array[], part: Uint8Array, count: number): boolean {
     if ((this.#at += count) < part.length) return false;
@@ -135,11 +131,4 @@ export class ResponseStream {
     this.#at = 0;
     return true;
   }
-}
-
-/** The size of the next parts. Counting stops at `maxBytes`. */
-function restBytes(parts: readonly Uint8Array[], maxBytes: number): number {
-  let bytes = 0;
-  for (let i = parts.length - 1; i >= 0 && bytes < maxBytes; i--) bytes += parts[i]?.length ?? 0;
-  return bytes;
 }

@@ -26,8 +26,6 @@ import { PRUNE_LEAST_BYTES, stateBytes, StateShard } from "./state-shard.js";
 
 /** Below the default max.message.bytes of a topic, with room for a header. */
 const BATCH_MAX_BYTES = 1_000_000;
-/** Each partition of the topic may hold some dozen share partitions under any limit. */
-const QUOTA_MIN_BYTES = 64 * 1024;
 const NOT_IN_USE = "No share group has been used since this cluster was upgraded.";
 const MESSAGES: { readonly [error in ErrorName]?: string } = {
   NOT_COORDINATOR: "This broker does not coordinate the share partition.",
@@ -74,7 +72,6 @@ export class ShareCoordinator {
       topic: SHARE_STATE_TOPIC,
       spansEpochs: true,
       share: "share-state",
-      quotaMinBytes: QUOTA_MIN_BYTES,
       shard: (memory) => new StateShard(world, coordination, Math.min(PRUNE_LEAST_BYTES, segmentBytes), memory),
       loadBytes: settings.number("share.coordinator.load.buffer.size"),
       batchMaxBytes: BATCH_MAX_BYTES,

@@ -112,3 +112,13 @@ test("connections beyond the share get Metadata but no records, until another on
   await broker.sim.sleep(100);
   expect(await late.produce("a", 1)).toBe(0);
 });
+
+test("a host that leaks connections is rejected, and other hosts still get records", async () => {
+  broker.shares.connections.limitBytes = 20 * CONNECTION_BYTES.plain.open;
+  const leaked = await broker.connectMany(30, "leak");
+  await broker.sim.sleep(100);
+  for (const one of await broker.connectMany(3, "other")) expect(await one.produce("a", 1)).toBe(0);
+  expect(await (await broker.connect("leak")).produce("a", 1)).toBeNull();
+  expect(leaked.filter(({ isClosed }) => isClosed)).toHaveLength(3);
+  expect(await client.produce("a", 1)).toBe(0);
+});

@@ -103,7 +103,7 @@ export async function smallBroker(queuedMaxBytes = LIMIT) {
     autoCreation: { isEnabled: false, create: () => undefined },
     times: new RequestTimes(),
     tracing: { recorder: null },
-    frames: new BufferPool({ keepMaxBytes: MB, largestBytes: MB }),
+    frames: new BufferPool({ keepMaxBytes: MB, largestBytes: 4 * MB }),
     memory,
   } as unknown as BrokerServices;
   const listener = new BrokerListener(services, "PLAINTEXT", { host: "", port: PORT });

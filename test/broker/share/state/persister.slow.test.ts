@@ -211,14 +211,16 @@ test("a full coordinator rejects new share partitions, stores writes, and its su
   memory(coordinator).limitBytes = 100_000;
   const keys = Array.from({ length: 145 }, (_, i) => ({ ...key, groupId: `unused-${i}` }));
   const outcomes = await Promise.all(keys.map((one) => persister.initialize(one, { stateEpoch: 1, startOffset: 0 })));
-  const last = await persister.initialize({ ...key, groupId: "last" }, { stateEpoch: 1, startOffset: 0 });
+  const last = await persister.initialize({ ...key, groupId: "unused-999" }, { stateEpoch: 1, startOffset: 0 });
   expect([outcomes[0], last]).toMatchObject([OK, { error: "COORDINATOR_NOT_AVAILABLE" }]);
   expect(memory(coordinator).clients.top()?.client.clientId).toBe("unused-*");
+  const other = { ...key, groupId: "other" };
+  expect(await persister.initialize(other, { stateEpoch: 1, startOffset: 0 })).toEqual(OK);
   expect(await persister.write(key, acknowledged(5))).toEqual(OK);
   const { usedBytes } = memory(coordinator);
   cluster.kill(coordinator);
   expect((await persister.read(key, 0)).ok).toBe(true);
   expect(memory(cluster.coordinatorOf(key)).usedBytes).toBe(usedBytes);
-  await Promise.all([key, ...keys].map((one) => persister.delete(one, -1)));
+  await Promise.all([key, other, ...keys].map((one) => persister.delete(one, -1)));
   expect(memory(cluster.coordinatorOf(key)).usedBytes).toBe(0);
 });
