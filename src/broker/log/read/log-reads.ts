@@ -37,7 +37,8 @@ export async function readLater(
 ): Promise<LentBytes> {
   const buffers: Buffer[] = [];
   const wanted = pieces(plan);
-  const reads = wanted.map(({ file, position, bytes }, i) => {
+  // Opening a file can throw. The callback is async so that the reads that have begun are still awaited.
+  const reads = wanted.map(async ({ file, position, bytes }, i) => {
     const buffer = pool.take(bytes);
     buffers.push(buffer);
     return file.read(position, buffer.subarray(0, i === wanted.length - 1 ? bytes + HEADER_BYTES : bytes));
