@@ -136,6 +136,14 @@ groups:
           summary: 'The disk of {{ $labels.pod }} has not responded for {{ $value | humanizeDuration }}'
           runbook: 'Partition leadership has moved to other brokers. Check the volume and its machine, and delete the pod once the volume responds or has moved.'
 
+      - alert: KontikiDiskSlow
+        expr: kontiki_log_dir_slow{job="JOB"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} is much slower than those of the other brokers'
+          runbook: 'Its replicas have given up leadership, and have left the ISR where enough others remain. kontiki status shows the fsync times. Check the volume, its provisioned throughput and other workloads on it; the replicas return automatically when it recovers.'
+
       - alert: KontikiMemoryShareFull
         expr: increase(kontiki_memory_rejections_total{job="JOB"}[5m]) > 0
         for: 1m

@@ -4,6 +4,7 @@
  * incarnation's registration.
  */
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
+import { same } from "../../controller/coordination/decide/partition-change.js";
 import { firstNewOffset } from "../../controller/metadata/given-up.js";
 import {
   replicationFactor,
@@ -31,6 +32,9 @@ export class ReplicaAssignments {
   readonly #listeners = new Map<string, LeadershipListener[]>();
   #registered = false;
   #reportedMissingIn: bigint | null = null; // the broker epoch in which missing logs were reported
+  /** Whether the controller and the brokers supported peer reports, as of the last heartbeat. */
+  #support: "none" | "controller" | "all" = "none";
+  #leaving: readonly NodeId[] = [];
   #stopped = false;
 
   constructor(
@@ -67,6 +71,18 @@ export class ReplicaAssignments {
     if (changes.brokers.size > 0) this.#onBrokers(image, previous, changes.brokers);
     if (changes.configs.size > 0) this.#onSettings(changes.configs);
     if (changes.brokers.size > 0 || changes.configs.size > 0) this.disks.reconsider();
+  }
+
+  /** @param isUnreachable whether some broker persistently fails to connect to this one */
+  onPeerReports(isUnreachable: boolean): void {
+    if (this.#stopped) return;
+    const { keepsSlow, relayed, leaving } = this.parts.coordination.peers;
+    const support = !keepsSlow ? "none" : relayed === null ? "controller" : "all";
+    const hasChanged = support !== this.#support;
+    this.#support = support;
+    if (hasChanged || !same(leaving, this.#leaving)) this.disks.checkAll();
+    this.#leaving = leaving;
+    if (hasChanged || isUnreachable) for (const replica of this.replicas.all) this.proposals.consider(replica);
   }
 
   /** Stops applying metadata, and stops the fetchers. */

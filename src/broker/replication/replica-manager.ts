@@ -9,6 +9,7 @@ import { assert } from "../../platform/base/assert.js";
 import type { Epoch, NodeId, Uuid } from "../../platform/base/ids.js";
 import type { Eventually } from "../../platform/base/later.js";
 import type { Refusal } from "../../controller/coordination/admin.js";
+import { unreachableMs } from "../../controller/coordination/peer-reports.js";
 import type { ProducerState, TransactionEnd } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { World } from "../../platform/world/world.js";
@@ -16,6 +17,7 @@ import { ReplicaCompaction } from "./compaction/replica-compaction.js";
 import { describeDirectories, type DirectoryDescription } from "./disks/describe-directories.js";
 import type { Replaced } from "./disks/replica-disks.js";
 import { fullBroker, noRoom } from "./disks/room-rules.js";
+import type { SlowDisks } from "./disks/slow-disks.js";
 import { DiskPressure } from "./disk-pressure.js";
 import { FetcherManager } from "./follower/fetcher-manager.js";
 import { Appender, type Appended } from "./leader/append.js";
@@ -32,6 +34,7 @@ import { IsrProposals } from "./leader/isr-proposals.js";
 import { type LeaderLog, LedPartitionLog } from "./leader/leader-log.js";
 import { openTransactions, type OpenTransaction } from "./leader/open-transactions.js";
 import { CONFIRM_MS, Reader } from "./leader/read.js";
+import { UNREACHABLE_MS } from "./leader/successor.js";
 import { TailFeed, type TailFeedParts, type TailLink } from "./leader/tail-feed.js";
 import { TransactionGate } from "./leader/transaction-gate.js";
 import { LocalReplicas, type FoundLeader } from "./local-replicas.js";
@@ -124,7 +127,10 @@ export class ReplicaManager {
       replicas: this.#replicas,
       image: () => coordination.image,
       isOffline: (topicId, partition) => disks.isOffline(topicId, partition),
-      onMoved: (replica) => disks.onReplicaRoom(replica),
+      onMoved: (replica) => {
+        disks.onReplicaRoom(replica);
+        disks.reports.check(replica);
+      },
     });
     this.#replicas.onOpened = (replica) => this.moves.onOpened(replica);
     const gate = new TransactionGate(parts.verifier ?? NO_TRANSACTIONS, () =>
@@ -158,6 +164,9 @@ export class ReplicaManager {
       coordination.reportLost(lost);
     }
     this.progress.start();
+    this.diskSpeeds.start();
+    coordination.peers.own = () => ({ syncMs: this.diskSpeeds.slowestMs, unreachable: this.#fetchers.unreachable() });
+    coordination.peers.onChange = () => this.#assignments.onPeerReports(this.unreachableFrom.length > 0);
     coordination.onImage((image, previous, changes) => this.#assignments.onImage(image, previous, changes));
   }
 
@@ -225,6 +234,18 @@ export class ReplicaManager {
 
   get directories(): LogDirectories {
     return this.parts.directories;
+  }
+
+  get diskSpeeds(): SlowDisks {
+    return this.#assignments.disks.speeds;
+  }
+
+  /** Brokers that have persistently failed to connect to this one. */
+  get unreachableFrom(): readonly NodeId[] {
+    const { coordination, nodeId } = this.parts;
+    return (coordination.peers.relayed ?? []).flatMap((report) =>
+      (unreachableMs(report, nodeId) ?? 0) >= UNREACHABLE_MS ? report.from : [],
+    );
   }
 
   /** Followers here that are in sync, and need no Fetch. */

@@ -252,11 +252,18 @@ export class Replica {
     const mark = this.highWatermark;
     this.log.beginEpoch(image.leaderEpoch);
     const { since, sinceMs } = this.role.name === "leader" ? this.role : { since: image.leaderEpoch, sinceMs: nowMs };
+    const acknowledgedEnd = this.role.name === "leader" ? this.role.view.acknowledgedEnd : 0;
     this.role = {
       name: "leader",
       since,
       sinceMs,
-      view: makeLeaderView(self, image, { epochStart: this.log.end, highWatermark: mark, minIsr, nowMs }),
+      view: makeLeaderView(self, image, {
+        epochStart: this.log.end,
+        highWatermark: mark,
+        acknowledgedEnd,
+        minIsr,
+        nowMs,
+      }),
     };
     this.log.requestSync();
     this.progressed();

@@ -1,5 +1,7 @@
 /** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
 import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
+import { durationText } from "../../platform/format/durations.js";
+import { named } from "../../platform/format/lists.js";
 import { SHARE_GROUPS_LEVEL } from "../../controller/metadata/records.js";
 import { CLUSTER } from "./authorizer.js";
 import { memoryPressure } from "./memory-pressure.js";
@@ -23,6 +25,7 @@ export function brokerStateOf(
   const troubles = [
     ...(coordination.awaits === null ? [] : [coordination.awaits]),
     ...(silentMs < SILENT_DISK_MS ? [] : [`${DISK_UNRESPONSIVE} for ${Math.round(silentMs / 1_000)} s`]),
+    ...peerTroubles(replicas),
   ];
   const mayDescribe =
     connection.gate?.isOpen !== false && authorizer.allows(connection, "describe", "cluster", CLUSTER);
@@ -35,6 +38,25 @@ export function brokerStateOf(
     hasReplicationReport: replicas.progress.hasReport,
     memory: mayDescribe ? memoryPressure(world) : [],
   };
+}
+
+function peerTroubles({ directories, diskSpeeds, unreachableFrom }: BrokerServices["replicas"]): readonly string[] {
+  const troubles = directories.online.flatMap((directory) => {
+    const slow = diskSpeeds.slow(directory);
+    if (slow === null) return [];
+    const times = `${durationText(Math.round(slow.syncMs))}, compared with ${durationText(Math.ceil(slow.peerMs))}`;
+    const state = slow.windows === 0 ? "is slow" : "was slow, and is being observed before its replicas return";
+    return `the disk of ${directory.path} ${state} (fsyncs took ${times} on other brokers)`;
+  });
+  if (unreachableFrom.length === 0) return troubles;
+  const others = named(
+    "broker",
+    unreachableFrom.toSorted((a, b) => a - b),
+  );
+  return [
+    ...troubles,
+    `${others} cannot connect to its inter-broker listener: check its advertised address, its certificate and firewalls`,
+  ];
 }
 
 /** Whether clients may call the schema registry at this broker. */

@@ -56,7 +56,9 @@ export class ActiveController {
       moving: () => lifecycle.inspect().fencing,
     });
     this.sessions = new BrokerSessions(world, { log, context, lifecycle, stops: this.stops, host });
-    this.#rebalance = new LeaderRebalance(world, log, context, parts.settings);
+    this.#rebalance = new LeaderRebalance(world, log, context, parts.settings, (from, to) =>
+      this.sessions.cannotConnect(from, to),
+    );
     this.#upgrade = new FeatureUpgrade(world, log, context);
   }
 

@@ -9,6 +9,7 @@ import { ReportedEnds } from "./decide/reported-ends.js";
 import type { Heartbeat, HeartbeatResponse } from "./wire.js";
 import type { DecisionLog } from "./decision-log.js";
 import type { BrokerLifecycle } from "./lifecycle/broker-lifecycle.js";
+import { relayedReports, type PeerReport } from "./peer-reports.js";
 import type { ShutdownQueue } from "./shutdown/shutdown-queue.js";
 
 /** A heartbeat waits this long for the commit that unfences its broker. On slow disks a later one reports the result. */
@@ -25,6 +26,8 @@ export interface BrokerProgress {
   stopped: bigint | "moving" | null;
   /** Set until the decision to unfence it is committed or dropped. */
   unfencing?: Promise<boolean> | null;
+  /** From its last heartbeat; null if it runs an older build. */
+  report?: PeerReport | null;
 }
 
 export interface HeartbeatParts {
@@ -61,7 +64,8 @@ export class BrokerHeartbeats {
 
   async onHeartbeat(id: NodeId, broker: BrokerProgress, heartbeat: Heartbeat): Promise<HeartbeatResponse> {
     const stop = this.parts.stops.hear(id, heartbeat);
-    const response = await this.#take(id, broker, heartbeat);
+    broker.report = heartbeat.report ?? null;
+    const response = { ...(await this.#take(id, broker, heartbeat)), reports: relayedReports(this.brokers) };
     return stop === null ? response : { ...response, stop };
   }
 

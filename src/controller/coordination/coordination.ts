@@ -10,6 +10,7 @@ import type { ImageChanges, ListenerImage, MetadataImage } from "../metadata/ima
 import type { ReplicaCondition } from "../metadata/replica-condition.js";
 import type { AdminCommand, AdminReply, Refusal } from "./admin.js";
 import type { ProducerIdBlock } from "./decide/producer-ids.js";
+import type { PeerReports } from "./peer-reports.js";
 import type { ControlledShutdown } from "./shutdown/controlled-shutdown.js";
 import type { QuorumAdministration } from "./quorum-administration.js";
 import type { Reporter } from "./report.js";
@@ -42,10 +43,12 @@ export interface Coordination {
 
   /** ISR changes by compare-and-set, KIP-497. Many partitions in a call; answered one by one, in order. "unknown" outcomes are retried by the caller. */
   alterIsr(changes: readonly IsrChange[]): Promise<readonly IsrOutcome[]>;
-  /** Reports replicas of this broker whose disk is full, has failed, or is well again. The outcome shows in the metadata; controllers of older builds ignore it. */
+  /** Reports replicas of this broker whose disk is slow, is full, has failed, or is well again. The outcome shows in the metadata; controllers of older builds ignore it. */
   reportConditions(reports: readonly ConditionReport[]): Promise<void>;
   /** False under a controller of an older build: then what the metadata says of disks may be out of date. */
   readonly keepsConditions: boolean;
+  /** What this broker and the others observe about their disks and connections. */
+  readonly peers: PeerReports;
   /** A block of producer ids of this broker's own. */
   allocateProducerIds(): Promise<({ readonly ok: true } & ProducerIdBlock) | Refusal>;
   /** Topics, settings, elections. Deadline in ms; REQUEST_TIMED_OUT means: may have happened. */
@@ -91,7 +94,9 @@ export interface TopicIdPartition {
 }
 
 export interface ConditionReport extends TopicIdPartition {
-  readonly condition: ReplicaCondition;
+  readonly condition: Exclude<ReplicaCondition, "slow">;
+  /** With "online". It is a field of its own, because controllers of older builds cannot store an unknown condition. */
+  readonly isSlow?: true;
   /** The replica does not need the directories that it awaits: see metadata/replica-condition.ts. */
   readonly hasLog?: true;
 }
@@ -132,6 +137,8 @@ export interface IsrChange {
   readonly partitionEpoch: number;
   readonly isr: readonly { readonly id: NodeId; readonly brokerEpoch: bigint }[];
   readonly recovered: boolean; // ends RECOVERING
+  /** The leader resigns in favour of this replica, and `isr` is unchanged. Controllers of older builds ignore it. */
+  readonly successor?: NodeId;
 }
 
 export type IsrOutcome =

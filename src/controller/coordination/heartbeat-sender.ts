@@ -10,11 +10,14 @@ import type { CallStream } from "./calls/call-stream.js";
 import type { SessionState } from "./coordination.js";
 import { DiskHealth, LogEnds } from "./heartbeat-facts.js";
 import type { Membership } from "./membership.js";
+import type { PeerReports } from "./peer-reports.js";
 import type { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { ResponseOf } from "./wire.js";
 
 /** How often the broker checks for something to report, if the lease does not depend on heartbeats. */
 const NEWS_MS = 1_000;
+/** How often it exchanges peer reports in that case. */
+const REPORT_MS = 2_000;
 /** How soon the broker asks again whether it may stop, and whether it may end. */
 const ASKING_MS = 50;
 const STOPPING_MS = 20;
@@ -24,6 +27,7 @@ const SILENCE_SHARE = 0.75;
 export interface HeartbeatSession {
   readonly membership: Membership;
   readonly shutdown: ShutdownRequest;
+  readonly peers: PeerReports;
   readonly leaseMs: number;
   call(): CallStream | null;
   isRegistered(): boolean;
@@ -75,7 +79,8 @@ export class HeartbeatSender {
       const call = this.session.call();
       const isPending = this.#beating || !this.session.isRegistered();
       if (isPending && call !== null && heartbeatMs !== null) this.#keepAlive(call, heartbeatMs);
-      if (heartbeatMs !== null || hasNews) this.send();
+      const isReportDue = this.world.clock.nowMs() - (this.#sent?.atMs ?? 0) >= REPORT_MS;
+      if (heartbeatMs !== null || hasNews || isReportDue) this.send();
       this.schedule();
     });
   }
@@ -103,7 +108,8 @@ export class HeartbeatSender {
     this.isYielding ||= hanging;
     this.#sent = { call, atMs: this.world.clock.nowMs() };
     const applied = membership.image.position;
-    return { kind: "heartbeat", applied, ...shutdown.says(), hanging, takesUnconfirmed: true } as const;
+    const report = { ...this.session.peers.own(), isLeaving: shutdown.standing.phase !== "stays" };
+    return { kind: "heartbeat", applied, ...shutdown.says(), hanging, report, takesUnconfirmed: true } as const;
   }
 
   async #heartbeat(call: CallStream): Promise<void> {
@@ -120,6 +126,7 @@ export class HeartbeatSender {
       this.isYielding = said.hanging || this.#disk.hangs();
       if (session.isRegistered()) session.enter(said.stopping ? "stopping" : response.fenced ? "fenced" : "active");
       shutdown.hear(said, response);
+      session.peers.onResponse(response.reports);
       if (shutdown.isUrgent) this.schedule();
       const hasAdvanced = response.fenced && membership.image.position !== said.applied;
       const isLate = this.world.clock.nowMs() - sentMs > (membership.heartbeatMs ?? Infinity);

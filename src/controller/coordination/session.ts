@@ -29,6 +29,7 @@ import type {
 import { HeartbeatSender } from "./heartbeat-sender.js";
 import type { Membership, SessionPort } from "./membership.js";
 import { toOlder } from "./older-commands.js";
+import { PeerReports } from "./peer-reports.js";
 import type { QuorumAdministration, VoterCommand } from "./quorum-administration.js";
 import { ShutdownRequest } from "./shutdown/controlled-shutdown.js";
 import type { BrokerRequest, ControllerResponse, ResponseOf } from "./wire.js";
@@ -47,6 +48,7 @@ type Answer<K extends ControllerResponse["kind"]> = ResponseOf<K> | Refusal;
 
 export class BrokerSession<M extends Membership = Membership> implements Coordination {
   readonly shutdown: ShutdownRequest;
+  readonly peers = new PeerReports();
   readonly #imageListeners: Parameters<Coordination["onImage"]>[0][] = [];
   readonly #stateListeners: ((state: SessionState) => void)[] = [];
   readonly #registered: Signal;
@@ -90,6 +92,7 @@ export class BrokerSession<M extends Membership = Membership> implements Coordin
     this.#heartbeats = new HeartbeatSender(world, {
       membership,
       shutdown: this.shutdown,
+      peers: this.peers,
       leaseMs: config.leaseMs,
       call: () => this.#call,
       isRegistered: () => this.#isRegistered,

@@ -19,6 +19,7 @@ import { decideProducerIds } from "./decide/producer-ids.js";
 import { decideConditions } from "./decide/replica-conditions.js";
 import type { Outcome } from "./decision-log.js";
 import { fromOlder } from "./older-commands.js";
+import { unreachableMs } from "./peer-reports.js";
 import type { VoterCommand } from "./quorum-administration.js";
 import {
   checkedRequest,
@@ -102,6 +103,11 @@ export class BrokerSessions {
 
   has(id: NodeId): boolean {
     return this.#sessions.has(id);
+  }
+
+  /** Whether broker `from` reports that it fails to connect to broker `to`. */
+  cannotConnect(from: NodeId, to: NodeId): boolean {
+    return unreachableMs(this.#sessions.get(from)?.report, to) !== null;
   }
 
   /** The broker was fenced at `position`, and is unfenced once it has applied that. */

@@ -10,6 +10,7 @@ import { WireError } from "./calls/envelope.js";
 import type { ConditionReport, IsrChange, IsrOutcome, LogEnd } from "./coordination.js";
 import type { Registering } from "./decide/brokers.js";
 import type { OlderCommand } from "./older-commands.js";
+import { isPeerReport, type PeerReport, type RelayedReport } from "./peer-reports.js";
 import type { QuorumDescription, VoterCommand } from "./quorum-administration.js";
 import type { StopVerdict } from "./shutdown/verdict.js";
 import type { ShutdownWish } from "./shutdown/controlled-shutdown.js";
@@ -32,6 +33,8 @@ export interface Heartbeat {
   readonly takesUnconfirmed?: true;
   /** How far its logs go, of partitions that no replica is eligible to lead. */
   readonly ends: readonly LogEnd[];
+  /** Older builds omit and ignore it. */
+  readonly report?: PeerReport;
 }
 
 interface Parts {
@@ -87,6 +90,8 @@ export type HeartbeatResponse = {
   readonly stop?: StopVerdict;
   /** No majority has confirmed this controller lately. The session goes on, but another controller may be replacing the broker. */
   readonly unconfirmed?: true;
+  /** See `relayedReports`. Older builds omit and ignore it. */
+  readonly reports?: readonly RelayedReport[] | null;
 } & Controllers;
 
 export type ControllerResponse =
@@ -165,6 +170,7 @@ function isValid(request: BrokerRequest): boolean {
         typeof request.applied === "bigint" &&
         [request.stopping, request.hanging ?? false].every((one) => typeof one === "boolean") &&
         list(request.ends) &&
+        (request.report === undefined || isPeerReport(request.report)) &&
         isWish(request.wish)
       );
     case "alter-isr":

@@ -11,7 +11,7 @@ export interface OutOfSyncReplicas {
 
 /**
  * Partitions that this broker holds, that a live broker leads, and in whose ISR it is not. A partition without a leader is not waited for: there is nothing to catch up
- * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one whose disk is full or has failed may never come back.
+ * with. A replica that a reassignment adds or removes belongs in no ISR yet, or no more, and one whose disk is slow, is full or has failed may never come back.
  */
 export function outOfSyncReplicas(image: ClusterImage, id: NodeId): OutOfSyncReplicas {
   const leads = new Set<number>(

@@ -5,11 +5,16 @@
 import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../platform/base/ids.js";
 import type { MetadataImage, PartitionImage } from "./image.js";
 
-/** "full": it can be read, and has no room for records. "offline": its disk has failed. */
-export type ReplicaCondition = "online" | "full" | "offline";
+/**
+ * "slow": its fsyncs take much longer than those of the other replicas. "full": it can be read, and has no room for
+ * records. "offline": its disk has failed.
+ */
+export type ReplicaCondition = "online" | "slow" | "full" | "offline";
 
 const OFFLINE = uuid("AAAAAAAAAAAAAAAAAAAAAQ"); // (0,1), Kafka's UNASSIGNED: never carry its directory ids over
 const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
+const SLOW = uuid("AAAAAAAAAAAAAAAAAAAAYg");
+const CONDITION_IDS = { offline: OFFLINE, full: FULL, slow: SLOW } as const;
 
 /**
  * An id with this prefix continues with a letter for the condition and the last 62 bits of a `digestOf`. It records
@@ -17,7 +22,8 @@ const FULL = uuid("AAAAAAAAAAAAAAAAAAAAYw"); // the last reserved id
  * broker confirms that it has the log, or the replica rejoins the ISR.
  */
 const AWAITING = "AAAAAAAAAA";
-const LETTERS = { online: "N", full: "F", offline: "O" } as const;
+// Older builds would overlook a mark with another letter, so a replica that awaits a directory is never "slow".
+const LETTERS = { online: "N", slow: "N", full: "F", offline: "O" } as const;
 const tailOf = (directory: Uuid): string => directory.slice(AWAITING.length + 1);
 
 type Row = Pick<PartitionImage, "replicas" | "directories">;
@@ -36,11 +42,12 @@ function awaitingCondition(slot: Uuid | undefined): ReplicaCondition | null {
 
 export function conditionOf(row: Row, id: NodeId): ReplicaCondition {
   const slot = slotOf(row, id);
+  if (slot === SLOW) return "slow";
   return slot === OFFLINE ? "offline" : slot === FULL ? "full" : (awaitingCondition(slot) ?? "online");
 }
 
 export function isConditionId(directory: Uuid): boolean {
-  return directory === OFFLINE || directory === FULL || awaitingCondition(directory) !== null;
+  return directory === OFFLINE || directory === FULL || directory === SLOW || awaitingCondition(directory) !== null;
 }
 
 /** The row's directories with this replica's condition. @param own a directory of its broker, which stands for "online" */
@@ -48,7 +55,7 @@ export function withCondition(row: Row, id: NodeId, condition: ReplicaCondition,
   if (conditionOf(row, id) === condition) return row.directories;
   const awaited = awaitedDigest(row, id);
   if (awaited !== null) return withAwaited(row, id, condition, awaited);
-  return withSlot(row, id, condition === "offline" ? OFFLINE : condition === "full" ? FULL : own);
+  return withSlot(row, id, condition === "online" ? own : CONDITION_IDS[condition]);
 }
 
 /** An id that ends like the digest that `withAwaited` has recorded; null if there is none. */

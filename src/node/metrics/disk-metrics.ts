@@ -83,6 +83,18 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
     () => samples([[{}, sum(offline().map(([, count]) => count))]]),
   );
 
+  const { diskSpeeds } = replicas;
+  meter.observe(
+    "kontiki_log_dir_slow",
+    "1 while the log directory's fsyncs are persistently much slower than those of other brokers.",
+    () => samples(directories.online.map((one) => [{ logdirectory: one.path }, diskSpeeds.slow(one) === null ? 0 : 1])),
+  );
+  meter.observe(
+    "kontiki_log_dir_sync_seconds",
+    "Recent fsync time of the log directory: the mean over 5 s, weighted by duration. It is 0 while the directory is idle.",
+    () => samples(directories.online.map((one) => [{ logdirectory: one.path }, (diskSpeeds.syncMs(one) ?? 0) / 1000])),
+  );
+
   meter.observe(
     "kontiki_log_dir_journal_syncs_total",
     "Fsyncs of the log directory's journal (write-ahead log). Each fsync covers multiple partitions.",

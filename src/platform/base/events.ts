@@ -64,7 +64,8 @@ export type NodeFacts =
   | { readonly kind: "broker-resumed" };
 
 /** Why a replica no longer leads, or has left the ISR. */
-export type ReplicaCause = FenceCause | DrainCause | "disk-full" | "disk-failed" | "reassigned";
+export type ReplicaCause =
+  FenceCause | DrainCause | "disk-full" | "disk-failed" | "disk-slow" | "unreachable" | "reassigned";
 
 export type PartitionFacts =
   // Noted by controllers.

@@ -24,6 +24,9 @@ export const EVENTS = {
   "disk-full":
     "Free disk space in a log directory is below the reserve. Writes to its partitions are rejected, or their leadership moves to other brokers.",
   "disk-has-room": "A log directory that was full accepts writes again.",
+  "disk-degraded":
+    "A log directory's fsyncs are persistently much slower than those of other brokers. Its replicas give up leadership, and leave the ISR where enough others remain.",
+  "disk-recovered": "A log directory that was slow has recovered, and its replicas rejoin the ISR.",
   "disk-failed": "A log directory of this broker is offline. The broker continues with its remaining log directories.",
   "disk-replaced":
     "A failed disk was replaced with an empty disk, and its replicas are being fetched from their leaders.",
@@ -40,6 +43,8 @@ export const EVENTS = {
   "feature-level-raised": "The cluster has a new feature level: nodes of older builds can no longer join.",
   "zookeeper-session-expired": "The broker's ZooKeeper session has expired, and the broker is registering again.",
   "leader-elected": "This broker has become leader of a partition, with the leader epoch in `epoch`.",
+  "leader-resigned":
+    "This broker has handed the leadership of a partition to another replica, because its disk is slow or no follower can connect to it.",
   "isr-shrank": "A replica has fallen behind and left the ISR of a partition.",
   "isr-grew": "A replica has caught up and joined the ISR of a partition.",
   "topic-created": "A topic was created.",

@@ -203,6 +203,8 @@ function became(id: number | null, cause: ReplicaCause | "lagging"): string {
     "disk-stalled": `${its("disk")} did not respond`,
     "disk-full": `${its("disk")} was full`,
     "disk-failed": `${its("disk")} failed`,
+    "disk-slow": `${its("disk")} was much slower than those of other brokers`,
+    unreachable: `no follower could connect to ${node}`,
     reassigned: `${its("replica")} was moved`,
     lagging: `${node} fell behind`,
     unknown: `${node} became unavailable (the cause was recorded only by the controller that was active then)`,

@@ -203,10 +203,18 @@ function apart(replica: Replica): Trouble | null {
 }
 
 function slowDisk(replica: Replica): Trouble | null {
-  const { cluster, broker, own } = replica;
+  const { cluster, broker, partition, own } = replica;
   const recent = own.filter(({ kind, atMs }) => kind === "disk-slow" && cluster.nowMs - atMs < SLOW_DISK_MS);
-  const events = [...recent.slice(-3), ...(wasFor(replica, "disk-stalled") ? replica.departure : [])];
-  const evidence = events.map((one) => pastEvent(one, cluster.nowMs));
+  const lastChange = cluster.events
+    .filter((one) => concerns(one, partition))
+    .findLast((one) => (one.kind === "isr-shrank" || one.kind === "isr-grew") && one.replica === broker.id);
+  const events = [
+    ...recent.slice(-3),
+    ...(wasFor(replica, "disk-stalled") ? replica.departure : []),
+    ...(lastChange?.kind === "isr-shrank" && lastChange.cause === "disk-slow" ? [lastChange] : []),
+  ];
+  const says = (broker.state?.troubles ?? []).map((text) => `broker ${broker.id} reports: ${text}`);
+  const evidence = [...says, ...events.map((one) => pastEvent(one, cluster.nowMs))];
   return events.length === 0 ? null : slow(broker.id, "is slow", evidence);
 }
 

@@ -5,6 +5,7 @@
 import { jobs } from "../../../src/node/jobs.js";
 import { epoch as toEpoch, nodeId, uuid, type NodeId, type Uuid } from "../../../src/platform/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../../src/controller/coordination/coordination.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { LogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import { BROKER_SETTINGS } from "../../../src/controller/metadata/broker-settings.js";
 import { ChangeLog } from "../../../src/controller/metadata/changes.js";
@@ -80,6 +81,7 @@ class HandCoordination implements Coordination {
     this.lost.push(...partitions);
   }
   readonly keepsConditions = true;
+  readonly peers = new PeerReports();
   reportConditions(): Promise<void> {
     return Promise.resolve();
   }

@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { epoch, nodeId, NO_UUID, type NodeId } from "../../../src/platform/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../../src/controller/coordination/coordination.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { IsrProposals } from "../../../src/broker/replication/leader/isr-proposals.js";
 import {
@@ -50,6 +51,7 @@ class Bench {
     } as unknown as World; // what proposals use of it
     const coordination = {
       brokerEpoch: 1n,
+      peers: new PeerReports(),
       image: {
         topicById: () => null,
         broker: (id: NodeId) => ({ epoch: this.epochOf(id), fenced: this.fenced.has(id), stopping: false }),

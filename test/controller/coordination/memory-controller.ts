@@ -18,6 +18,7 @@ import type {
   SessionState,
   TopicIdPartition,
 } from "../../../src/controller/coordination/coordination.js";
+import { PeerReports } from "../../../src/controller/coordination/peer-reports.js";
 import { decideAdmin } from "../../../src/controller/coordination/decide/admin.js";
 import {
   decideRegister,
@@ -178,6 +179,7 @@ class MemoryCoordination implements Coordination {
   }
 
   readonly keepsConditions = true;
+  readonly peers = new PeerReports();
 
   reportConditions(reports: readonly ConditionReport[]): Promise<void> {
     const { cluster } = this;

@@ -1,4 +1,4 @@
-/** What the controller decides when brokers report full and failed disks. */
+/** What the controller decides when brokers report slow, full and failed disks, and when a leader resigns. */
 import { expect, test } from "vitest";
 import { nodeId } from "../../../src/platform/base/ids.js";
 import { rebalanceRecords } from "../../../src/controller/coordination/decide/elections.js";
@@ -11,10 +11,12 @@ import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { conditionOf, type ReplicaCondition } from "../../../src/controller/metadata/replica-condition.js";
 import { ids, Model } from "./model.js";
 
+const SLOW = { condition: "online", isSlow: true } as const;
+
 /** One partition on brokers 1, 2 and 3. */
 class Partition extends Model {
-  constructor() {
-    super({ "min.insync.replicas": "2" });
+  constructor(minIsr = 2) {
+    super({ "min.insync.replicas": String(minIsr) });
     this.up(1, 2, 3);
     const assignments = [{ partition: 0, brokers: ids(1, 2, 3) }];
     const topics = [{ name: "t", configs: [], partitions: -1, replicationFactor: -1, assignments }];
@@ -26,7 +28,7 @@ class Partition extends Model {
   }
 
   report(id: number, condition: ReplicaCondition): PartitionImage {
-    const reports = [{ topicId: this.p.topicId, partition: 0, condition }];
+    const reports = [{ topicId: this.p.topicId, partition: 0, ...(condition === "slow" ? SLOW : { condition }) }];
     this.commit(decideConditions(this.image, nodeId(id), reports, this.context));
     checkImage(this.image);
     return this.p;
@@ -37,6 +39,16 @@ class Partition extends Model {
     const isr = ids(...members).map((id) => ({ id, brokerEpoch: this.image.broker(id)?.epoch ?? -1n }));
     const change = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, recovered: false };
     return this.do(decideIsr(this.image, leader ?? nodeId(0), [change], this.context))[0];
+  }
+
+  resign(successor: number, { topicId, leader, leaderEpoch, partitionEpoch } = this.p) {
+    const isr = this.p.isr.map((id) => ({ id, brokerEpoch: -1n }));
+    const change = { topicId, partition: 0, leaderEpoch, partitionEpoch, isr, recovered: false };
+    const [outcome] = this.do(
+      decideIsr(this.image, leader ?? nodeId(0), [{ ...change, successor: nodeId(successor) }], this.context),
+    );
+    checkImage(this.image);
+    return outcome;
   }
 
   reassign(...replicas: readonly number[]): PartitionImage {
@@ -115,4 +127,71 @@ test("a registration ends what the broker had reported, and nothing else", () =>
   one.register(3);
   expect(ids(1, 2, 3).map((id) => conditionOf(one.p, id))).toEqual(["full", "online", "online"]);
   expect(one.p).toMatchObject({ leader: 2, isr: [2], elr: [3] });
+});
+
+test.each([1, 2])("with min.insync.replicas=%i, a slow replica leaves the ISR only if two others remain", (minIsr) => {
+  const one = new Partition(minIsr);
+  expect(one.report(1, "slow")).toMatchObject({ leader: 2, isr: [2, 3], elr: [] });
+  expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
+  expect(one.report(3, "slow")).toMatchObject({ leader: 2, isr: [2, 3] });
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+});
+
+test("a slow replica stays in an ISR that min.insync.replicas needs, and does not get its leadership back", () => {
+  const one = new Partition(3);
+  expect(one.report(1, "slow")).toMatchObject({ leader: 1, isr: [1, 2, 3] });
+  expect(one.resign(3)).toMatchObject({ ok: true, leader: 3, isr: [1, 2, 3] });
+  expect(rebalanceRecords(one.image, 10, one.context)).toEqual([]);
+  one.fence(3);
+  expect(one.p.leader).toBe(2);
+});
+
+test("a slow replica rejoins when another one fails, and counts as a replacement for a full one", () => {
+  const one = new Partition();
+  one.report(3, "slow");
+  one.report(2, "full");
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+  expect(one.report(2, "full")).toMatchObject({ isr: [1, 3] });
+});
+
+test("a registration ends the condition of a slow replica", () => {
+  const one = new Partition();
+  one.report(1, "slow");
+  one.fence(1);
+  one.up(1);
+  expect(conditionOf(one.p, nodeId(1))).toBe("online");
+});
+
+test("a leader resigns in favour of a replica in the ELR, and remains eligible", () => {
+  const one = new Partition();
+  one.propose(1, 3);
+  one.propose(1);
+  expect(one.resign(2)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
+  expect(one.resign(3)).toMatchObject({ ok: true, leader: 3 });
+  expect(one.p).toMatchObject({ isr: [3], elr: [1], recovering: false });
+});
+
+test("a leader cannot resign in favour of a replica that is incomplete, fenced, full or itself", () => {
+  const ineligible = { ok: false, error: "INELIGIBLE_REPLICA" };
+  const alone = new Partition(1);
+  alone.propose(1);
+  expect([alone.resign(1), alone.resign(2), alone.resign(9)]).toEqual([ineligible, ineligible, ineligible]);
+  const one = new Partition(3);
+  one.report(2, "full");
+  one.fence(3);
+  expect([one.resign(2), one.resign(3)]).toEqual([ineligible, ineligible]);
+});
+
+test("a resignation that an ISR change has overtaken is rejected", () => {
+  const one = new Partition();
+  const before = one.p;
+  one.propose(1, 2);
+  expect(one.resign(2, before)).toEqual({ ok: false, error: "INVALID_UPDATE_VERSION" });
+});
+
+test("leadership does not return to a preferred replica to which the leader cannot connect", () => {
+  const one = new Partition();
+  one.resign(2);
+  expect(rebalanceRecords(one.image, 10, one.context, null, (from, to) => from === 2 && to === 1)).toEqual([]);
+  expect(rebalanceRecords(one.image, 10, one.context, null, (from) => from === 1)).toHaveLength(1);
 });

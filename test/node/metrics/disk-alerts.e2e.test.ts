@@ -13,10 +13,11 @@ const MINUTES = 600;
 const [SLOW, FAST] = ["KontikiDiskFillsUp", "KontikiDiskFillsUpFast"];
 const { groups } = parse(readFileSync(RULES, "utf8")) as { groups: { rules: { alert: string }[] }[] };
 const [STALLED, CATCH_UP, SKEWED] = ["KontikiPartitionsStalled", "KontikiCatchUpStalled", "KontikiLeadershipSkewed"];
+const SLOW_DISK = "KontikiDiskSlow";
 const MEMORY = "KontikiMemoryShareFull";
 const rules = groups
   .flatMap((group) => group.rules)
-  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED, MEMORY].includes(alert));
+  .filter(({ alert }) => [SLOW, FAST, STALLED, CATCH_UP, SKEWED, SLOW_DISK, MEMORY].includes(alert));
 
 /** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
@@ -70,6 +71,12 @@ const constant = (name: string, value: number, labels = 'pod="a"') => ({
 test.runIf(hasPromtool)("a stalled partition alerts after a minute", () => {
   expectFiring([constant("partitions_stalled", 1)], { 0: [], 1: [STALLED] });
   expectFiring([constant("partitions_stalled", 0)], { 20: [] });
+});
+
+test.runIf(hasPromtool)("a slow disk alerts after two minutes", () => {
+  const slow = (value: number) => constant("log_dir_slow", value, 'pod="a",logdirectory="/data"');
+  expectFiring([slow(1)], { 1: [], 2: [SLOW_DISK] });
+  expectFiring([slow(0)], { 20: [] });
 });
 
 test.runIf(hasPromtool)("an idle catch-up alerts unless the follower is receiving from that leader", () => {

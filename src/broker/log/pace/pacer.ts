@@ -1,5 +1,6 @@
 /** Observes the fsyncs of one log directory, and paces its background I/O as pace.ts decides. */
 import type { Clock } from "../../../platform/world/clock.js";
+import { SyncTimes } from "../../../platform/world/slow-syncs.js";
 import type { Room } from "../directory/room.js";
 import { FIRST_PACE, isDelayed, nextPace, nextQuietMs, STEP_MAX_BYTES } from "./pace.js";
 
@@ -14,6 +15,8 @@ export class Pacer {
   readonly pausedMs: Record<BackgroundWork, number> = { deletion: 0, compaction: 0, move: 0, "catch-up": 0 };
   /** Number of fsyncs that were slow while background I/O ran. */
   delayedSyncs = 0;
+  /** All other fsyncs, which show the disk's own speed. */
+  readonly syncTimes = new SyncTimes();
   /** Bytes appended to the logs, except by replicas that are catching up. */
   appendedBytes = 0;
   #quietMs = 0;
@@ -53,7 +56,8 @@ export class Pacer {
     // An fsync that began between two steps is ahead of the second, so even a slow disk shows its own latency.
     const isUndisturbed = beganMs >= this.#gap.fromMs && beganMs < this.#gap.endMs;
     if (isUndisturbed) this.#quietMs = nextQuietMs(this.#quietMs, tookMs);
-    else if (isDelayed(this.#quietMs, tookMs)) this.delayedSyncs++;
+    if (!isUndisturbed && isDelayed(this.#quietMs, tookMs)) this.delayedSyncs++;
+    else this.syncTimes.add(tookMs);
   }
 
   /** Marks I/O that has just begun as background I/O, until it settles. */

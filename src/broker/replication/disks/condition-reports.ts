@@ -1,4 +1,4 @@
-/** Reports to the controller which replicas have no room or no disk, until the metadata shows it. So it does not matter which report is lost, or which controller gets it. */
+/** Reports to the controller which replicas have a slow disk, no room or no disk, until the metadata shows it. So it does not matter which report is lost, or which controller gets it. */
 import type { ConditionReport, TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import { mustLeave } from "../../../controller/coordination/decide/replica-conditions.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
@@ -33,7 +33,7 @@ export class ConditionReports {
   constructor(
     readonly world: World,
     readonly parts: Pick<ReplicaManagerParts, "coordination" | "nodeId" | "defaults">,
-    readonly actual: (key: string) => ReplicaCondition,
+    readonly actual: (key: string, partition: PartitionImage) => ReplicaCondition,
     readonly directoryOf: (key: string) => Uuid | null,
   ) {
     this.#news = new Signal(world);
@@ -63,11 +63,15 @@ export class ConditionReports {
     const { image } = coordination;
     const p = known ?? image.topicById(which.topicId)?.partition(which.partition);
     if (p?.replicas.includes(nodeId) !== true) return null;
-    const condition = this.actual(key);
+    const actual = this.actual(key, p);
+    const condition = actual === "slow" ? "online" : actual;
     const found = condition === "offline" || awaitedDigest(p, nodeId) === null ? null : this.directoryOf(key);
     if (found !== null && !lacksAwaitedDirectory(image, p, nodeId, found)) return { ...which, condition, hasLog: true };
     const minIsr = () => effectiveMinIsr(image, image.topicById(p.topicId)?.name ?? "", replicationFactor(p), defaults);
-    return condition !== conditionOf(p, nodeId) || mustLeave(image, p, nodeId, minIsr) ? { ...which, condition } : null;
+    const stored = conditionOf(p, nodeId);
+    if (stored === "slow" && condition === "online" && !coordination.peers.keepsSlow) return null;
+    if (actual === stored && !mustLeave(image, p, nodeId, minIsr)) return null;
+    return { ...which, condition, ...(actual === "slow" && { isSlow: true }) };
   }
 
   async #run(): Promise<void> {

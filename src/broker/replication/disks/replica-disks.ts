@@ -1,10 +1,12 @@
-/** What this broker's replicas do when a disk fills up, has room again, fails or is replaced. */
+/** What this broker's replicas do when a disk becomes slow, fills up, has room again, fails or is replaced. */
 import { someNames } from "../../../platform/format/lists.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Refusal } from "../../../controller/coordination/admin.js";
 import type { TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage, PartitionImage } from "../../../controller/metadata/image.js";
 import {
+  awaitedDigest,
+  conditionOf,
   lacksAwaitedDirectory,
   mayLackLog,
   type ReplicaCondition,
@@ -18,8 +20,10 @@ import type { ReplicaManagerParts } from "../parts.js";
 import { keyOf, type Replica } from "../replica.js";
 import { ConditionReports } from "./condition-reports.js";
 import type { DirectorySlot } from "./directory-slot.js";
+import { isSlowAmong } from "./disk-speed.js";
 import { isLastCopy, mayReplaceLog, mustAwaitLog, nextStep, type OfflineReplica } from "./offline-replicas.js";
 import { hasRoom } from "./room-rules.js";
+import { SlowDisks } from "./slow-disks.js";
 
 export interface Replaced {
   readonly ok: true;
@@ -43,6 +47,7 @@ export interface Assignments {
 
 export class ReplicaDisks {
   readonly reports: ConditionReports;
+  readonly speeds: SlowDisks;
   readonly #offline = new Map<string, OfflineReplica>();
   /** Replicas that had no room when that was last looked at. */
   readonly #full = new WeakSet<Replica>();
@@ -59,9 +64,10 @@ export class ReplicaDisks {
     this.reports = new ConditionReports(
       world,
       parts,
-      (key) => this.#condition(key),
+      (key, p) => this.#condition(key, p),
       (key) => replicas.directoryOf(key),
     );
+    this.speeds = new SlowDisks(world, parts, () => this.checkAll());
     parts.directories.onOnline((directory) => directory.room.onChange(() => this.#onRoom(directory)));
     parts.directories.onFailure((slot) => this.#onFailure(slot));
     replicas.onWaitForRoom = (which) => this.reports.check(which);
@@ -98,6 +104,7 @@ export class ReplicaDisks {
   }
 
   async close(): Promise<void> {
+    await this.speeds.close();
     await this.#saving;
   }
 
@@ -122,7 +129,12 @@ export class ReplicaDisks {
   /** Brokers or settings have changed in the metadata: this broker may have registered again, or others may be enough to go on without it. */
   reconsider(): void {
     this.#reconsiderOffline();
+    if (this.parts.directories.online.some((directory) => this.speeds.slow(directory) !== null)) return this.checkAll();
     for (const replica of this.replicas.all) if (this.#full.has(replica)) this.reports.check(replica);
+  }
+
+  checkAll(): void {
+    for (const replica of this.replicas.all) this.reports.check(replica);
   }
 
   /** Its directory's room has changed, or it is in another directory. */
@@ -217,10 +229,26 @@ export class ReplicaDisks {
     });
   }
 
-  #condition(key: string): ReplicaCondition {
+  #condition(key: string, p: PartitionImage): ReplicaCondition {
     if (this.#offline.has(key)) return "offline";
     const replica = this.replicas.get(key);
-    return (replica === undefined ? this.replicas.waitsForRoom(key) : !hasRoom(replica.log)) ? "full" : "online";
+    if (replica === undefined) return this.replicas.waitsForRoom(key) ? "full" : "online";
+    return !hasRoom(replica.log) ? "full" : this.#isSlow(replica, p) ? "slow" : "online";
+  }
+
+  #isSlow({ log, rules }: Replica, p: PartitionImage): boolean {
+    const { coordination, directories, nodeId } = this.parts;
+    const disk = this.speeds.slow(directories.of(log));
+    // No acknowledgement waits for the fsyncs of a non-durable topic.
+    if (disk === null || !rules.durable || coordination.peers.relayed === null) return false;
+    if (awaitedDigest(p, nodeId) !== null) return false;
+    // A reassignment may need this replica in the ISR to complete.
+    if (p.adding.length + p.removing.length > 0 && !p.removing.includes(nodeId)) return false;
+    // A replica that is catching up delays no commit, and its disk may be slow only until it has finished.
+    if (!p.isr.includes(nodeId) && conditionOf(p, nodeId) !== "slow") return false;
+    const others = p.replicas.filter((id) => id !== nodeId);
+    // The controlled shutdown of another replica would wait for this one.
+    return isSlowAmong(disk, others) && !coordination.peers.leaving.some((id) => others.includes(id));
   }
 
   #onRoom(directory: LogDirectory): void {

@@ -1,5 +1,6 @@
 /** Keeps a fetcher for each broker from which partitions are replicated. */
 import type { NodeId } from "../../../platform/base/ids.js";
+import type { PeerReport } from "../../../controller/coordination/peer-reports.js";
 import type { Replica } from "../replica.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { Fetcher, type FetcherParts } from "./fetcher.js";
@@ -30,6 +31,12 @@ export class FetcherManager {
   /** For how long the current response of each leader has been arriving. */
   incoming(): readonly { readonly leader: NodeId; readonly receivingMs: number }[] {
     return Array.from(this.#fetchers.values(), ({ leader, receivingMs }) => ({ leader, receivingMs }));
+  }
+
+  unreachable(): PeerReport["unreachable"] {
+    return [...this.#fetchers.values()].flatMap(({ leader: id, unreachableMs }) =>
+      unreachableMs === null ? [] : { id, forMs: Math.round(unreachableMs) },
+    );
   }
 
   /** Does nothing after `stop`: a log that was being opened then may still call it. */

@@ -11,6 +11,7 @@ import { backoffMs } from "../../../platform/base/backoff.js";
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { isPromise } from "../../../platform/base/realm.js";
+import { isAlive } from "../../../controller/coordination/decide/context.js";
 import { ProtocolError } from "../../../protocol/wire/frame.js";
 import { decodeDelivery } from "../../../protocol/wire/internal/tail.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -71,6 +72,8 @@ export class Fetcher {
   /** Kinds of failure that were logged since the last response. */
   readonly #faults = new Set<string>();
   #respondedMs = -Infinity;
+  /** When the first of the connection attempts began that have all failed. */
+  #unreachableSinceMs: number | null = null;
   /** Runs since the leader was asked to end the waiting fetch early. */
   #hurry: Timer | null = null;
   /** It did not, so the connection was closed. */
@@ -97,6 +100,12 @@ export class Fetcher {
 
   get receivingMs(): number {
     return this.#client?.connection.receivingMs ?? 0;
+  }
+
+  /** For how long connections to the leader have failed; null if the last one succeeded, or the leader is down. */
+  get unreachableMs(): number | null {
+    const sinceMs = this.#unreachableSinceMs;
+    return sinceMs === null ? null : this.parts.world.clock.nowMs() - sinceMs;
   }
 
   respondedMs({ key }: Replica): number {
@@ -152,6 +161,7 @@ export class Fetcher {
 
   /** Brokers have changed in the metadata: the leader's address, its registration or ours may be known now. */
   onBrokers(): void {
+    if (!isAlive(this.parts.coordination.image, this.leader)) this.#unreachableSinceMs = null;
     if (this.#client === null) this.#wake?.();
   }
 
@@ -173,7 +183,8 @@ export class Fetcher {
 
   async #run(): Promise<void> {
     while (!this.#stopped) {
-      if (this.#partitions.size === 0) {
+      // An unreachable broker is dialled even after it has lost its partitions: it gets them back once that succeeds.
+      if (this.#partitions.size === 0 && this.#unreachableSinceMs === null) {
         this.#drop();
         await this.#pause(null);
         continue;
@@ -248,6 +259,7 @@ export class Fetcher {
       await this.#pause(this.#backoffMs());
       return false;
     }
+    if (this.#partitions.size === 0) return true;
     const request = this.#session.nextRequest(this.#tail);
     if (request === null) {
       await this.#pause(UNREADY_WAIT_MS);
@@ -286,13 +298,18 @@ export class Fetcher {
     const where = coordination.image.broker(this.leader)?.listeners.find((one) => one.name === listener);
     const token = coordination.sessionToken(this.leader);
     if (where === undefined || token === null || coordination.brokerEpoch === null) return null;
+    const beganMs = world.clock.nowMs();
     const client = await ReplicaClient.connect(world, where, {
       clientId: `replica-${nodeId}`,
       token,
       frames: this.memory.frames,
       tls,
       timeoutMs: this.#timeouts.connectMs,
+    }).catch((error: unknown) => {
+      if (isAlive(coordination.image, this.leader)) this.#unreachableSinceMs ??= beganMs;
+      throw error;
     });
+    this.#unreachableSinceMs = null;
     if (this.#stopped) {
       client.close();
       throw new ConnectionLost("closed");

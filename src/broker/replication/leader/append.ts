@@ -297,6 +297,7 @@ export class Appender {
     if (!result.ok) return rejected(result.error, result.message);
     if (producers.size > countBefore && options.sender) this.#producers.charge(replica, options.sender.memoryClient);
     this.#isolation.onAppend(replica);
+    if (options.acks === 1) role.view.acknowledgedEnd = replica.log.end;
     traffic.messagesIn += result.last - result.base + 1;
     traffic.bytesIn += batch.length;
     traffic.history.countIn(nowMs, result.last - result.base + 1, batch.length);
@@ -385,6 +386,8 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
     return rejected("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
   const full = fullBroker(replica);
   if (full !== null) return rejected("KAFKA_STORAGE_ERROR", noRoom(full));
+  if (role.name === "leader" && options.acks === 1 && role.view.isResigning && role.view.proposed !== null)
+    return rejected("NOT_LEADER_OR_FOLLOWER", "leadership is moving to another broker, retry");
   if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
     return rejected(
       "NOT_ENOUGH_REPLICAS",
@@ -397,7 +400,7 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
 function withDiskCause(rejection: Pending, { topicId, partition }: Replica, image: MetadataImage): Pending {
   const { error, message } = rejection.outcome;
   const p = error === "NOT_ENOUGH_REPLICAS" ? image.topicById(topicId)?.partition(partition) : null;
-  const id = p?.replicas.find((broker) => conditionOf(p, broker) !== "online");
+  const id = p?.replicas.find((broker) => ["full", "offline"].includes(conditionOf(p, broker)));
   if (p === null || p === undefined || id === undefined) return rejection;
   return rejected(
     error,

@@ -9,10 +9,22 @@ import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import { epoch as toEpoch, type NodeId } from "../../../platform/base/ids.js";
 import type { Coordination, IsrChange, IsrOutcome } from "../../../controller/coordination/coordination.js";
 import { mayJoin } from "../../../controller/coordination/decide/replica-conditions.js";
+import { isAlive } from "../../../controller/coordination/decide/context.js";
+import { unreachableMs } from "../../../controller/coordination/peer-reports.js";
+import { conditionOf } from "../../../controller/metadata/replica-condition.js";
 import type { Timer } from "../../../platform/world/clock.js";
 import type { World } from "../../../platform/world/world.js";
-import { lagDeadlineMs, onProposalRefused, propose, settleIsr, updateJoining, wantedIsr } from "./leader-view.js";
+import {
+  lagDeadlineMs,
+  onProposalRefused,
+  propose,
+  proposeSuccessor,
+  settleIsr,
+  updateJoining,
+  wantedIsr,
+} from "./leader-view.js";
 import type { IsrRules, LeaderView } from "./leader-view.js";
+import { wantedHandover, type Handover } from "./successor.js";
 import type { Replica } from "../replica.js";
 import { countIsrChange } from "../traffic.js";
 
@@ -24,6 +36,8 @@ const REFUSED_PAUSE_MS = 500;
 /** A follower is behind for a moment with each record: with a smaller bound it would leave the ISR and join again all the time. */
 const LAG_LEAST_MS = 100;
 const NO_RESPONSE: IsrOutcome = { ok: false, error: "REQUEST_TIMED_OUT" };
+/** A controller of an older build confirms a handover as an unchanged ISR. */
+const IGNORED: IsrOutcome = { ok: false, error: "INVALID_REQUEST" };
 
 /** A pending change, within one leader epoch. */
 interface Proposal {
@@ -31,6 +45,7 @@ interface Proposal {
   readonly view: LeaderView;
   readonly partitionEpoch: number;
   readonly isr: readonly NodeId[];
+  readonly handover: Handover | null;
 }
 
 export class IsrProposals {
@@ -64,7 +79,7 @@ export class IsrProposals {
   consider(replica: Replica): void {
     if (replica.role.name === "leader") replica.role.view.isrMayChange = false;
     this.#watchJoining(replica);
-    if (this.#closed || this.#queue.has(replica) || this.#wanted(replica) === null) return;
+    if (this.#closed || this.#queue.has(replica) || (this.#handover(replica) ?? this.#wanted(replica)) === null) return;
     this.#queue.set(replica, null);
     this.#plan();
   }
@@ -136,11 +151,25 @@ export class IsrProposals {
     return role.name === "leader" ? wantedIsr(role.view, this.#rules(replica, role.view)) : null;
   }
 
+  #handover({ role, topicId, partition: index }: Replica): Handover | null {
+    const { image, peers } = this.coordination;
+    if (role.name !== "leader" || peers.relayed === null || peers.relayed.length === 0) return null;
+    const partition = image.topicById(topicId)?.partition(index);
+    if (partition?.partitionEpoch !== role.view.partitionEpoch) return null;
+    return wantedHandover(role.view, {
+      nowMs: this.world.clock.nowMs(),
+      partition,
+      isAlive: (id) => isAlive(image, id),
+      unreachableMs: (from, to) => unreachableMs(peers.of(from), to),
+    });
+  }
+
   #rules(replica: Replica, { minIsr }: LeaderView): IsrRules {
-    const { image } = this.coordination;
+    const { image, keepsConditions, peers } = this.coordination;
     const hasDisk = (id: NodeId) => {
       const p = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
-      return p === null || !this.coordination.keepsConditions || mayJoin(image, p, id, minIsr);
+      if (p === null || !(conditionOf(p, id) === "slow" ? peers.keepsSlow : keepsConditions)) return true;
+      return mayJoin(image, p, id, minIsr);
     };
     return {
       nowMs: this.world.clock.nowMs(),
@@ -173,12 +202,19 @@ export class IsrProposals {
         proposals.push(before);
         continue;
       }
-      const wanted = this.#wanted(replica);
-      if (wanted === null || replica.role.name !== "leader") continue;
+      if (replica.role.name !== "leader") continue;
       const { view } = replica.role;
+      const handover = this.#handover(replica);
+      if (handover !== null) {
+        proposeSuccessor(view, handover.successor);
+        proposals.push({ replica, view, partitionEpoch: view.partitionEpoch, isr: view.isr, handover });
+        continue;
+      }
+      const wanted = this.#wanted(replica);
+      if (wanted === null) continue;
       this.#noteLaggards(replica, view, wanted);
       propose(view, wanted, this.world.clock.nowMs());
-      proposals.push({ replica, view, partitionEpoch: view.partitionEpoch, isr: wanted });
+      proposals.push({ replica, view, partitionEpoch: view.partitionEpoch, isr: wanted, handover: null });
     }
     return proposals;
   }
@@ -222,7 +258,7 @@ export class IsrProposals {
     this.onMove(replica);
   }
 
-  #change({ replica, view, partitionEpoch, isr }: Proposal): IsrChange {
+  #change({ replica, view, partitionEpoch, isr, handover }: Proposal): IsrChange {
     const own = this.coordination.brokerEpoch ?? -1n;
     return {
       topicId: replica.topicId,
@@ -234,13 +270,18 @@ export class IsrProposals {
         brokerEpoch: id === this.self ? own : (view.followers.get(id)?.brokerEpoch ?? -1n),
       })),
       recovered: view.recovering,
+      ...(handover !== null && { successor: handover.successor }),
     };
   }
 
   #settle(proposal: Proposal, outcome: IsrOutcome): "settled" | "unknown" | "refused" {
-    const { replica, view } = proposal;
-    if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // another leader epoch
+    const { replica, view, handover } = proposal;
     const fields = { topic: replica.topic, partition: replica.partition, epoch: view.epoch };
+    if (handover !== null && outcome.ok) {
+      if (outcome.leaderEpoch === view.epoch) outcome = IGNORED;
+      else this.world.logger.info({ event: "leader-resigned", ...fields, ...handover }, "leadership handed over");
+    }
+    if (replica.role.name !== "leader" || replica.role.view !== view) return "settled"; // another leader epoch
     if (outcome.ok) {
       if (outcome.leaderEpoch !== view.epoch) return "settled"; // the feed will bring the next epoch
       const before = view.isr;

@@ -59,6 +59,10 @@ export interface LeaderView {
   isr: readonly NodeId[];
   /** The ISR that was proposed to the controller, until it is decided. */
   proposed: readonly NodeId[] | null;
+  /** The pending proposal is a handover (successor.ts). Meaningless while `proposed` is null. */
+  isResigning: boolean;
+  /** The end of the last batch with acks=1, which is acknowledged before any follower has it. */
+  acknowledgedEnd: number;
   /** Followers outside the ISR that the high watermark waits for, each with its deadline (join-wait.ts). */
   joining: readonly { readonly id: NodeId; readonly untilMs: number }[];
   /** The effective min.insync.replicas. */
@@ -80,6 +84,7 @@ export function makeLeaderView(
   known: {
     readonly epochStart: number;
     readonly highWatermark: number;
+    readonly acknowledgedEnd?: number;
     readonly minIsr: number;
     readonly nowMs: number;
   },
@@ -109,6 +114,8 @@ export function makeLeaderView(
     replicationFactor: replicationFactor(image),
     isr: image.isr,
     proposed: null,
+    isResigning: false,
+    acknowledgedEnd: known.acknowledgedEnd ?? 0,
     joining: [],
     minIsr: known.minIsr,
     highWatermark: known.highWatermark,
@@ -297,6 +304,7 @@ export function wantedIsr(view: LeaderView, rules: IsrRules): readonly NodeId[] 
  */
 export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number): void {
   view.proposed = isr;
+  view.isResigning = false;
   for (const id of isr) {
     const follower = view.followers.get(id);
     if (follower !== undefined && !view.isr.includes(id)) follower.caughtUpMs = nowMs;
@@ -304,6 +312,12 @@ export function propose(view: LeaderView, isr: readonly NodeId[], nowMs: number)
   // A removed follower must fetch again before it can rejoin.
   for (const [id, follower] of view.followers)
     if (view.isr.includes(id) && !isr.includes(id)) follower.fetchedMs = NOT_FETCHED;
+}
+
+/** Records a handover. Until it is decided, commits also wait for the successor, and acks=1 writes are rejected. */
+export function proposeSuccessor(view: LeaderView, successor: NodeId): void {
+  view.proposed = [...new Set([...view.isr, successor])];
+  view.isResigning = true;
 }
 
 /** When the first ISR member that is behind reaches replica.lag.time.max.ms; null if none is behind. */

@@ -89,7 +89,7 @@ export function isDisplaced(image: ClusterImage, broker: NodeId): boolean {
   return false;
 }
 
-/** Whether a replica of the broker has yet to rejoin an ISR. Reassignments and full or failed disks do not count. */
+/** Whether a replica of the broker has yet to rejoin an ISR. Reassignments and slow, full or failed disks do not count. */
 export function isCatchingUp(image: ClusterImage, broker: NodeId): boolean {
   const wanted = (row: RowFacts): boolean => row.holds && !row.inIsr && row.leader >= 0 && !row.reassigning;
   for (const topic of image.topics())
@@ -100,16 +100,24 @@ export function isCatchingUp(image: ClusterImage, broker: NodeId): boolean {
   return false;
 }
 
-/** Leaders that can go back to their preferred replica, at most `limit` at a time; with `to`, only to that broker. */
+/**
+ * Leaders that can go back to their preferred replica, at most `limit` at a time; with `to`, only to that broker. A
+ * replica to which the leader cannot connect stays a follower, where it can be in sync.
+ */
 export function rebalanceRecords(
   image: ClusterImage,
   limit: number,
   context: DecideContext,
   to: NodeId | null = null,
+  cannotConnect: (from: NodeId, to: NodeId) => boolean = () => false,
 ): readonly MetadataRecord[] {
   // The preferred replica is the first of the row, so bit 0 of its ISR.
   const movable = (row: RowFacts): boolean =>
-    row.leader >= 0 && row.leader !== row.preferred && (row.isrBits & 1) !== 0 && (to === null || row.preferred === to);
+    row.leader >= 0 &&
+    row.leader !== row.preferred &&
+    (row.isrBits & 1) !== 0 &&
+    (to === null || row.preferred === to) &&
+    !cannotConnect(row.leader as NodeId, row.preferred as NodeId);
   return changeEach(image, { broker: null, wanted: movable, limit }, context, (p) => {
     const verdict = toPreferred(image, p);
     return typeof verdict === "string" ? null : verdict;

@@ -4,6 +4,7 @@ import type { IsrChange, IsrOutcome } from "../coordination.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
+import { conditionOf } from "../../metadata/replica-condition.js";
 import { isAlive, type DecideContext, type Decision } from "./context.js";
 import { changed, eligibleBeside, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
 import { finished } from "./reassign.js";
@@ -16,6 +17,22 @@ function handedOver(image: ClusterImage, p: PartitionImage, rules: TopicRules): 
   const minIsr = rules.minIsr(p);
   const { isr, elr } = withoutMember(p, p.leader, minIsr);
   return changed(p, elected(p, isr, elr, { alive, minIsr, unclean: false }));
+}
+
+/**
+ * Elects the replica that a leader has named as its successor, if that has all committed records: it is in the ISR, or
+ * in the ELR while nothing can be committed (KIP-966). The former leader remains eligible. Null if it cannot lead.
+ */
+function resigned(image: ClusterImage, p: PartitionImage, successor: NodeId, minIsr: number): PartitionChange | null {
+  if (successor === p.leader || p.recovering) return null;
+  const elr = p.isr.length < minIsr ? p.elr : [];
+  const alive = (id: NodeId) => id === successor && isAlive(image, id) && conditionOf(p, id) !== "full";
+  const next = elected(p, p.isr, elr, { alive, minIsr, unclean: false });
+  return next.leader === null ? null : changed(p, next);
+}
+
+function outcomeOf({ leader, leaderEpoch, partitionEpoch, isr }: Omit<IsrOutcome & { ok: true }, "ok">): IsrOutcome {
+  return { ok: true, leader, leaderEpoch, partitionEpoch, isr };
 }
 
 export function decideIsr(
@@ -38,6 +55,13 @@ export function decideIsr(
     if (p.leader !== from) return refuse("INVALID_REQUEST");
     if (ask.partitionEpoch < p.partitionEpoch) return refuse("INVALID_UPDATE_VERSION");
     if (ask.partitionEpoch > p.partitionEpoch) return refuse("NOT_CONTROLLER");
+    if (ask.successor !== undefined) {
+      const row = resigned(image, p, ask.successor, topicRules(image, topic.name, context).minIsr(p));
+      if (row === null) return refuse("INELIGIBLE_REPLICA");
+      taken.add(key);
+      records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [row] });
+      return outcomeOf(row);
+    }
     const isr = ask.isr.map((one) => one.id);
     if (!isr.includes(from) || new Set(isr).size !== isr.length || !isr.every((id) => p.replicas.includes(id)))
       return refuse("INVALID_REQUEST");
@@ -58,8 +82,7 @@ export function decideIsr(
       leader: p.leader,
       recovering: p.recovering && !ask.recovered,
     });
-    if (row === null)
-      return { ok: true, leader: p.leader, leaderEpoch: p.leaderEpoch, partitionEpoch: p.partitionEpoch, isr: p.isr };
+    if (row === null) return outcomeOf(p);
     taken.add(key);
     const directories = row.directories ?? p.directories;
     const last = finished(image, { ...p, isr: row.isr, elr: row.elr, recovering: row.recovering, directories }, rules);
@@ -70,8 +93,7 @@ export function decideIsr(
     );
     const next = last === null ? handedOver(image, { ...p, ...row, leader: p.leader, directories }, rules) : null;
     if (next !== null) records.push({ kind: "partitions-changed", topicId: ask.topicId, rows: [next] });
-    const { leader, leaderEpoch, partitionEpoch, isr: settled } = next ?? last ?? row;
-    return { ok: true, leader, leaderEpoch, partitionEpoch, isr: settled };
+    return outcomeOf(next ?? last ?? row);
   });
   return { records, reply };
 }

@@ -76,7 +76,8 @@ export function elected(
 ): NextPartition {
   const rules = { ...given, alive: (id: NodeId) => given.alive(id) && conditionOf(p, id) !== "offline" };
   if (p.leader !== null && isr.includes(p.leader) && rules.alive(p.leader)) return { isr, elr, leader: p.leader };
-  const fromIsr = p.replicas.find((id) => isr.includes(id) && rules.alive(id));
+  const inSync = p.replicas.filter((id) => isr.includes(id) && rules.alive(id));
+  const fromIsr = inSync.find((id) => conditionOf(p, id) !== "slow") ?? inSync[0];
   if (fromIsr !== undefined) return { isr, elr, leader: fromIsr };
   const fromElr = p.replicas.find((id) => elr.includes(id) && rules.alive(id));
   if (fromElr !== undefined) {

@@ -1,13 +1,21 @@
 /**
- * A broker reports replicas whose disk is full or has failed, or is well again. They leave the ISR, and other replicas lead. Full replicas stay if the others are fewer than
+ * A broker reports replicas whose disk is slow, is full or has failed, or is well again. They leave the ISR, and other replicas lead. Full replicas stay if the others are fewer than
  * min.insync.replicas: nothing could be written without them either, and below that minimum a new leader cannot show what is committed. So disks that fill up together change nothing
  * for readers.
+ *
+ * Slow replicas leave in the same way, but lower latency never justifies a single in-sync copy: two others must remain. A slow leader that stays resigns by itself (successor.ts).
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import type { MetadataRecord, PartitionChange } from "../../metadata/records.js";
-import { conditionOf, withCondition, withoutAwaited } from "../../metadata/replica-condition.js";
+import {
+  awaitedDigest,
+  conditionOf,
+  withCondition,
+  withoutAwaited,
+  type ReplicaCondition,
+} from "../../metadata/replica-condition.js";
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { ConditionReport } from "../coordination.js";
 import { isAlive, type DecideContext } from "./context.js";
@@ -18,17 +26,20 @@ export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, mi
   const condition = conditionOf(p, id);
   if (condition === "online" || !p.isr.includes(id)) return false;
   if (condition === "offline") return p.isr.length > 1 || p.leader === id;
-  return hasEnoughWithRoom(image, p, minIsr());
+  return isDispensable(image, p, condition, minIsr());
 }
 
-/** A full replica joins an ISR that it would not have to leave. */
+/** A slow or full replica joins an ISR that it would not have to leave. */
 export function mayJoin(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: number): boolean {
   const condition = conditionOf(p, id);
-  return condition === "online" || (condition === "full" && !hasEnoughWithRoom(image, p, minIsr));
+  return condition === "online" || (condition !== "offline" && !isDispensable(image, p, condition, minIsr));
 }
 
-function hasEnoughWithRoom(image: ClusterImage, p: PartitionImage, minIsr: number): boolean {
-  return p.isr.filter((id) => conditionOf(p, id) === "online" && isAlive(image, id)).length >= minIsr;
+/** Whether the ISR has enough members in a better condition. A full replica blocks writes, while a slow one delays them. */
+function isDispensable(image: ClusterImage, p: PartitionImage, condition: "slow" | "full", minIsr: number): boolean {
+  const better: readonly ReplicaCondition[] = condition === "slow" ? ["online"] : ["online", "slow"];
+  const count = p.isr.filter((id) => better.includes(conditionOf(p, id)) && isAlive(image, id)).length;
+  return count >= (condition === "slow" ? Math.max(2, minIsr) : minIsr);
 }
 
 export function decideConditions(
@@ -55,12 +66,13 @@ function reported(
   image: ClusterImage,
   before: PartitionImage,
   from: NodeId,
-  { condition, hasLog }: ConditionReport,
+  { condition, isSlow, hasLog }: ConditionReport,
   rules: TopicRules,
 ): PartitionChange | null {
   const own = image.broker(from)?.directories[0] ?? NO_UUID;
   const row = hasLog === true ? { ...before, directories: withoutAwaited(before, from, own) } : before;
-  const directories = withCondition(row, from, condition, own);
+  const becomesSlow = isSlow === true && condition === "online" && awaitedDigest(row, from) === null;
+  const directories = withCondition(row, from, becomesSlow ? "slow" : condition, own);
   const minIsr = rules.minIsr(before);
   let p = { ...before, directories };
   for (const id of before.isr) if (mustLeave(image, p, id, () => minIsr)) p = { ...p, ...withoutMember(p, id, minIsr) };

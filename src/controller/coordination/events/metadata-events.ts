@@ -63,6 +63,8 @@ function brokerFacts(old: BrokerImage | null, now: BrokerImage, absence: Absence
   return facts;
 }
 
+const CONDITION_CAUSES = { online: null, slow: "disk-slow", full: "disk-full", offline: "disk-failed" } as const;
+
 /** @param awayFor null for a broker that may lead */
 function partitionFacts(
   old: PartitionImage,
@@ -71,8 +73,7 @@ function partitionFacts(
 ): readonly PartitionFacts[] {
   const causeOf = (id: NodeId): ReplicaCause | null => {
     if (!now.replicas.includes(id)) return "reassigned";
-    const condition = conditionOf(now, id);
-    return awayFor(id) ?? (condition === "online" ? null : condition === "full" ? "disk-full" : "disk-failed");
+    return awayFor(id) ?? CONDITION_CAUSES[conditionOf(now, id)];
   };
   const facts: PartitionFacts[] = [];
   const inSync = now.isr.length;
@@ -85,7 +86,9 @@ function partitionFacts(
     if (!old.isr.includes(replica) && replica !== leader) facts.push({ kind: "isr-grew", replica, inSync });
   if (leader === previous) return facts;
   if (leader !== null) {
-    const cause = previous === null ? "leaderless" : (causeOf(previous) ?? "preferred");
+    // A healthy leader is otherwise replaced only by the preferred replica.
+    const healthyCause = leader === now.replicas[0] ? "preferred" : "unreachable";
+    const cause = previous === null ? "leaderless" : (causeOf(previous) ?? healthyCause);
     facts.push({ kind: "leader-elected", leader, previous, cause, from: sourceOf(leader, old, now) });
   } else if (previous !== null) {
     const eligible = [...now.isr, ...now.elr];

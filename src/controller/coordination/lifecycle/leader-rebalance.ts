@@ -39,6 +39,7 @@ export class LeaderRebalance {
     readonly log: DecisionLog,
     readonly context: DecideContext,
     readonly settings: RebalanceSettings,
+    readonly cannotConnect: (from: NodeId, to: NodeId) => boolean = () => false,
   ) {}
 
   /** A new controller cannot know which brokers have just restarted, so it assumes that all have. */
@@ -108,7 +109,7 @@ export class LeaderRebalance {
   /** @returns whether any leader has moved */
   async #move(to: NodeId | null): Promise<boolean> {
     const outcome = await this.log.decide((image) => {
-      const records = rebalanceRecords(image, LIMIT, this.context, to);
+      const records = rebalanceRecords(image, LIMIT, this.context, to, this.cannotConnect);
       return { records, reply: records.length > 0 };
     });
     return outcome.ok && outcome.reply;
