@@ -10,6 +10,8 @@ export interface DiskFaults {
   readonly stalled: boolean;
   /** Factor on all latencies. */
   readonly slowness: number;
+  /** Added to each fsync. */
+  readonly syncMs: number;
   /** How long each synchronous read and write blocks its thread. */
   readonly callMs: number;
 }
@@ -21,6 +23,7 @@ export const NO_DISK_FAULTS: DiskFaults = {
   full: false,
   stalled: false,
   slowness: 1,
+  syncMs: 0,
   callMs: 0,
 };
 

@@ -199,12 +199,12 @@ export class MachineDisk {
       this.#held.push(() => this.#wait(life, work, volume, done));
       return;
     }
-    if (this.#faults.slowness > 1) this.onEffect("disk-slow");
+    if (this.#faults.slowness > 1 || this.#faults.syncMs > 0) this.onEffect("disk-slow");
     const usualMs = (work === "sync" ? this.#syncMs : USUAL_MS[work]) * this.#faults.slowness;
     this.scheduler.at(
       life.thread.nowMs +
         this.seeded.around(usualMs, Math.min(usualMs * 20, SLOWEST_MS)) +
-        (work === "sync" ? this.syncDelayMs : 0),
+        (work === "sync" ? this.syncDelayMs + volume.syncDelayMs + this.#faults.syncMs : 0),
       life.thread,
       done,
     );

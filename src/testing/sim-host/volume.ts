@@ -7,6 +7,8 @@ export class Volume {
   failed = false;
   /** Asynchronous calls wait. Set by `MachineDisk.stallVolume`. */
   stalled = false;
+  /** Added to each fsync on this volume. */
+  syncDelayMs = 0;
   #foreignBytes = 0;
 
   /** @param path absolute; "" for the root */

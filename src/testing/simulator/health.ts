@@ -1,6 +1,7 @@
 /** Whether a cluster, or a core of it that should work alone, is healthy, according to what its nodes report to `inspect`. */
 import type { NodeId } from "../../platform/base/ids.js";
 import { replicationFactor, type MetadataImage, type PartitionImage } from "../../controller/metadata/image.js";
+import { conditionOf } from "../../controller/metadata/replica-condition.js";
 import type { SimCluster } from "./cluster/cluster.js";
 import type { SimNode } from "./cluster/node.js";
 import {
@@ -24,7 +25,12 @@ export function notReadyReason(cluster: SimCluster, ids: readonly number[]): str
   return null;
 }
 
-/** @returns why the cluster is not healthy; null if it is */
+/**
+ * A replica whose hardware has a slow disk may have left the ISR for that reason. It is marked as slow only after it
+ * has joined, so it still has to catch up.
+ *
+ * @returns why the cluster is not healthy; null if it is
+ */
 export function unhealthyReason(cluster: SimCluster): string | null {
   const ids = cluster.nodes.map((node) => node.id);
   const down = notReadyReason(cluster, ids);
@@ -35,10 +41,13 @@ export function unhealthyReason(cluster: SimCluster): string | null {
   if (leader === null) return "there is no active controller";
   const fenced = ids.find((id) => leader.image.broker(id as NodeId)?.fenced !== false);
   if (fenced !== undefined) return `broker ${fenced} is fenced`;
-  for (const [{ leader: first, isr, replicas, index, adding, removing }, topic] of partitionsOf(leader.image)) {
+  for (const [partition, topic] of partitionsOf(leader.image)) {
+    const { leader: first, isr, replicas, index, adding, removing } = partition;
+    const isTooSlow = (id: NodeId) =>
+      conditionOf(partition, id) === "slow" && cluster.node(id).machine.disk.syncDelayMs > 0;
     if (adding.length + removing.length > 0) return `replicas of ${topic}-${index} are being reassigned`;
     if (first === null) return `${topic}-${index} has no leader`;
-    if (isr.length < replicas.length)
+    if (replicas.some((id) => !isr.includes(id) && !isTooSlow(id)))
       return `the ISR of ${topic}-${index} is ${isr.join(", ")} of ${replicas.join(", ")}`;
   }
   return null;

@@ -170,6 +170,7 @@ export class ActiveFaults {
         full: sum.full || (change.full ?? false),
         stalled: sum.stalled || (change.stalled ?? false),
         slowness: Math.max(sum.slowness, change.slowness ?? 1),
+        syncMs: Math.max(sum.syncMs, change.syncMs ?? 0),
         callMs: Math.max(sum.callMs, change.callMs ?? 0),
       };
     this.cluster.node(id).machine.disk.fault(sum);

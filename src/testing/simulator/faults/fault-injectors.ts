@@ -1,4 +1,5 @@
 /** All kinds of faults, by their names in plans. */
+import * as degraded from "./degraded-faults.js";
 import * as disks from "./disk-faults.js";
 import * as ensemble from "./ensemble-faults.js";
 import type { FaultInjector } from "./fault-injector.js";
@@ -38,6 +39,8 @@ export const FAULT_INJECTORS: ReadonlyMap<string, FaultInjector> = new Map<strin
   ["directory-stalled", stalls.directoryStalled],
   ["suspend", stalls.suspend],
   ["late-heartbeat", stalls.lateHeartbeat],
+  ["disk-degraded", degraded.diskDegraded],
+  ["port-blocked", degraded.portBlocked],
   ["isolate", links.isolate],
   ["halves", links.halves],
   ["bridge", links.bridge],
@@ -69,11 +72,14 @@ export const ROOM_KINDS: readonly string[] = ["disk-filled", "disk-small"];
 export const FOLDER_KINDS: readonly string[] = ["folder-fails", "folder-lost", "kill-while-moving"];
 /** Drawn in addition to the other faults of a plan. */
 export const STALL_KINDS: readonly string[] = ["directory-stalled", "suspend", "late-heartbeat"];
+/** They last longer than other faults, and only narrow plans draw them. */
+export const DEGRADED_KINDS: readonly string[] = ["disk-degraded", "port-blocked"];
 /** They take room or a volume away, and leave the rest of the node alone. */
 export const VOLUME_KINDS: ReadonlySet<string> = new Set(["disk-full", ...ROOM_KINDS, "folder-fails", "folder-lost"]);
 
 /** Kinds for swarms: all except the negative control and those of ZooKeeper. */
 export const SWARM_KINDS: readonly string[] = [...FAULT_INJECTORS.keys()].filter(
   (name) =>
-    name !== "lying-disk" && ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS, ...STALL_KINDS].includes(name),
+    name !== "lying-disk" &&
+    ![...ZOOKEEPER_KINDS, ...ROOM_KINDS, ...FOLDER_KINDS, ...STALL_KINDS, ...DEGRADED_KINDS].includes(name),
 );

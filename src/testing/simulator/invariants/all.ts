@@ -51,6 +51,7 @@ import { markersDecided, stableDecided } from "./transactions.js";
 import { oneControllerFollowed, successorReadsAll } from "./zookeeper.js";
 import { producerIdBlocks, topicIds } from "./ids.js";
 import { producerState, sequencesContiguous } from "./producers.js";
+import { slowDiskYields, unreachableLeaderYields } from "./degraded.js";
 import { lateResponseTolerated, leaderUndisturbed, stalledDiskYields } from "./failover.js";
 import { reportsExplained } from "./self-reports.js";
 import { shareLock, shareSettled } from "./share-groups.js";
@@ -117,6 +118,8 @@ export const INVARIANTS: readonly Invariant[] = [
   pressureSpares,
   emptyDiskFollows,
   stalledDiskYields,
+  slowDiskYields,
+  unreachableLeaderYields,
   reportsExplained,
   // memory
   memoryNotNegative,

@@ -10,7 +10,7 @@ import type { Invariant } from "./invariant.js";
 const AFTERMATH_MS = 10_000;
 
 /** Finds the faults of one kind that hit a healthy cluster and overlap with no other. */
-class SingleFaults {
+export class SingleFaults {
   readonly #candidates: readonly FaultPlan[];
   readonly #wasHealthy = new Map<FaultPlan, boolean>();
 

@@ -68,6 +68,27 @@ const PROFILES = {
     };
   },
 
+  /** One disk, or all of them. A disk is observed for 30 s before its replicas return. */
+  "degraded-disk": (seeded) => {
+    const syncMs = logUniform(seeded, 700, 2_000);
+    return {
+      ...degraded(seeded, { everyMs: 1_000 }),
+      faults: [fault("disk-degraded", READY_MS, 40_000, seeded.chance(0.75) ? [seeded.pick(IDS)] : IDS, { syncMs })],
+      phases: { healedMs: RECOVERY_MS + 35_000, balancedMs: RECOVERY_MS + 35_000 },
+    };
+  },
+
+  /** One broker, or all of them. With the short lag limit, followers leave the ISR before leadership moves. */
+  "blocked-port": (seeded) => {
+    const { settings, ...others } = degraded(seeded, { everyMs: 500 });
+    return {
+      ...others,
+      settings: { ...settings, "replica.lag.time.max.ms": seeded.pick(["4000", "30000"]) },
+      faults: [fault("port-blocked", READY_MS, 40_000, seeded.chance(0.75) ? [seeded.pick(IDS)] : IDS)],
+      phases: { balancedMs: RECOVERY_MS },
+    };
+  },
+
   /** All disks are slow, and the quorum loses its leader. */
   "slow-fsyncs": (seeded) => {
     const syncDelayMs = logUniform(seeded, 150, 2_000);
@@ -187,6 +208,19 @@ function swarm(seeded: SeededRandom, kinds: readonly string[]): ReturnType<Profi
     settings: drawSettings(seeded.fork("settings")),
     faults: drawTimes(seeded.fork("faults"), seeded.shuffled(kinds), { ids: IDS, faultsMs, everyMs: 1_500 }),
     phases: { faultsMs, healedMs: 60_000 },
+  };
+}
+
+/** Preferred leaders are restored every few seconds, which must not undo a move while its cause lasts. */
+function degraded(seeded: SeededRandom, producer: { readonly everyMs: number }) {
+  const { topics, clients } = load(seeded.pick([1, 3, 3]), { ...producer, requestTimeoutMs: 10_000 });
+  const replicas = seeded.pick([2, 3, 3]);
+  const configs = { "min.insync.replicas": seeded.pick(["1", "2"]) };
+  return {
+    topics: topics.map((topic) => ({ ...topic, replicas, configs })),
+    clients,
+    settings: { "leader.imbalance.check.interval.seconds": "2" },
+    ...(seeded.chance(0.25) && ({ coordination: "zookeeper" } as const)),
   };
 }
 

@@ -186,6 +186,7 @@ const WITH: { readonly [name: string]: Field<number | string | boolean> } = {
   share,
   slowness: within(1, MANY),
   state: oneOf("stalled", "black-hole"),
+  syncMs: ms(0),
   to: oneOf("all", "one"),
   transactions: flag,
   upMs: ms(1),
