@@ -91,7 +91,7 @@ export function observeDisks({ clock, meter }: World, replicas: ReplicaManager):
   );
   meter.observe(
     "kontiki_log_dir_sync_seconds",
-    "Recent fsync time of the log directory: the mean over 5 s, weighted by duration. It is 0 while the directory is idle.",
+    "Typical fsync time of the log directory in the latest window of 5 s. It is 0 while the directory is idle.",
     () => samples(directories.online.map((one) => [{ logdirectory: one.path }, (diskSpeeds.syncMs(one) ?? 0) / 1000])),
   );
 

@@ -4,25 +4,30 @@ import type { EventRing } from "./event-ring.js";
 export const SLOW_SYNC_MS = 1_000;
 
 /**
- * The mean fsync time, weighted by duration, since a write is more likely to arrive during a long fsync. In a plain
- * mean, a thousand fast fsyncs would hide that the disk spent half of its time in one.
+ * How long a write waits for a disk: the larger of two measures. The typical fsync time is a geometric mean, which one
+ * outlier among a few fsyncs hardly changes. The other is the length of the fsync that is running at a random moment,
+ * or a thousand fast fsyncs would hide that the disk spent half of its time in one.
  */
 export class SyncTimes {
-  #sumMs = 0;
-  #squares = 0;
   #count = 0;
+  #sumMs = 0;
+  #logarithms = 0;
+  #squares = 0;
 
   add(tookMs: number): void {
-    this.#sumMs += tookMs;
-    this.#squares += tookMs * tookMs;
     this.#count++;
+    this.#sumMs += tookMs;
+    this.#logarithms += Math.log1p(tookMs);
+    this.#squares += tookMs * tookMs;
   }
 
-  /** The mean since the previous call; null if no fsync has ended. */
-  take(): number | null {
-    const meanMs = this.#count === 0 ? null : this.#sumMs > 0 ? this.#squares / this.#sumMs : 0;
-    this.#sumMs = this.#squares = this.#count = 0;
-    return meanMs;
+  /** The result for the `windowMs` since the previous call; null if no fsync has ended. */
+  take(windowMs: number): number | null {
+    if (this.#count === 0) return null;
+    const typicalMs = Math.expm1(this.#logarithms / this.#count);
+    const runningMs = this.#squares / Math.max(this.#sumMs, windowMs);
+    this.#count = this.#sumMs = this.#logarithms = this.#squares = 0;
+    return Math.max(typicalMs, runningMs);
   }
 }
 

@@ -1,9 +1,10 @@
 /**
  * Decides whether a disk is persistently much slower than the disks of other brokers. Pure; slow-disks.ts measures.
  *
- *   normal ──5 slow windows in a row──▶ slow ──6 fast windows in a row, doubled after each relapse──▶ normal
+ *   normal ──5 slow windows, no fast one──▶ slow ──6 fast windows, no slow one; doubled after each relapse──▶ normal
  *
- * The thresholds for the two directions differ by a factor of two, so that a disk near one of them keeps its state.
+ * The thresholds for slow and fast windows differ by a factor of two. A window in between counts for neither, so that a
+ * disk near a threshold keeps its state, and an outlier does not restart the count.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { FAST_SYNC_MS } from "../../../controller/coordination/peer-reports.js";
@@ -26,7 +27,7 @@ export interface SyncWindow {
 
 export interface NormalDisk {
   readonly name: "normal";
-  /** Consecutive slow windows. */
+  /** Slow windows since the last fast one. */
   readonly windows: number;
   /** The last recovery, and the number of fast windows that it took. */
   readonly recovery: { readonly atMs: number; readonly windows: number } | null;
@@ -34,7 +35,7 @@ export interface NormalDisk {
 
 export interface SlowDisk {
   readonly name: "slow";
-  /** Consecutive fast windows, and the number that ends this state. */
+  /** Fast windows so far, and the number that ends this state. */
   readonly windows: number;
   readonly windowsNeeded: number;
   /** The latest slow fsync time, and the latest median of the other brokers. */
@@ -56,8 +57,8 @@ export function nextSpeed(speed: DiskSpeed, window: SyncWindow): DiskSpeed {
 
 function afterNormal(speed: NormalDisk, syncMs: number, window: SyncWindow): DiskSpeed {
   const peerMs = medianMs(window);
-  if (peerMs === null && syncMs >= SLOW.fromMs) return speed;
-  if (peerMs === null || !isMuchSlower(syncMs, peerMs, window)) return { ...speed, windows: 0 };
+  if (isFast(syncMs, peerMs ?? 0)) return { ...speed, windows: 0 };
+  if (peerMs === null || !isMuchSlower(syncMs, peerMs, window)) return speed;
   if (speed.windows + 1 < SLOW.windows) return { ...speed, windows: speed.windows + 1 };
   const { recovery } = speed;
   const isRelapse = recovery !== null && window.nowMs - recovery.atMs < RELAPSE_MS;
@@ -67,12 +68,18 @@ function afterNormal(speed: NormalDisk, syncMs: number, window: SyncWindow): Dis
 
 function afterSlow(speed: SlowDisk, syncMs: number, window: SyncWindow): DiskSpeed {
   const peerMs = medianMs(window) ?? speed.peerMs;
-  if (syncMs >= FAST_SYNC_MS && syncMs >= FAST.ratio * peerMs) {
+  if (isMuchSlower(syncMs, peerMs, window)) {
     const faster = [...new Set([...speed.faster, ...fasterPeers(syncMs, window)])];
-    return { ...speed, windows: 0, syncMs, peerMs, faster };
+    // Even a healthy disk has a slow window now and then, which must not restart a long observation.
+    return { ...speed, windows: Math.max(0, speed.windows - FAST.windows), syncMs, peerMs, faster };
   }
+  if (!isFast(syncMs, peerMs)) return speed;
   if (speed.windows + 1 < speed.windowsNeeded) return { ...speed, windows: speed.windows + 1, peerMs };
   return { name: "normal", windows: 0, recovery: { atMs: window.nowMs, windows: speed.windowsNeeded } };
+}
+
+function isFast(syncMs: number, peerMs: number): boolean {
+  return syncMs < FAST_SYNC_MS || syncMs < FAST.ratio * peerMs;
 }
 
 function isMuchSlower(syncMs: number, peerMs: number, { loopDelayMs }: SyncWindow): boolean {

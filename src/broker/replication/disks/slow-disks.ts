@@ -73,7 +73,7 @@ export class SlowDisks {
     for (const directory of this.parts.directories.online) {
       const watched = this.#of(directory);
       const before = watched.speed;
-      const syncMs = directory.services.pacer.syncTimes.take();
+      const syncMs = directory.services.pacer.syncTimes.take(WINDOW_MS);
       if (syncMs !== null) watched.last = { syncMs, atMs: nowMs };
       const speed = (watched.speed = nextSpeed(before, { ...shared, syncMs }));
       if (speed.name !== before.name) this.#log(directory, speed);

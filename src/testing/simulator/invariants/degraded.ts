@@ -9,7 +9,7 @@ import type { Run } from "../run.js";
 import { SingleFaults } from "./failover.js";
 import type { Invariant } from "./invariant.js";
 
-/** A healthy simulated disk has occasional fsyncs of 75 ms, and a slow one must take eight times as long. */
+/** A slow disk must take eight times as long as the slowest healthy one that the simulator draws. */
 const SLOW_DISK = { withinMs: 35_000, fromSyncMs: 700 };
 const UNREACHABLE_WITHIN_MS = 22_000;
 

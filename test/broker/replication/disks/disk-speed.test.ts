@@ -47,6 +47,19 @@ test.each([
   expect(new Disk().run(20, syncMs, peersMs)).toBe(state);
 });
 
+test("a window between the thresholds restarts neither count", () => {
+  const disk = new Disk();
+  expect([disk.run(4, 1_000), disk.run(1, 1_000, [2, 200]), disk.run(1, 1_000)]).toEqual(["normal", "normal", "slow"]);
+  expect([disk.run(5, 2), disk.run(1, 150), disk.run(1, 2)]).toEqual(["slow", "slow", "normal"]);
+});
+
+test("one slow window does not restart a long observation", () => {
+  const disk = new Disk();
+  for (let i = 0; i < 2; i++) expect([disk.run(5, 2_000), disk.run(12, 2)]).toEqual(["slow", "normal"]);
+  expect([disk.run(5, 2_000), disk.run(20, 2), disk.run(1, 2_000)]).toEqual(["slow", "slow", "slow"]);
+  expect(disk.windowsToRecover()).toBe(10);
+});
+
 test("a busy event loop does not make a disk slow", () => {
   expect(new Disk().run(20, 600, [2, 2], 150)).toBe("normal");
 });
@@ -55,7 +68,7 @@ test("a slow disk recovers only well below the thresholds, and not by being idle
   const disk = new Disk();
   disk.run(5, 2_000);
   expect([disk.run(20, null), disk.run(20, 100), disk.run(20, 400, [100, 100])]).toEqual(["slow", "slow", "slow"]);
-  expect([disk.run(5, 99), disk.run(1, 100), disk.run(5, 99)]).toEqual(["slow", "slow", "slow"]);
+  expect([disk.run(5, 99), disk.run(1, 200), disk.run(5, 99)]).toEqual(["slow", "slow", "slow"]);
   expect(disk.run(1, 99)).toBe("normal");
 });
 
@@ -84,5 +97,11 @@ test("many fast fsyncs do not hide a long one", () => {
   const times = new SyncTimes();
   for (let i = 0; i < 2_000; i++) times.add(1);
   times.add(2_000);
-  expect([times.take(), times.take()]).toEqual([1_000.5, null]);
+  expect([times.take(WINDOW_MS), times.take(WINDOW_MS)]).toEqual([800.4, null]);
+});
+
+test("one outlier among a few fsyncs hardly counts", () => {
+  const times = new SyncTimes();
+  for (const tookMs of [5, 5, 5, 300]) times.add(tookMs);
+  expect(times.take(WINDOW_MS)).toBeLessThan(20);
 });
