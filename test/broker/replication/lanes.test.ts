@@ -3,7 +3,7 @@ import { Lanes } from "../../../src/broker/replication/lanes.js";
 import { Slices } from "../../../src/platform/world/slices.js";
 import type { World } from "../../../src/platform/world/world.js";
 
-test("of 5,000 logs that are opened together, 50 begin in each turn of the event loop", async () => {
+test("of 5,000 logs that are opened together, 49 begin in each turn of the event loop", async () => {
   const perTurn = [0];
   const turn = () => new Promise<void>((resolve) => setImmediate(() => (perTurn.push(0), resolve())));
   const own = () => undefined;
@@ -14,5 +14,5 @@ test("of 5,000 logs that are opened together, 50 begin in each turn of the event
       perTurn.push((perTurn.pop() ?? 0) + 1);
     });
   await lanes.settled();
-  expect([Math.max(...perTurn), perTurn.reduce((sum, count) => sum + count)]).toEqual([50, 5_000]);
+  expect([Math.max(...perTurn), perTurn.reduce((sum, count) => sum + count)]).toEqual([49, 5_000]); // the 50th ends the slice
 });
