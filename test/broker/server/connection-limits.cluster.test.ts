@@ -1,6 +1,6 @@
 /** What one connection may take, and that it takes it from nobody else. */
 import { connect, type Socket } from "node:net";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { startCluster, type Cluster } from "../../../src/node/cluster.js";
 import { FrameSplitter, ProtocolError } from "../../../src/protocol/wire/frame.js";
 import { listTopics } from "../../../src/tools/cluster/topics.js";
@@ -23,13 +23,12 @@ afterAll(async () => {
   await cluster.close();
 });
 
-function dial(): { readonly socket: Socket; readonly open: Promise<void>; readonly ended: Promise<void> } {
+function dial(): { readonly socket: Socket; readonly ended: Promise<void> } {
   const socket = connect({ host: "127.0.0.1", port });
   sockets.add(socket);
   socket.on("error", () => undefined).resume();
   return {
     socket,
-    open: new Promise((resolve) => socket.once("connect", resolve)),
     ended: new Promise((resolve) => socket.once("close", () => resolve())),
   };
 }
@@ -39,6 +38,16 @@ const length = (n: number) => {
   head.writeInt32BE(n);
   return head;
 };
+
+/** Resolves once the broker has answered an ApiVersions request on a new connection. */
+function dialServed(): Promise<ReturnType<typeof dial>> {
+  const one = dial();
+  one.socket.write(Buffer.concat([length(10), Buffer.from([0, 18, 0, 0, 0, 0, 0, 1, 0, 0])]));
+  return new Promise((resolve, reject) => {
+    one.socket.once("data", () => resolve(one));
+    one.socket.once("close", () => reject(new Error("the connection was rejected")));
+  });
+}
 
 test("a frame longer than socket.request.max.bytes ends the connection, one of that length does not", async () => {
   const tooLong = dial();
@@ -74,8 +83,8 @@ test("hostile connections do not disturb another one", async () => {
 });
 
 test("max.connections.per.ip refuses the next one, and one that leaves makes room", async () => {
-  const held = Array.from({ length: PER_IP }, dial);
-  await Promise.all(held.map((one) => one.open));
+  // The broker may still count the connections of earlier tests, until it has seen them close.
+  const held = await Promise.all(Array.from({ length: PER_IP }, () => vi.waitFor(dialServed, 10_000)));
   const refused = dial();
   await refused.ended;
   for (const one of held) expect(one.socket.readyState).toBe("open");
