@@ -76,6 +76,7 @@ const recorder = new Recorder("neighbours", {
 });
 const rows = [];
 let stage = null;
+let closed = Promise.resolve();
 
 function record(row) {
   const place = { case: `${row.load}, ${row.memoryMib} MiB`, system: row.system };
@@ -86,10 +87,11 @@ function record(row) {
   else console.error(summaryLine(row));
 }
 
-async function closeStage() {
-  const closing = stage;
+/** An interruption also waits for a stage that is already being closed. */
+function closeStage() {
+  closed = stage?.close() ?? closed;
   stage = null;
-  await closing?.close();
+  return closed;
 }
 
 /** The loads share a cluster. It is replaced after a crash, and for the slow disk, which needs three nodes. */
@@ -104,6 +106,7 @@ async function runLoads({ system, kind, dist }, memoryMib) {
         Object.assign(rows.at(-1), { aftermath: error.message });
         return closeStage();
       });
+      if (isInterrupted) return;
       if (stage === null) {
         stage = new Stage();
         await stage.start({ kind, dist, hasSlowDisk, classPath, memoryMib, logPrefix, cgroup: options.cgroup });
