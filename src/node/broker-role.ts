@@ -240,7 +240,7 @@ export async function startBroker(
   };
 
   // The port is open before registration, so that a refused connection proves that the broker is dead.
-  const buffers = socketBuffers(settings);
+  const buffers = socketBuffers(services);
   const listeners = config.listeners.map(
     (one) =>
       new BrokerListener(services, one.name, one.bind, one.security, limits, one.isDialled && config.originOf, buffers),

@@ -16,6 +16,8 @@ const POLL_MS = 10;
 const RECEIVE_BUFFER = "socket.receive.buffer.bytes";
 /** From this round-trip time on, the default receive buffer would limit a producer to less than about 30 MB/s. */
 const DISTANT_MS = 5;
+/** The default maximum of net.ipv4.tcp_rmem. Such buffers may take a quarter of the memory if all of them fill up. */
+const AUTOTUNED_BYTES = 6 * 2 ** 20;
 
 export class BrokerListener {
   readonly #connections = new Set<ClientConnection>();
@@ -132,10 +134,11 @@ export class BrokerListener {
   }
 }
 
-export function socketBuffers(settings: BrokerServices["settings"]): SocketBuffers {
+export function socketBuffers({ settings, world }: Pick<BrokerServices, "settings" | "world">): SocketBuffers {
   return {
     unsentBytes: settings.number("socket.send.buffer.bytes"),
     receiveBytes: settings.number(RECEIVE_BUFFER),
     autotunedFromMs: settings.fixed.has(RECEIVE_BUFFER) ? Infinity : DISTANT_MS,
+    autotunedLeft: Math.floor(world.memoryBudget.limits.processBytes / 4 / AUTOTUNED_BYTES),
   };
 }

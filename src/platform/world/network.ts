@@ -17,6 +17,8 @@ export interface SocketBuffers {
   readonly receiveBytes: number;
   /** A connection with at least this round-trip time ignores `receiveBytes`. */
   readonly autotunedFromMs: number;
+  /** How many further connections may do that. The listeners that share this object count it down, and up again. */
+  autotunedLeft: number;
 }
 
 export interface ListenOptions extends Remote {

@@ -12,7 +12,12 @@ import { hostMaking } from "./making.js";
 const authority = Authority.create();
 const material = { own: authority.issue(), authorities: null };
 const serving = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" } as const;
-const BUFFERS: SocketBuffers = { unsentBytes: 50_000, receiveBytes: 40_000, autotunedFromMs: Infinity };
+const BUFFERS: SocketBuffers = {
+  unsentBytes: 50_000,
+  receiveBytes: 40_000,
+  autotunedFromMs: Infinity,
+  autotunedLeft: 1,
+};
 
 async function listen(options: Partial<ListenOptions>, onConnection: (connection: Connection) => void) {
   const making = await hostMaking();
@@ -62,6 +67,18 @@ describe.skipIf(process.platform !== "linux")("on Linux", () => {
     expect(sizes().unsent).toBe(100_000);
     expect(sizes().receive).not.toBe(80_000);
   });
+
+  test.each([false, true])(
+    "only a limited number of distant clients is autotuned at a time (TLS: %s)",
+    async (isSecure) => {
+      const buffers = { ...BUFFERS, autotunedFromMs: 0.001 };
+      const { connection, setsockopt } = await accept(buffers, isSecure);
+      setsockopt.mockRestore();
+      expect((await accept(buffers, isSecure)).sizes().receive).toBe(80_000);
+      connection.destroy();
+      await vi.waitFor(() => expect(buffers.autotunedLeft).toBe(1));
+    },
+  );
 
   test("a size of -1 keeps the system's default", async () => {
     const { setsockopt } = await accept({ ...BUFFERS, unsentBytes: -1, receiveBytes: -1 });

@@ -111,9 +111,9 @@ export class HostNetwork implements Network {
     }
     const { tls, welcomes, buffers } = options;
     if (welcomes !== undefined && !this.#isWelcome(accepted, welcomes)) return void accepted.destroy();
-    if (buffers !== undefined) limitBuffers(accepted, buffers);
     const sink: Sink = { connection: null };
     const socket = tls === undefined && HAS_NODE_SOCKETS ? readIntoShared(accepted, sink) : accepted;
+    if (buffers !== undefined) limitBuffers(socket, buffers);
     addClient(socket);
     const handOver = (connection: Connection) => {
       this.#accepted.set(connection, socket);

@@ -19,10 +19,15 @@ const TCP_NOTSENT_LOWAT: Option = [6, 25];
 const RTT_WORD = 17;
 const INT_MAX = 2 ** 31 - 1;
 
-export function limitBuffers(socket: net.Socket, { unsentBytes, receiveBytes, autotunedFromMs }: SocketBuffers): void {
+export function limitBuffers(socket: net.Socket, buffers: SocketBuffers): void {
+  const { unsentBytes, receiveBytes, autotunedFromMs } = buffers;
   // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a long link.
   if (unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(unsentBytes));
-  if (receiveBytes <= 0 || roundTripMs(socket) >= autotunedFromMs) return;
+  if (receiveBytes <= 0) return;
+  if (buffers.autotunedLeft > 0 && roundTripMs(socket) >= autotunedFromMs) {
+    buffers.autotunedLeft--;
+    return void socket.once("close", () => buffers.autotunedLeft++);
+  }
   set(socket, SO_RCVBUF, receiveBytes);
   // The handshake limited the window to the default buffer, and only autotuning would raise that limit.
   set(socket, TCP_WINDOW_CLAMP, doubled(receiveBytes));
