@@ -80,8 +80,8 @@ export interface ReadMemory {
   readonly maxBytes: number;
   /** In a response of this size, partitions with at least the returned size are left in the log (`DeferredBytes`). */
   storedFromBytes(totalBytes: number): number;
-  /** The response waits for a disk. @returns what to call when it no longer does */
-  onColdRead(bytes: number): () => void;
+  /** Counts a response while it waits for a disk; a negative size ends that. */
+  countColdRead(bytes: number): void;
 }
 
 export interface FetchOptions {

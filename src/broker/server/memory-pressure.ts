@@ -7,8 +7,6 @@ import type { World } from "../../platform/world/world.js";
 /** A share is reported as full for this long after a rejection, and logged at most this often. */
 export const REJECTING_MS = 60_000;
 const NEARLY_FULL = 0.8;
-/** All kinds of state fill up together. Only those that use this fraction of the limit are named. */
-const NAMED_FILL = 0.1;
 
 const MORE_MEMORY = "give every broker more memory";
 const ADVICE: { readonly [Name in ShareName]?: string } = {
@@ -29,7 +27,7 @@ export function memoryPressure({ memoryBudget, clock }: Pick<World, "memoryBudge
   return Object.values(memoryBudget.shares).flatMap((share) => {
     const isRejecting = clock.nowMs() - (share.lastRejection?.atMs ?? -Infinity) < REJECTING_MS;
     // Caches and buffers are meant to be full.
-    const isNearlyFull = (isNamed(share) || share.name === "connections") && share.fillRatio() > NEARLY_FULL;
+    const isNearlyFull = (isLasting(share) || share.name === "connections") && share.fillRatio() > NEARLY_FULL;
     return isRejecting || isNearlyFull ? [describeShare(share, isRejecting)] : [];
   });
 }
@@ -55,16 +53,15 @@ export function describeShare(share: MemoryShare, isRejecting: boolean) {
 }
 
 function limitText(share: MemoryShare): string {
-  const { fill, ownFill } = share.pressure();
-  const loweredBy = share.loweredBy ?? (fill - ownFill >= NAMED_FILL ? "other kinds of state" : null);
+  const { source, limitBytes, maxBytes } = share;
+  const isShared =
+    typeof source !== "number" && share.fixedBytes === null && limitBytes < Math.min(maxBytes, 0.9 * source.limitBytes);
+  const loweredBy = share.loweredBy ?? (isShared ? "other kinds of state" : null);
   const reserve = share.weight > 1 ? ", including a reserve for failovers" : "";
   return `${sizeText(share.limitBytes)}${loweredBy === null ? "" : `, lowered by ${loweredBy}`}${reserve}`;
 }
 
-function isNamed(share: MemoryShare): boolean {
-  if (share.name === "partitions") return true;
-  return share.isState && (share.pressure().ownFill >= NAMED_FILL || share.fixedLimit() !== null);
-}
+const isLasting = (share: MemoryShare) => share.isState || share.name === "partitions";
 
 function levelText(share: MemoryShare): string {
   if (isOverLimit(share)) return `is exceeded by stored state (${sizeText(share.usedBytes)}), so the heap may run out`;
@@ -73,7 +70,7 @@ function levelText(share: MemoryShare): string {
 
 /** Stored state is loaded regardless of the limit, for example after the broker's memory was lowered. */
 export function isOverLimit(share: MemoryShare): boolean {
-  return isNamed(share) && share.usedBytes > share.limitBytes;
+  return isLasting(share) && share.usedBytes > share.limitBytes;
 }
 
 function clientText({ principal, clientId, host }: MemoryClient): string {

@@ -67,7 +67,8 @@ export function ownLimitBytes(name: OwnName, limits: MemoryLimits, unusedBytes =
 /** The measured heap of an idle replica with its metadata. */
 export const REPLICA_BYTES = 10 * 1024;
 
+/** Together with other state, replicas stay below the level at which new producers and groups are rejected. */
 export function replicasMax(heapBytes: number, stateBytes: number): number {
-  const bytes = Math.min(OWN_RULES.partitions.fraction * heapBytes, stateLimitBytes(heapBytes) - stateBytes);
+  const bytes = Math.min(OWN_RULES.partitions.fraction * heapBytes, 0.85 * stateLimitBytes(heapBytes) - stateBytes);
   return Math.max(0, Math.floor(bytes / REPLICA_BYTES));
 }

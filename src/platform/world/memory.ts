@@ -9,7 +9,6 @@ import { ClientUsage, type MemoryClient } from "./client-usage.js";
 import {
   OWN_NAMES,
   ownLimitBytes,
-  isReplicated,
   type MemoryLimits,
   OPEN_FILL,
   REPLICA_BYTES,
@@ -33,6 +32,11 @@ const LEVELS = {
   /** What an existing one needs to keep working, such as a member that replaces another. */
   upkeep: 1,
 } as const;
+
+/** Other leaders can fill a broker beyond the level for new state. Each kind may then still use this fraction. */
+const GUARANTEED = 0.05;
+/** Only the registry's leader knows the size of the schemas. They must fit between OPEN_FILL and the level for new state. */
+const SCHEMAS_FRACTION = 0.12;
 
 export type Demand = keyof typeof LEVELS;
 
@@ -88,7 +92,7 @@ export class MemoryShare {
     const source = this.fixedBytes ?? this.source;
     if (typeof source === "number") return Math.min(this.maxBytes, source);
     const bytes = source.limitBytes - source.claimedBytes + this.usedBytes * this.weight;
-    return Math.min(this.maxBytes, Math.max(0, Math.round(bytes)));
+    return Math.min(this.maxBytes, Math.round(Math.max(GUARANTEED * source.limitBytes, bytes)));
   }
 
   set limitBytes(bytes: number) {
@@ -112,7 +116,10 @@ export class MemoryShare {
     const source = this.fixedBytes ?? this.source;
     const ownBytes = this.usedBytes * this.weight + addedBytes;
     if (typeof source === "number") return { fill: ownBytes / source, ownFill: ownBytes / source };
-    return { fill: (source.claimedBytes + addedBytes) / source.limitBytes, ownFill: ownBytes / source.limitBytes };
+    const [fill, ownFill] = [(source.claimedBytes + addedBytes) / source.limitBytes, ownBytes / source.limitBytes];
+    return fill > LEVELS.new && ownFill / GUARANTEED < fill
+      ? { fill: ownFill / GUARANTEED, ownFill: ownFill / GUARANTEED }
+      : { fill, ownFill };
   }
 
   /** Whether state may grow. Beyond OPEN_FILL, the more a client holds, the earlier it is rejected. */
@@ -157,17 +164,16 @@ export class MemoryBudget {
     this.adjust(Infinity, 0);
   }
 
-  /** The producer, coordinator and schema state that this broker holds. */
+  /** The state that this broker holds or reserves memory for, apart from its replicas. */
   get stateBytes(): number {
-    return this.#state.reduce((sum, { name, usedBytes }) => sum + (isReplicated(name) ? usedBytes : 0), 0);
+    let bytes = this.#borrowedByConnections;
+    for (const { usedBytes, weight } of this.#state) bytes += usedBytes * weight;
+    return Math.round(bytes);
   }
 
   /** What counts against the limit for state. Borrowed request and response memory does not: it returns in seconds. */
   get claimedBytes(): number {
-    const { partitions } = this.shares;
-    let bytes = partitions.usedBytes * partitions.weight + this.#borrowedByConnections;
-    for (const { usedBytes, weight } of this.#state) bytes += usedBytes * weight;
-    return bytes;
+    return this.stateBytes + this.shares.partitions.usedBytes * this.shares.partitions.weight;
   }
 
   get #borrowedByConnections(): number {
@@ -181,8 +187,7 @@ export class MemoryBudget {
     const heapBytes = Math.min(smallestHeapBytes, ownHeapBytes);
     this.limitBytes = stateLimitBytes(heapBytes);
     for (const share of this.#state) share.loweredBy = heapBytes < ownHeapBytes ? "a broker with less memory" : null;
-    // Only the registry's leader knows the size of the schemas, so the others keep a fixed part free for them.
-    schemas.maxBytes = Math.floor((1 - OPEN_FILL) * this.limitBytes);
+    schemas.maxBytes = Math.floor(SCHEMAS_FRACTION * this.limitBytes);
     partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
     partitions.source = replicasMax(ownHeapBytes, this.stateBytes) * REPLICA_BYTES;
     // A smaller broker hosts fewer replicas than this one may.

@@ -68,9 +68,8 @@ function memoryInFlight({ current }: SimNode): string | null {
   const leaked = [requests, responses, replication].find(({ usedBytes }) => usedBytes !== 0);
   if (leaked !== undefined)
     return `holds ${leaked.usedBytes} bytes of the memory for ${leaked.name}, though it has no clients`;
-  return services.memory.transfers === 0
-    ? null
-    : `counts ${services.memory.transfers} transfers, though it has no clients`;
+  const { count } = services.memory.coldReads;
+  return count === 0 ? null : `counts ${count} cold reads, though it has no clients`;
 }
 
 /** Each has a timer until `file.delete.delay.ms` is over, and compaction may have left many just now. */

@@ -31,7 +31,7 @@ afterEach(async () => {
 
 test("a fetch with little response memory gets one batch", async () => {
   const [a] = await start([3, 3]);
-  a.connection = { memory: { maxBytes: 1, storedFromBytes: () => Infinity, onColdRead: () => () => undefined } };
+  a.connection = { memory: { maxBytes: 1, storedFromBytes: () => Infinity, countColdRead: () => undefined } };
   expect(await a.fetch()).toBe("0-2×1");
 });
 

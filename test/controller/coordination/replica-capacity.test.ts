@@ -42,5 +42,5 @@ test("only a broker's own replicas count", () => {
 });
 
 test("producer and coordinator state leaves less memory for replicas", () => {
-  expect(cluster().create({ a: 41, b: 40 }, 2, 93 * REPLICA_BYTES)).toEqual([beyond(41, 40), null]);
+  expect(cluster().create({ a: 41, b: 40 }, 2, 73 * REPLICA_BYTES)).toEqual([beyond(41, 40), null]);
 });

@@ -32,7 +32,7 @@ function stored(
 }
 
 function streamOf(connection: Connection, share = new MemoryShare("responses", Infinity)) {
-  const memory = { world: { own: nothing }, responses: { share } } as unknown as ClientMemory;
+  const memory = { world: { own: nothing }, responses: { share }, onChunk: nothing } as unknown as ClientMemory;
   const owner = { chunkBytes: () => 100 * KIB, onProgress: nothing, onLost: () => connection.destroy() };
   const stream = new ResponseStream(memory, null, connection, owner);
   connection.onEnd(() => stream.close());

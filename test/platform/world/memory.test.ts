@@ -1,4 +1,7 @@
+import fc from "fast-check";
 import { expect, test } from "vitest";
+import { memoryPressure } from "../../../src/broker/server/memory-pressure.js";
+import type { Clock } from "../../../src/platform/world/clock.js";
 import { oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
 import { ClientUsage, type MemoryClient } from "../../../src/platform/world/client-usage.js";
 import { MemoryBudget } from "../../../src/platform/world/memory.js";
@@ -66,6 +69,37 @@ test.each([0, 4_000, 9_000, replicasMax(256 * MIB, 0)])(
     expect(startsAnything(budget)).toBe(true);
   },
 );
+
+test("a broker that other leaders have filled with producers still accepts small groups, but not a leak of them", () => {
+  const budget = small();
+  budget.shares.producers.add(0.95 * budget.limitBytes);
+  expect(leak(budget, "groups", () => client("leak", "a"))).toBeLessThan(1);
+  expect(budget.shares.groups.admits("new", innocent)).toBe(true);
+});
+
+test("the largest number of replicas leaves new clients memory next to a coordinator's reserve", () => {
+  const budget = small();
+  Object.assign(budget.shares.groups, { weight: 3 }).add(0.07 * budget.limitBytes);
+  budget.adjust(Infinity, replicasMax(256 * MIB, budget.stateBytes));
+  expect(startsAnything(budget)).toBe(true);
+});
+
+test("whatever the mix of state, a warning precedes the first rejection", () => {
+  const fills = fc.array(fc.double({ min: 0, max: 0.2, noNaN: true }), { minLength: 5, maxLength: 5 });
+  const check = (others: number[], replicas: number) => {
+    const memoryBudget = small();
+    const { groups } = memoryBudget.shares;
+    memoryBudget.adjust(Infinity, replicas);
+    KINDS.forEach(
+      (name, i) => name === "groups" || memoryBudget.shares[name].add((others[i] ?? 0) * memoryBudget.limitBytes),
+    );
+    leak(memoryBudget, "groups", () => client("leak", "a"));
+    groups.add(-0.05 * groups.usedBytes);
+    const warnings = memoryPressure({ memoryBudget, clock: { nowMs: () => 0 } as Clock });
+    expect(warnings.map(({ share }) => share)).toContain("groups");
+  };
+  fc.assert(fc.property(fills, fc.integer({ min: 0, max: 13_000 }), check), { seed: 1, numRuns: 30 });
+});
 
 test("the client that holds the most is rejected first, even if another one is growing", () => {
   const budget = small();

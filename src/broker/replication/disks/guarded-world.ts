@@ -160,6 +160,7 @@ export class DiskGuard {
       announce: (position, parts) => this.#call(() => file.announce?.(position, parts)),
       readAt: (position, into) => this.#call(() => file.readAt(position, into)),
       read: (position, into) => this.#await(() => file.read(position, into)),
+      region: (position, length) => this.#call(() => file.region?.(position, length) ?? null),
       sync: () => this.#await(() => file.sync()),
       truncate: (bytes) => this.#call(() => file.truncate(bytes)),
       close: () => void (this.#files.delete(file) && file.close()),

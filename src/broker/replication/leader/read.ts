@@ -304,9 +304,9 @@ export class Reader {
       return this.#readRecords(replica, plan, { from, isolated, client });
     });
     if (!reads.some(isPromise)) return this.#outcome(initial, reads as (Read | null)[], isolated, options);
-    const onRead = options.memory?.onColdRead(bytes);
+    options.memory?.countColdRead(bytes);
     return Promise.all(reads.map((read) => Promise.resolve(read))).then((all) => {
-      onRead?.();
+      options.memory?.countColdRead(-bytes);
       return this.#outcome(initial, all, isolated, options);
     });
   }

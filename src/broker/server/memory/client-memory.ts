@@ -32,10 +32,12 @@ export class ClientMemory {
   readonly requestMax: { readonly produceBytes: number; readonly otherBytes: number; readonly elements: number };
   /** One callback per connection, called while any connection waits for memory. */
   readonly reclaimers = new Set<(nowMs: number) => void>();
-  /** Large responses that are being read from a disk or sent. */
-  transfers = 0;
-  /** The size of the fetches that wait for a disk. */
-  #coldBytes = 0;
+  /** All large Fetch requests count as one client: they are parked for long, and would otherwise fill the pool. */
+  readonly fetches = { bytes: 0 };
+  /** The fetches that wait for a disk. */
+  readonly coldReads = { count: 0, bytes: 0 };
+  /** How many chunks began in this turn of the event loop, and in the last one that had any. */
+  readonly #chunks = { now: 0, before: 0 };
   /** Answered requests whose records are still in a write queue. Each returns true once it has released them. */
   readonly #unwritten = new Set<() => boolean>();
   #isPlanned = false;
@@ -60,27 +62,29 @@ export class ClientMemory {
     };
   }
 
-  /** How much of a response a connection may have in memory. It shrinks as transfers are added, to bound their sum. */
+  /** How much of a response a connection may have in memory. A reader that has stopped counts only with its memory. */
   chunkBytes(isTls: boolean): number {
-    const fairBytes = Math.min(TURN_BYTES / (this.transfers + 1), isTls ? this.connections.tlsWriteBytes : Infinity);
-    const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(CHUNK_MAX_BYTES, fairBytes))); // the sizes of pooled buffers
-    return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(this.responses.limitBytes / 8));
+    const { share } = this.responses;
+    const turnBytes = TURN_BYTES / (1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count);
+    const fairBytes = Math.min(
+      CHUNK_MAX_BYTES,
+      turnBytes,
+      share.freeBytes / 32,
+      isTls ? this.connections.tlsWriteBytes : Infinity,
+    );
+    const bufferBytes = 2 ** Math.floor(Math.log2(fairBytes)); // the sizes of pooled buffers
+    return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(share.limitBytes / 8));
+  }
+
+  onChunk(): void {
+    const chunks = this.#chunks;
+    if (chunks.now++ === 0) this.world.clock.soon(() => Object.assign(chunks, { before: chunks.now, now: 0 }));
   }
 
   /** Cold records are verified before the response begins, so responses shrink while fetches queue for a disk. */
   get fetchMaxBytes(): number {
-    const bytes = Math.max(FETCH_BYTES.min, FETCH_BYTES.max - this.#coldBytes / 4);
+    const bytes = Math.max(FETCH_BYTES.min, FETCH_BYTES.max - this.coldReads.bytes / 4);
     return Math.ceil(Math.min(bytes, this.responses.limitBytes / 2));
-  }
-
-  /** @returns what to call when the read has ended */
-  onColdRead(bytes: number): () => void {
-    this.transfers++;
-    this.#coldBytes += bytes;
-    return () => {
-      this.transfers--;
-      this.#coldBytes -= bytes;
-    };
   }
 
   releaseLater(tryRelease: () => boolean): void {

@@ -129,7 +129,11 @@ export class RequestAccount {
 
   /** Whether others wait for the memory that this connection holds. */
   get delaysOthers(): boolean {
-    return this.memory.requests.isDelayedBy(this.#holder);
+    const { requests } = this.memory;
+    if (!requests.isUnderPressure) return false;
+    return [...this.#held, this.#arriving].some(
+      (one) => one?.lease.pool === requests && requests.isDelayedBy(one.lease.holder),
+    );
   }
 
   /** The next frame will not become a request. */
@@ -162,7 +166,13 @@ export class RequestAccount {
       estimatedBytes = minBytes += Math.ceil((groups.usedBytes + transactions.usedBytes) / 4);
     } else if (api !== "produce" && isAuthenticated)
       estimatedBytes += Math.min(size * DECODED_FACTOR, Math.ceil(requests.limitBytes / 16));
-    return { size, api, minBytes, estimatedBytes, lease: requests.lease(this.#holder) };
+    return {
+      size,
+      api,
+      minBytes,
+      estimatedBytes,
+      lease: requests.lease(api === "fetch" ? this.memory.fetches : this.#holder),
+    };
   }
 
   #delayOf(frame: ArrivingFrame, pool: MemoryPool, isPlentiful: boolean): Delay | null {
@@ -178,9 +188,9 @@ export class RequestAccount {
     return { is: "waiting", leave: pool.wait({ lease, wantedBytes: () => this.#wantedBytes(frame), resume }) };
   }
 
-  /** The rest of the frame and the connection's earlier requests, so that a client with a deep pipeline waits first. */
+  /** The rest of the frame and its holder's earlier requests, so that a client with a deep pipeline waits first. */
   #wantedBytes({ size, api, lease, estimatedBytes }: ArrivingFrame): number {
-    const bytes = this.#holder.bytes + size + estimatedBytes - 2 * lease.bytes;
+    const bytes = lease.holder.bytes + size + estimatedBytes - 2 * lease.bytes;
     if (!this.owner.isAuthenticated()) return bytes * UNAUTHENTICATED_FACTOR;
     // Records for a hung disk stay in memory. They must not take the last of it from consumers and administrators.
     return api === "produce" ? bytes + this.memory.requests.limitBytes / 32 : bytes;

@@ -23,7 +23,6 @@ const RESPONSE_BYTES = 512;
 const PROBE_MS = 1_000;
 
 const isStored = (part: Uint8Array) => part instanceof DeferredBytes;
-const nothing = () => undefined;
 
 export class ResponseAccount implements ReadMemory {
   /** When bytes were last seen to leave, or a response was queued on an idle connection. */
@@ -69,8 +68,9 @@ export class ResponseAccount implements ReadMemory {
     return this.connection.sendsFiles === true ? Math.min(SENDFILE_MIN_BYTES, chunkBytes + 1) : chunkBytes + 1;
   }
 
-  onColdRead(bytes: number): () => void {
-    return this.owner.isNode() ? nothing : this.memory.onColdRead(bytes);
+  countColdRead(bytes: number): void {
+    this.memory.coldReads.count += Math.sign(bytes);
+    this.memory.coldReads.bytes += bytes;
   }
 
   get #chunkBytes(): number {
@@ -96,12 +96,14 @@ export class ResponseAccount implements ReadMemory {
     if (granted === null && lease.pool?.admits(lease, heldBytes) === false && isRepeatable(apiKey)) return null;
     lease.resize(heldBytes);
     if (this.#unsentBytes === 0) this.progressMs = this.memory.world.clock.nowMs();
-    this.#count(bytes);
+    this.#unsentBytes += bytes;
     const release = () => {
       lease.release();
       reply.release?.();
       this.#probed.mark = NaN;
-      this.#count(-bytes);
+      const wasBacklogged = this.#unsentBytes > SMALL_BYTES;
+      this.#unsentBytes -= bytes;
+      if (wasBacklogged && !this.isStreaming) this.#resumeSoon();
     };
     return { ...reply, release };
   }
@@ -124,6 +126,7 @@ export class ResponseAccount implements ReadMemory {
   /** @returns false if the caller has to wait for the connection's `onDrain` */
   send({ parts, release }: Reply): boolean {
     const isChunked = this.isBacklogged && this.#unsentBytes > this.#chunkBytes;
+    if (this.isBacklogged && !isChunked) this.memory.onChunk();
     if (!isChunked && !this.isStreaming && !parts.some(isStored))
       return this.connection.write(parts, release ?? undefined);
     this.#stream ??= new ResponseStream(this.memory, this.buffers, this.connection, {
@@ -161,14 +164,6 @@ export class ResponseAccount implements ReadMemory {
     const { replication, responses } = this.memory;
     if (this.owner.isNode()) return new Lease(replication);
     return bytes <= SMALL_BYTES ? new Lease(responses.share) : responses.lease(this.#holder);
-  }
-
-  #count(bytes: number): void {
-    const wasLarge = this.#unsentBytes > SMALL_BYTES;
-    this.#unsentBytes += bytes;
-    if (wasLarge === this.#unsentBytes > SMALL_BYTES) return;
-    this.memory.transfers += wasLarge ? -1 : 1;
-    if (wasLarge && !this.isStreaming) this.#resumeSoon();
   }
 
   #resumeSoon(): void {

@@ -34,7 +34,7 @@ export class ResponseStream {
   #isClosed = false;
 
   constructor(
-    private readonly memory: Pick<ClientMemory, "world" | "responses">,
+    private readonly memory: Pick<ClientMemory, "world" | "responses" | "onChunk">,
     private readonly buffers: BufferPool | null,
     private readonly connection: Connection,
     private readonly owner: StreamOwner,
@@ -92,6 +92,7 @@ export class ResponseStream {
     let filled = 0;
     let isComplete = true;
     this.#hasChunk = true;
+    this.memory.onChunk();
     for (let part = parts.at(-1); part !== undefined && leftBytes > 0 && isComplete; part = parts.at(-1)) {
       if (part !== first && this.#isZeroCopy(part)) break;
       const count = Math.min(leftBytes, part.length - this.#at);

@@ -122,3 +122,17 @@ test("a host that leaks connections is rejected, and other hosts still get recor
   expect(leaked.filter(({ isClosed }) => isClosed)).toHaveLength(3);
   expect(await client.produce("a", 1)).toBe(0);
 });
+
+test("many parked fetches do not make a producer wait for a slow upload", async () => {
+  const parked = { maxWaitMs: 30_000, minBytes: 2 ** 30, repeats: 40 };
+  for (const one of await broker.connectMany(150))
+    void (async () => {
+      while ((await one.fetch("a", parked)) !== null);
+    })();
+  await broker.sim.sleep(1_000);
+  const distant = await broker.connect("far");
+  broker.sim.network.shape(["far"], ["n1"], { bytesPerSecond: 5_000 });
+  void distant.produce("a", 50_000);
+  await broker.sim.sleep(1_000);
+  expect(await broker.durationMs(() => client.produce("b", 16_000))).toBeLessThan(50);
+});

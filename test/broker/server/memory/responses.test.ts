@@ -36,7 +36,7 @@ describe.each(["hot", "cold"])("with %s records", (temperature) => {
   test("frozen consumers of a large batch hold one chunk each, and then get all of it", async () => {
     const thaw = await freeze(12, (one) => one.fetch("b"));
     await broker.sim.sleep(2 * STALLED_MS);
-    expect(broker.shares.responses.usedBytes).toBeLessThan(12 * broker.memory.chunkBytes(false) + LIMIT / 2);
+    expect(broker.shares.responses.usedBytes).toBeLessThan(LIMIT / 2);
     for (const response of await thaw()) {
       expect(response?.bytes).toBeGreaterThan(2 * LIMIT);
       expect(isIntact(response?.records ?? new Uint8Array(0), 0, response?.bytes ?? 0)).toBe(true);
@@ -66,6 +66,13 @@ test("a consumer whose log is truncated during the response is disconnected", as
   const log = [...broker.cluster.broker(1).manager.held].find(({ topic }) => topic === "a")?.log;
   log?.parts.state.cutAt(log.end); // as after any truncation, other records could be at the same positions
   expect(await thaw()).toEqual([null]);
+});
+
+test("frozen consumers do not shrink the chunks of others while memory is free", async () => {
+  broker.shares.responses.limitBytes = 1_000 * MB;
+  await freeze(100, (one) => one.fetch("a"));
+  await client.fetch("a");
+  expect(broker.memory.chunkBytes(false)).toBe(2 ** 20);
 });
 
 test("cold reads wait for memory, and all get records", async () => {
