@@ -88,7 +88,7 @@ export interface BrokerRole {
 
 /** Memory that is kept for large requests, and the largest request that it is reused for. */
 const framePool = (share: MemoryShare) =>
-  new BufferPool({ keepMaxBytes: share.limitBytes / 3, largestBytes: 4 * 1024 * 1024, share });
+  new BufferPool({ keepMaxBytes: (2 * share.limitBytes) / 3, largestBytes: 4 * 1024 * 1024, share });
 
 /** The default is bounded, so that a large disk takes writes while many GB are free. A share that was set is obeyed. */
 function reserveOf(settings: BrokerSettings): Reserve {

@@ -32,7 +32,7 @@ const OWN_RULES = {
   responses: { of: "process", fraction: 1 / 16, borrowsTo: 1 / 4 },
   connections: { of: "process", fraction: 1 / 4, borrowsTo: 3 / 8 },
   replication: { of: "process", fraction: 1 / 16, maxBytes: 256 * MIB },
-  "record-cache": { of: "process", fraction: 1 / 32, maxBytes: 96 * MIB },
+  "record-cache": { of: "process", fraction: 1 / 32, borrowsTo: 3 / 32, maxBytes: 96 * MIB },
   "index-cache": { of: "process", fraction: 1 / 64, maxBytes: 16 * MIB },
   compaction: { of: "process", fraction: 1 / 16 },
   // Replicas leave a quarter of the limit for state to the producers and groups that use them.

@@ -182,7 +182,7 @@ export class MemoryBudget {
 
   /** Limits state to what the smallest broker can hold, and lends what is unused. Called every few seconds. */
   adjust(smallestHeapBytes: number, replicas: number): void {
-    const { partitions, schemas, requests, responses, connections } = this.shares;
+    const { partitions, schemas, requests, responses, connections, "record-cache": cache } = this.shares;
     const ownHeapBytes = usableHeapBytes(this.limits);
     const heapBytes = Math.min(smallestHeapBytes, ownHeapBytes);
     this.limitBytes = stateLimitBytes(heapBytes);
@@ -195,7 +195,8 @@ export class MemoryBudget {
     const unusedBytes =
       stateLimitBytes(ownHeapBytes) - this.claimedBytes - partitions.usedBytes * (1 - partitions.weight);
     requests.source = ownLimitBytes("requests", this.limits, unusedBytes / 2);
-    responses.source = ownLimitBytes("responses", this.limits, unusedBytes / 2);
+    responses.source = ownLimitBytes("responses", this.limits, unusedBytes / 4);
+    cache.source = ownLimitBytes("record-cache", this.limits, unusedBytes / 4);
     const openBytes = OPEN_FILL * this.limitBytes - this.claimedBytes + this.#borrowedByConnections;
     connections.source = ownLimitBytes("connections", this.limits, openBytes);
   }

@@ -128,7 +128,7 @@ test("requests and connections borrow the memory that state leaves unused, and r
   const budget = small();
   const limits = () =>
     (["requests", "responses", "connections"] as const).map((name) => budget.shares[name].limitBytes >> 20);
-  expect(limits()).toEqual([121, 121, 192]);
+  expect(limits()).toEqual([121, 76, 192]);
   budget.shares.groups.add(budget.limitBytes);
   budget.adjust(Infinity, 0);
   expect(limits()).toEqual([32, 32, 128]);

@@ -1,7 +1,6 @@
 /** The memory that all connections of a broker share, and the periodic check that reclaims it while some have to wait. */
 import { MemoryPool } from "../../../platform/world/memory-pool.js";
 import { usableHeapBytes } from "../../../platform/world/memory-shares.js";
-import type { MemoryShare } from "../../../platform/world/memory.js";
 import type { World } from "../../../platform/world/world.js";
 import { ConnectionSlots } from "./connection-slots.js";
 import { RequestPacer } from "./request-pacer.js";
@@ -19,21 +18,24 @@ export const CHUNK_MIN_BYTES = 16_000;
 const CHUNK_MAX_BYTES = MIB;
 /** All transfers together read and encrypt about this much in one turn of the event loop. */
 const TURN_BYTES = 4 * MIB;
+const RECEIVED_MAX_BYTES = 256 * MIB;
 const FETCH_BYTES = { min: MIB, max: 12 * MIB };
 
 export class ClientMemory {
   readonly requests: MemoryPool;
   readonly responses: MemoryPool;
-  /** Counts the responses to other brokers, which never wait. */
-  readonly replication: MemoryShare;
   readonly connections: ConnectionSlots;
   readonly pacer: RequestPacer;
+  /** Starts only as many uploads per turn as the thread can receive. Otherwise all of them would be half received. */
+  readonly uploads: RequestPacer;
   /** The largest request: records stay in their buffer, but anything else is decoded into the heap. */
   readonly requestMax: { readonly produceBytes: number; readonly otherBytes: number; readonly elements: number };
   /** One callback per connection, called while any connection waits for memory. */
   readonly reclaimers = new Set<(nowMs: number) => void>();
   /** All large Fetch requests count as one client: they are parked for long, and would otherwise fill the pool. */
   readonly fetches = { bytes: 0 };
+  /** The part of the request memory that holds incomplete frames. */
+  arrivingBytes = 0;
   /** The fetches that wait for a disk. */
   readonly coldReads = { count: 0, bytes: 0 };
   /** How many chunks began in this turn of the event loop, and in the last one that had any. */
@@ -51,9 +53,9 @@ export class ClientMemory {
     if (queuedMaxBytes > 0) shares.requests.maxBytes = queuedMaxBytes;
     this.requests = new MemoryPool(world, shares.requests, { onPressure: this.#reclaimLater });
     this.responses = new MemoryPool(world, shares.responses, { onPressure: this.#reclaimLater });
-    this.replication = shares.replication;
     this.connections = new ConnectionSlots(shares.connections);
     this.pacer = new RequestPacer(world);
+    this.uploads = new RequestPacer(world);
     const heapBytes = usableHeapBytes(limits);
     this.requestMax = {
       produceBytes: Math.floor(limits.processBytes / 8),
@@ -62,17 +64,19 @@ export class ClientMemory {
     };
   }
 
+  /** Whether so many received requests wait for disks and followers that reading more would only lengthen the queue. */
+  get isSaturated(): boolean {
+    const { limitBytes, freeBytes } = this.requests;
+    const receivedBytes = limitBytes - freeBytes - this.arrivingBytes - this.fetches.bytes;
+    return receivedBytes > Math.min(RECEIVED_MAX_BYTES, this.world.memoryBudget.limits.processBytes / 20);
+  }
+
   /** How much of a response a connection may have in memory. A reader that has stopped counts only with its memory. */
   chunkBytes(isTls: boolean): number {
     const { share } = this.responses;
     const turnBytes = TURN_BYTES / (1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count);
-    const fairBytes = Math.min(
-      CHUNK_MAX_BYTES,
-      turnBytes,
-      share.freeBytes / 32,
-      isTls ? this.connections.tlsWriteBytes : Infinity,
-    );
-    const bufferBytes = 2 ** Math.floor(Math.log2(fairBytes)); // the sizes of pooled buffers
+    const freeBytes = Math.min(share.freeBytes / 32, isTls ? this.connections.tlsWriteBytes : Infinity);
+    const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(CHUNK_MAX_BYTES, turnBytes, freeBytes))); // as in BufferPool
     return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(share.limitBytes / 8));
   }
 

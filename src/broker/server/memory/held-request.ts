@@ -1,7 +1,7 @@
 /** The memory of one request, from its first bytes until it is answered and its records are written. */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { Lease } from "../../../platform/world/memory-pool.js";
-import { apiKeyOf } from "./api-classes.js";
+import { apiKeyOf, classOf } from "./api-classes.js";
 import { ELEMENT_BYTES } from "./client-memory.js";
 
 /** Heap for the context and the closures of a request. */
@@ -15,19 +15,18 @@ export class HeldRequest {
   /** Set by a handler whose wait may end early. */
   endWait: (() => void) | null = null;
 
-  /** @param minBytes what the handler needs, however small the request is */
   constructor(
     public frame: Uint8Array,
     readonly lease: Lease,
     readonly elementsMax: number,
-    private readonly minBytes: number,
     private readonly frames: BufferPool | null,
   ) {
     this.apiKey = apiKeyOf(frame);
   }
 
   onDecoded(elements: number): void {
-    this.lease.resize(this.frame.length + this.minBytes + elements * ELEMENT_BYTES);
+    if (classOf(this.apiKey) === "listing") return; // its estimate is for the response
+    this.lease.resize(this.frame.length + REQUEST_BYTES + elements * ELEMENT_BYTES);
   }
 
   /** @returns false while a write queue still has records of this request */

@@ -4,7 +4,7 @@
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { assert } from "../../../platform/base/assert.js";
-import { Lease, type MemoryPool } from "../../../platform/world/memory-pool.js";
+import { Lease } from "../../../platform/world/memory-pool.js";
 import { ELEMENTS_MAX, ProtocolError } from "../../../protocol/wire/reader.js";
 import { type ApiClass, apiKeyOf, classOf } from "./api-classes.js";
 import { type ClientMemory, STALLED_MS } from "./client-memory.js";
@@ -14,6 +14,9 @@ import { HeldRequest, REQUEST_BYTES } from "./held-request.js";
 /** A few requests up to this size never wait, and a larger one is charged only once this much has arrived. */
 const SMALL_BYTES = 1024;
 const SMALL_REQUESTS_MAX = 4;
+/** A frame that lacks more than this takes several turns to arrive, and costs the thread about this much time. */
+const UPLOAD_MIN_BYTES = 128 * 1024;
+const UPLOAD_BYTES_PER_MS = 200_000;
 /** The expected ratio of heap to encoded bytes. It is corrected after decoding. */
 const DECODED_FACTOR = 16;
 /** A request before authentication counts this many times, so that strangers cannot fill the memory. */
@@ -31,12 +34,11 @@ interface ArrivingFrame {
   readonly size: number;
   readonly api: ApiClass;
   readonly lease: Lease;
-  /** What the handler needs in addition to the frame, before and after it has decoded the request. */
+  /** What the handler needs in addition to the frame. */
   readonly estimatedBytes: number;
-  readonly minBytes: number;
 }
 
-/** Why the splitter keeps bytes back. "blocked": the frame waits for the earlier requests of its own connection. */
+/** Why the splitter keeps bytes back. "blocked": the frame waits for its connection's earlier requests, or its turn. */
 type Delay = { readonly is: "blocked" | "granted" } | { readonly is: "waiting"; readonly leave: () => void };
 
 export class RequestAccount {
@@ -59,7 +61,7 @@ export class RequestAccount {
   }
 
   get shouldRetry(): boolean {
-    return this.#delay?.is === "granted" || (this.#delay?.is === "blocked" && this.owner.canBegin());
+    return this.#delay !== null && this.#delay.is !== "waiting";
   }
 
   /** See `FrameSplitter.reserve`. @throws ProtocolError for a request that this broker can never hold */
@@ -69,9 +71,9 @@ export class RequestAccount {
     const frame = (this.#arriving ??= this.#begin(size, received));
     const { lease } = frame;
     // While memory is plentiful the frame is allocated whole, which avoids copying it as it grows.
-    const isWhole = lease.pool === null || lease.pool.freeBytes - size >= 0.75 * lease.pool.limitBytes;
+    const isWhole = lease.pool === null || lease.pool.freeBytes - size >= 0.6 * lease.pool.limitBytes;
     const wasDeferring = this.isDeferring;
-    this.#delay = lease.pool === null ? null : this.#delayOf(frame, lease.pool, isWhole);
+    this.#delay = lease.pool === null ? null : this.#delayOf(frame, size - neededBytes, isWhole);
     if (this.#delay !== null) {
       if (received.length > SMALL_BYTES) this.memory.connections.pause(this.owner);
       return 0;
@@ -79,7 +81,8 @@ export class RequestAccount {
     if (wasDeferring) this.memory.connections.resume(this.owner);
     if (neededBytes < size) this.onResume();
     const bytes = isWhole ? size : Math.min(size, 2 ** Math.ceil(Math.log2(neededBytes)));
-    lease.resize(bytes < size ? bytes : size + frame.estimatedBytes);
+    this.memory.arrivingBytes -= lease.bytes;
+    this.memory.arrivingBytes += lease.resize(bytes < size ? bytes : size + frame.estimatedBytes).bytes;
     return bytes;
   };
 
@@ -97,9 +100,10 @@ export class RequestAccount {
 
   onFrame(frame: Uint8Array): HeldRequest {
     assert(this.#arriving !== null, "a frame is charged before it is received");
-    const { lease, size, estimatedBytes, minBytes } = this.#arriving;
+    const { lease, size, estimatedBytes } = this.#arriving;
+    this.memory.arrivingBytes -= lease.bytes;
     const elementsMax = this.owner.isNode() ? ELEMENTS_MAX : this.memory.requestMax.elements;
-    const request = new HeldRequest(frame, lease.resize(size + estimatedBytes), elementsMax, minBytes, this.frames);
+    const request = new HeldRequest(frame, lease.resize(size + estimatedBytes), elementsMax, this.frames);
     this.#arriving = null;
     this.#held.add(request);
     return request;
@@ -139,6 +143,7 @@ export class RequestAccount {
   /** The next frame will not become a request. */
   discardNext(): void {
     if (this.#delay?.is === "waiting") this.#delay.leave();
+    this.memory.arrivingBytes -= this.#arriving?.lease.bytes ?? 0;
     this.#arriving?.lease.release();
     this.#arriving = this.#delay = null;
   }
@@ -147,12 +152,12 @@ export class RequestAccount {
     const { requests, requestMax, world } = this.memory;
     const isAuthenticated = this.owner.isAuthenticated();
     const api = isAuthenticated ? classOf(apiKeyOf(received)) : "other";
-    let [minBytes, estimatedBytes] = [REQUEST_BYTES, REQUEST_BYTES];
+    let estimatedBytes = REQUEST_BYTES;
     const isSmall =
       size <= SMALL_BYTES && api !== "produce" && api !== "listing" && this.#held.size < SMALL_REQUESTS_MAX;
     // Other brokers are few, and commits wait for their requests, so those are not counted.
     if (isSmall || this.owner.isNode())
-      return { size, api, minBytes, estimatedBytes, lease: new Lease(this.owner.isNode() ? null : requests.share) };
+      return { size, api, estimatedBytes, lease: new Lease(this.owner.isNode() ? null : requests.share) };
     const maxBytes = api === "produce" ? requestMax.produceBytes : requestMax.otherBytes;
     if (size > maxBytes) {
       requests.share.noteRejection(this.owner.client());
@@ -163,29 +168,30 @@ export class RequestAccount {
     if (api === "listing") {
       // It collects its entries over many turns. An entry takes at most about a quarter of its state.
       const { groups, transactions } = world.memoryBudget.shares;
-      estimatedBytes = minBytes += Math.ceil((groups.usedBytes + transactions.usedBytes) / 4);
+      estimatedBytes += Math.ceil((groups.usedBytes + transactions.usedBytes) / 4);
     } else if (api !== "produce" && isAuthenticated)
       estimatedBytes += Math.min(size * DECODED_FACTOR, Math.ceil(requests.limitBytes / 16));
-    return {
-      size,
-      api,
-      minBytes,
-      estimatedBytes,
-      lease: requests.lease(api === "fetch" ? this.memory.fetches : this.#holder),
-    };
+    return { size, api, estimatedBytes, lease: requests.lease(api === "fetch" ? this.memory.fetches : this.#holder) };
   }
 
-  #delayOf(frame: ArrivingFrame, pool: MemoryPool, isPlentiful: boolean): Delay | null {
+  #delayOf(frame: ArrivingFrame, missingBytes: number, isPlentiful: boolean): Delay | null {
     const { lease } = frame;
+    const { requests: pool, uploads } = this.memory;
     // Behind a parked or throttled request, it would hold scarce memory for as long as that one waits.
     const isNew = lease.bytes === 0 && this.#delay?.is !== "granted";
     if (isNew && !isPlentiful && !this.owner.canBegin()) return { is: "blocked" };
-    if (pool.admits(lease, this.#wantedBytes(frame))) return null;
+    const isUpload = lease.bytes === 0 && missingBytes > UPLOAD_MIN_BYTES;
+    const wantedBytes = () => (isUpload && this.memory.isSaturated ? Infinity : this.#wantedBytes(frame));
+    if (pool.admits(lease, wantedBytes())) {
+      if (isUpload && !uploads.admits(this.owner.resume)) return { is: "blocked" };
+      if (isUpload) uploads.spend(missingBytes / UPLOAD_BYTES_PER_MS);
+      return null;
+    }
     const resume = () => {
       this.#delay = { is: "granted" };
       this.owner.resume();
     };
-    return { is: "waiting", leave: pool.wait({ lease, wantedBytes: () => this.#wantedBytes(frame), resume }) };
+    return { is: "waiting", leave: pool.wait({ lease, wantedBytes, resume }) };
   }
 
   /** The rest of the frame and its holder's earlier requests, so that a client with a deep pipeline waits first. */

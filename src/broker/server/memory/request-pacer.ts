@@ -16,6 +16,10 @@ export class RequestPacer {
 
   record(api: string, ms: number): void {
     this.world.slices.times.record(api, ms);
+    this.spend(ms);
+  }
+
+  spend(ms: number): void {
     this.#spentMs += ms;
     if (this.#spentMs < TURN_MAX_MS / 2 || this.#isWatching) return;
     this.#isWatching = true;

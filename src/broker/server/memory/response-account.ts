@@ -58,7 +58,8 @@ export class ResponseAccount implements ReadMemory {
   }
 
   get maxBytes(): number {
-    return this.owner.isNode() ? replicationBytes(this.memory.replication, 2) : this.memory.fetchMaxBytes;
+    const { world, fetchMaxBytes } = this.memory;
+    return this.owner.isNode() ? replicationBytes(world.memoryBudget.shares.replication, 2) : fetchMaxBytes;
   }
 
   storedFromBytes(totalBytes: number): number {
@@ -161,8 +162,8 @@ export class ResponseAccount implements ReadMemory {
   }
 
   #leaseFor(bytes: number): Lease {
-    const { replication, responses } = this.memory;
-    if (this.owner.isNode()) return new Lease(replication);
+    const { world, responses } = this.memory;
+    if (this.owner.isNode()) return new Lease(world.memoryBudget.shares.replication); // brokers never wait
     return bytes <= SMALL_BYTES ? new Lease(responses.share) : responses.lease(this.#holder);
   }
 

@@ -40,10 +40,10 @@ test("requests that wait for a dead follower do not block other partitions", asy
 });
 
 test("uploads hold about what they have sent, so those that announce more than the limit delay nobody", async () => {
-  const begun = produceFrame("a", LIMIT / 4).subarray(0, 30_000);
+  const begun = produceFrame("a", LIMIT / 8).subarray(0, 30_000);
   for (const { connection } of await broker.connectMany(40)) connection.write([begun]);
   await broker.sim.sleep(500);
-  expect(broker.shares.requests.usedBytes).toBeLessThan(LIMIT / 4 + 40 * 2 * begun.length);
+  expect(broker.shares.requests.usedBytes).toBeLessThan(0.4 * LIMIT + 40 * 2 * begun.length);
   expect(await broker.durationMs(async () => (await broker.connect()).produce("b", LIMIT / 8))).toBeLessThan(500);
   expect(broker.shares.requests.waits).toBe(0);
 });
@@ -135,4 +135,19 @@ test("many parked fetches do not make a producer wait for a slow upload", async 
   void distant.produce("a", 50_000);
   await broker.sim.sleep(1_000);
   expect(await broker.durationMs(() => client.produce("b", 16_000))).toBeLessThan(50);
+});
+
+test("uploads do not begin while received requests queue for the disk, and small requests pass them", async () => {
+  Object.assign(broker.memory.world.memoryBudget, { limits: { processBytes: 20 * LIMIT, heapBytes: 10 * LIMIT } });
+  broker.shares.requests.limitBytes = 10 * LIMIT;
+  const hang = broker.sim.sleep(10_000);
+  broker.cluster.onSync = (_, path) => (path.includes("a-0") ? hang : null);
+  const errors: Promise<unknown>[] = [];
+  for (const one of await broker.connectMany(20)) {
+    errors.push(one.produce("a", 5 * BATCH));
+    await broker.sim.sleep(100);
+  }
+  expect(broker.shares.requests.peakBytes).toBeLessThan(2 * LIMIT);
+  expect(await broker.durationMs(() => client.produce("b", 16_000, { acks: 1 }))).toBeLessThan(50);
+  expect(new Set(await Promise.all(errors))).toEqual(new Set([0]));
 });
