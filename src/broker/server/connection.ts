@@ -96,6 +96,7 @@ export class ClientConnection {
       context: () => this.#context,
       canBegin: () => this.#mayBegin && this.#throttles === 0 && !this.#queue.hasNext,
       isPaused: () => this.#paused,
+      lastActiveMs: () => this.lastActiveMs,
       resume: this.#run,
       logClose: (message, detail) => this.#logRefusal({ api: undefined, version: undefined, detail }, message),
     });
@@ -183,7 +184,6 @@ export class ClientConnection {
   #receive(chunk: Uint8Array): void {
     if (this.#ended || this.#broken || this.#rejected) return;
     this.lastActiveMs = this.services.world.clock.nowMs();
-    this.#memory.requests.onData(chunk.length, this.lastActiveMs);
     if (this.#opening !== null && this.#isForeign(this.#opening, chunk)) this.#broken = true;
     else this.#splitFrames(chunk);
     if (this.#tail === null || this.#queue.hasNext || this.#broken) this.#run();
@@ -276,7 +276,7 @@ export class ClientConnection {
     if (shouldPause === this.#paused) return;
     this.#paused = shouldPause;
     if (shouldPause) return this.connection.pause();
-    requests.onResume();
+    this.lastActiveMs = this.services.world.clock.nowMs(); // the pause is not held against the client
     this.connection.resume();
   };
 

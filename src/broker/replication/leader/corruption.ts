@@ -47,7 +47,7 @@ export const INTERRUPTED = "NOT_LEADER_OR_FOLLOWER";
 /** More blocks of transaction indexes are not read on the event loop. */
 const HOT_READS_MAX = 4;
 const NONE: readonly never[] = [];
-const nothing = () => undefined;
+const nothing = (): void => undefined;
 
 /** Reads hot ranges immediately, and cold ones through the thread pool. */
 export function readIntact(world: World, replica: Replica, plan: ReadPlan, options: ReadOptions): Read | Promise<Read> {
@@ -116,21 +116,14 @@ function readRanges(
   const { client = null } = options;
   const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
   const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
-  const inLog = (bytes: number) => ({
-    parts: stored?.parts(0, bytes) ?? NONE,
-    release: nothing,
-    begin,
-    next,
-    aborted,
-    stored,
-  });
+  const result = (parts: ReadRecords["parts"], release = nothing) => ({ parts, release, begin, next, aborted, stored });
   const done = ({ parts, release }: LentBytes): ReadRecords => {
-    if (!isLeftInLog) return { parts, release, begin, next, aborted, stored };
+    if (!isLeftInLog) return result(parts, release);
     release(); // the records were read only to verify them
-    return inLog(bytesTotal(parts));
+    return result(stored.parts(0, bytesTotal(parts)));
   };
   if (plan.ranges.every((range) => range.hot))
-    return isLeftInLog && !plan.fromDisk ? inLog(plan.bytes) : done(log.readNow(plan));
+    return isLeftInLog && !plan.fromDisk ? result(stored.parts(0, plan.bytes)) : done(log.readNow(plan));
   const readCold = (): Promise<Read> =>
     log.read(plan).then(
       (lent) => {

@@ -14,6 +14,7 @@ export interface ConnectionState {
   readonly context: () => ConnectionContext;
   readonly canBegin: () => boolean;
   readonly isPaused: () => boolean;
+  readonly lastActiveMs: () => number;
   readonly resume: () => void;
   readonly logClose: (message: string, detail: string) => void;
 }
@@ -105,7 +106,7 @@ export class ConnectionMemory implements AccountOwner {
     this.requests.reclaim();
     if (this.state.isPaused())
       this.resume(); // a throttle may no longer apply
-    else if (this.requests.isStalled(nowMs))
+    else if (this.requests.isArriving && nowMs - this.state.lastActiveMs() > STALLED_MS)
       this.evict(`the client sent a partial request and no further data for ${STALLED_MS} ms`);
   };
 }

@@ -7,7 +7,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { Lease } from "../../../platform/world/memory-pool.js";
 import { ELEMENTS_MAX, ProtocolError } from "../../../protocol/wire/reader.js";
 import { type ApiClass, apiKeyOf, classOf } from "./api-classes.js";
-import { type ClientMemory, STALLED_MS } from "./client-memory.js";
+import type { ClientMemory } from "./client-memory.js";
 import type { SlotOwner } from "./connection-slots.js";
 import { HeldRequest, REQUEST_BYTES } from "./held-request.js";
 
@@ -47,8 +47,6 @@ export class RequestAccount {
   /** Requests that are received and not answered. */
   readonly #held = new Set<HeldRequest>();
   readonly #holder = { bytes: 0 };
-  #progressMs = 0;
-  #bytesSinceProgress = 0;
 
   constructor(
     private readonly memory: ClientMemory,
@@ -79,24 +77,11 @@ export class RequestAccount {
       return 0;
     }
     if (wasDeferring) this.memory.connections.resume(this.owner);
-    if (neededBytes < size) this.onResume();
     const bytes = isWhole ? size : Math.min(size, 2 ** Math.ceil(Math.log2(neededBytes)));
     this.memory.arrivingBytes -= lease.bytes;
     this.memory.arrivingBytes += lease.resize(bytes < size ? bytes : size + frame.estimatedBytes).bytes;
     return bytes;
   };
-
-  onData(bytes: number, nowMs: number): void {
-    this.#bytesSinceProgress += bytes;
-    if (this.#bytesSinceProgress < SMALL_BYTES) return;
-    this.#bytesSinceProgress = 0;
-    this.#progressMs = nowMs;
-  }
-
-  /** The time during which the broker did not read is not held against the client. */
-  onResume(): void {
-    this.#progressMs = this.memory.world.clock.nowMs();
-  }
 
   onFrame(frame: Uint8Array): HeldRequest {
     assert(this.#arriving !== null, "a frame is charged before it is received");
@@ -127,8 +112,8 @@ export class RequestAccount {
       if (!request.releaseRecords()) this.memory.releaseLater(() => request.releaseRecords());
   }
 
-  isStalled(nowMs: number): boolean {
-    return this.#arriving !== null && nowMs - this.#progressMs > STALLED_MS;
+  get isArriving(): boolean {
+    return this.#arriving !== null;
   }
 
   /** Whether others wait for the memory that this connection holds. */

@@ -19,14 +19,9 @@ export interface StreamOwner {
   onLost(): void;
 }
 
-interface Unsent {
-  /** In reverse order. */
-  readonly parts: Uint8Array[];
-  readonly release: () => void;
-}
-
 export class ResponseStream {
-  readonly #queue: Unsent[] = [];
+  /** Oldest first. `parts` is in reverse order. */
+  readonly #queue: { readonly parts: Uint8Array[]; readonly release: () => void }[] = [];
   /** How much of the next part has been taken. */
   #at = 0;
   /** A chunk is being read or written. It may refer to the first response. */
