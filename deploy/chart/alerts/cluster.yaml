@@ -142,7 +142,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} is much slower than those of the other brokers'
-          runbook: 'Its replicas have given up leadership, and have left the ISR where enough others remain. kontiki status shows the fsync times. Check the volume, its provisioned throughput and other workloads on it; the replicas return automatically when it recovers.'
+          runbook: 'Its replicas have given up leadership, and have left the ISR where enough others remain. kontiki status shows the fsync times. If they cannot keep up, it and kontiki_catch_up_lag_bytes also show their lag: until they have caught up, they cannot replace a replica that fails. Check the volume, its provisioned throughput and other workloads on it; the replicas return automatically when it recovers.'
 
       - alert: KontikiMemoryShareFull
         expr: increase(kontiki_memory_rejections_total{job="JOB"}[5m]) > 0

@@ -113,7 +113,10 @@ export class ReplicationProgress {
     this.#schedule(Math.max(SAMPLE_MS, count * SAMPLE_MS_PER_REPLICA));
   }
 
-  /** Followers that are down, or whose disk is full or has failed, are not expected to catch up. */
+  /**
+   * Followers that are down, or whose disk is full or has failed, are not expected to catch up. One on a slow disk
+   * counts only while it does not keep up.
+   */
   #sampleFollowers(replica: Replica, view: LeaderView, nowMs: number): void {
     const image = this.parts.image();
     for (const [id, follower] of view.followers) {
@@ -121,7 +124,8 @@ export class ReplicationProgress {
       if (isInSync) this.#meters.get(id)?.joined(replica.log);
       if (isInSync || image.broker(id)?.fenced !== false) continue;
       const partition = image.topicById(replica.topicId)?.partition(replica.partition);
-      if (partition == null || conditionOf(partition, id) !== "online") continue;
+      const condition = partition == null ? null : conditionOf(partition, id);
+      if (condition !== "online" && !(condition === "slow" && nowMs - follower.caughtUpMs >= STALLED_MS)) continue;
       let meter = this.#meters.get(id);
       if (meter === undefined) {
         // A follower that was removed from the ISR for stalling this partition has been idle since the stall began.

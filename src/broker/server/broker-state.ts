@@ -36,6 +36,7 @@ export function brokerStateOf(
     troubles: mayDescribe ? troubles : admission.isOpen ? [] : ["see the broker's log for the reason"],
     registry: isRegistryOn(settings) ? "on" : "off",
     hasReplicationReport: replicas.progress.hasReport,
+    hasSlowDisk: mayDescribe && replicas.directories.online.some((one) => replicas.diskSpeeds.slow(one) !== null),
     memory: mayDescribe ? memoryPressure(world) : [],
   };
 }

@@ -73,6 +73,7 @@ export type ReasonCode =
   | "replica-unresponsive"
   | "replica-disk-failed"
   | "replica-disk-full"
+  | "replica-disk-slow"
   | "replica-no-progress"
   | "replica-catching-up"
   | "below-min-isr"

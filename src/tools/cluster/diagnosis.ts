@@ -119,6 +119,7 @@ function unhealthyPartitions(
     silent: new Set(brokers.filter((one) => one.state === "not answering").map((one) => one.id)),
     registered: new Set(brokers.map((one) => one.id)),
     hasQuorum,
+    slowDisks: replication.slowDisks ?? [],
   };
   const judge = (topic: TopicLayout, one: Placement, partition: number) => {
     const replicas = one.replicaNodes.filter((id) => !one.adding.includes(id)); // a replica that is still being copied is not missed

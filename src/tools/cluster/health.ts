@@ -62,6 +62,8 @@ interface BrokerStates {
   readonly troubleOn?: (broker: number) => ReplicaTrouble | null;
   /** Whether that broker's catch-up with this partition's leader has stopped. */
   readonly lacksProgress?: (broker: number) => boolean;
+  /** Brokers that have a slow disk. */
+  readonly slowDisks?: readonly number[];
 }
 
 /**
@@ -77,6 +79,7 @@ export function whyUnhealthy(
     hasQuorum = true,
     troubleOn = () => null,
     lacksProgress = () => false,
+    slowDisks = [],
   }: BrokerStates,
   minIsr: number,
 ): Reason | null {
@@ -107,6 +110,8 @@ export function whyUnhealthy(
   const down = outside.filter((id) => !alive.has(id) && !gone.includes(id));
   const late = (trouble: ReplicaTrouble | null) =>
     outside.filter((id) => alive.has(id) && !silent.has(id) && troubleOn(id) === trouble);
+  const copying = late(null).filter((id) => !lacksProgress(id));
+  const slow = copying.filter((id) => slowDisks.includes(id));
   const reasons = [
     ...(isLeaderSilent ? [clause("leader-unresponsive", `leader is not answering: broker ${leaderId}`)] : []),
     ...state(gone, "replica-unregistered", "unregistered"),
@@ -115,8 +120,9 @@ export function whyUnhealthy(
     ...(failed.length === 0 ? [] : [clause("replica-disk-failed", failedDisk)]),
     ...state(late("no-room"), "replica-disk-full", "out of disk space"),
     ...state(late(null).filter(lacksProgress), "replica-no-progress", "behind and making no progress"),
+    ...state(slow, "replica-disk-slow", "outside the ISR with a slow disk"),
     ...state(
-      late(null).filter((id) => !lacksProgress(id)),
+      copying.filter((id) => !slow.includes(id)),
       "replica-catching-up",
       "catching up",
     ),

@@ -28,16 +28,22 @@ export interface Replication {
   readonly catchUps: readonly CatchUp[];
   /** Brokers that announced a report, but did not send it. */
   readonly unanswered: readonly number[];
+  /** Brokers whose replicas may be outside the ISR because a disk is slow. Left out: none. */
+  readonly slowDisks?: readonly number[];
 }
 
 export const NOTHING_REPORTED: Replication = { stalled: new Map(), catchUps: [], unanswered: [] };
 
+type AnnouncedState = Pick<ReportedState, "hasReplicationReport"> & Partial<Pick<ReportedState, "hasSlowDisk">>;
+
 /** Asks only brokers that announce a report, so none in a healthy cluster, and no older build. */
 export async function readReplication(
-  states: Iterable<readonly [id: number, state: Pick<ReportedState, "hasReplicationReport"> | null]>,
+  states: Iterable<readonly [id: number, state: AnnouncedState | null]>,
   describe: (id: number) => Promise<ReplicationReport | null>,
 ): Promise<Replication> {
-  const ids = [...states].flatMap(([id, state]) => (state?.hasReplicationReport ? [id] : [])).sort((a, b) => a - b);
+  const sorted = [...states].sort(([a], [b]) => a - b);
+  const ids = sorted.flatMap(([id, state]) => (state?.hasReplicationReport ? [id] : []));
+  const slowDisks = sorted.flatMap(([id, state]) => (state?.hasSlowDisk === true ? [id] : []));
   const reports = new Map(await gather(ids, async (id) => [[id, await describe(id)] as const]));
   const stalled = new Map<string, Stall>();
   const catchUps: CatchUp[] = [];
@@ -53,7 +59,8 @@ export async function readReplication(
         catchUps.push({ ...one, leader, state: "copying", remainingMs: one.remainingMs < 0 ? null : one.remainingMs });
     }
   }
-  return { stalled, catchUps, unanswered: ids.filter((id) => reports.get(id) === null) };
+  const unanswered = ids.filter((id) => reports.get(id) === null);
+  return { stalled, catchUps, unanswered, ...(slowDisks.length > 0 && { slowDisks }) };
 }
 
 /** Ignores the report of a broker that has lost the leadership without knowing it. */

@@ -52,6 +52,7 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
       detail: string(),
       advice: string(),
     }))),
+    hasSlowDisk: tagged(3, bool()), // its replicas may be outside the ISR for that reason
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

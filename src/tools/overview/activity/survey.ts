@@ -50,7 +50,7 @@ export async function survey(visit: Visit, topic: string | null, also: ActivityQ
   const replication = await replicationOf(visit);
   const stalled = Array.from(replication.stalled, ([partition, one]) => [partition, one.leader, one.waitsFor]);
   const stuck = replication.catchUps.flatMap((one) => (one.state === "no-progress" ? [one.leader, one.follower] : []));
-  const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum, stalled, stuck]);
+  const key = JSON.stringify([cluster.brokers, await visit.key(), hasQuorum, stalled, stuck, replication.slowDisks]);
   const known = memory.census?.key === key ? memory.census.value : null;
   const isSame = known?.assessment.layout === layout && known.assessment.disks === disks;
   const census = isSame ? known : censusOf(assess(layout, { connections, alive, hasQuorum, disks, replication }));
