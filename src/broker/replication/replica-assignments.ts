@@ -73,16 +73,18 @@ export class ReplicaAssignments {
     if (changes.brokers.size > 0 || changes.configs.size > 0) this.disks.reconsider();
   }
 
-  /** @param isUnreachable whether some broker persistently fails to connect to this one */
-  onPeerReports(isUnreachable: boolean): void {
+  /** @param unreachableFrom brokers that persistently fail to connect to this one */
+  onPeerReports(unreachableFrom: readonly NodeId[]): void {
     if (this.#stopped) return;
     const { keepsSlow, relayed, leaving } = this.parts.coordination.peers;
     const support = !keepsSlow ? "none" : relayed === null ? "controller" : "all";
-    const hasChanged = support !== this.#support;
+    const hasChanged = support !== this.#support || !same(leaving, this.#leaving);
     this.#support = support;
-    if (hasChanged || !same(leaving, this.#leaving)) this.disks.checkAll();
     this.#leaving = leaving;
-    if (hasChanged || isUnreachable) for (const replica of this.replicas.all) this.proposals.consider(replica);
+    if (hasChanged) this.disks.checkAll();
+    for (const id of unreachableFrom) this.fetchers.probe(id);
+    if (hasChanged || unreachableFrom.length > 0)
+      for (const replica of this.replicas.all) this.proposals.consider(replica);
   }
 
   /** Stops applying metadata, and stops the fetchers. */

@@ -97,7 +97,13 @@ export class ReplicaManager {
       settings,
     };
     this.purgatory = new Purgatory(world);
-    this.#proposals = new IsrProposals(world, coordination, nodeId, () => settings.number("replica.lag.time.max.ms"));
+    this.#proposals = new IsrProposals(
+      world,
+      coordination,
+      nodeId,
+      () => settings.number("replica.lag.time.max.ms"),
+      (id) => this.#fetchers.hasReached(id),
+    );
     signal.onAny((replica) => this.purgatory.onMove(replica));
     signal.onAny((replica) => this.#proposals.onMove(replica));
     this.#replicas = new LocalReplicas(world, parts, signal);
@@ -166,7 +172,7 @@ export class ReplicaManager {
     this.progress.start();
     this.diskSpeeds.start();
     coordination.peers.own = () => ({ syncMs: this.diskSpeeds.slowestMs, unreachable: this.#fetchers.unreachable() });
-    coordination.peers.onChange = () => this.#assignments.onPeerReports(this.unreachableFrom.length > 0);
+    coordination.peers.onChange = () => this.#assignments.onPeerReports(this.unreachableFrom);
     coordination.onImage((image, previous, changes) => this.#assignments.onImage(image, previous, changes));
   }
 

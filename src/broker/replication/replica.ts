@@ -9,6 +9,7 @@ import {
   type Uuid,
 } from "../../platform/base/ids.js";
 import type { PartitionImage } from "../../controller/metadata/image.js";
+import { slowReplicas } from "../../controller/metadata/replica-condition.js";
 import { demandsSchema, type EffectiveTopicSettings } from "../../controller/metadata/topic-settings.js";
 import type { CodecName } from "../../protocol/records/batch.js";
 import type { LogSettings, PartitionLog } from "../log/partition-log.js";
@@ -313,7 +314,7 @@ export class Replica {
   onIsr(image: PartitionImage): void {
     assert(this.role.name === "leader", "only a leader has an ISR");
     const before = this.role.view.isr.length;
-    settleIsr(this.role.view, image);
+    settleIsr(this.role.view, image, slowReplicas(image));
     countIsrChange(this.traffic, before, this.role.view.isr.length);
     this.progressed();
   }

@@ -64,6 +64,7 @@ export class BrokerHeartbeats {
 
   async onHeartbeat(id: NodeId, broker: BrokerProgress, heartbeat: Heartbeat): Promise<HeartbeatResponse> {
     const stop = this.parts.stops.hear(id, heartbeat);
+    if (heartbeat.report === undefined && broker.report !== null) this.parts.lifecycle.clearSlow(id);
     broker.report = heartbeat.report ?? null;
     const response = { ...(await this.#take(id, broker, heartbeat)), reports: relayedReports(this.brokers) };
     return stop === null ? response : { ...response, stop };

@@ -72,6 +72,10 @@ export class PeerReports {
     return (this.relayed ?? []).flatMap(({ from, isLeaving }) => (isLeaving === true ? from : []));
   }
 
+  isAnotherLeaving(replicas: readonly NodeId[], id: NodeId): boolean {
+    return this.leaving.some((other) => other !== id && replicas.includes(other));
+  }
+
   of(id: NodeId): RelayedReport | undefined {
     return this.relayed?.find(({ from }) => from === id);
   }

@@ -46,6 +46,10 @@ export function conditionOf(row: Row, id: NodeId): ReplicaCondition {
   return slot === OFFLINE ? "offline" : slot === FULL ? "full" : (awaitingCondition(slot) ?? "online");
 }
 
+export function slowReplicas(row: Row): readonly NodeId[] {
+  return row.replicas.filter((_, i) => row.directories[i] === SLOW);
+}
+
 export function isConditionId(directory: Uuid): boolean {
   return directory === OFFLINE || directory === FULL || directory === SLOW || awaitingCondition(directory) !== null;
 }

@@ -59,7 +59,13 @@ class Bench {
       alterIsr: (changes: readonly IsrChange[]) =>
         new Promise<readonly IsrOutcome[]>((answer) => this.calls.push({ changes, answer })),
     } as unknown as Coordination;
-    this.proposals = new IsrProposals(world, coordination, one, () => LAG_MS);
+    this.proposals = new IsrProposals(
+      world,
+      coordination,
+      one,
+      () => LAG_MS,
+      () => true,
+    );
   }
 
   epochOf(id: NodeId): bigint {
@@ -422,7 +428,14 @@ describe("whatever has happened", () => {
         }
         const { view, end: leaderEnd } = partition;
         const eligible = (id: NodeId) => (bench.fenced.has(id) ? null : bench.epochOf(id));
-        const rules = { nowMs: bench.nowMs, lagMaxMs: LAG_MS, leaderStart: 0, leaderEnd, eligible };
+        const rules = {
+          nowMs: bench.nowMs,
+          lagMaxMs: LAG_MS,
+          leaderStart: 0,
+          leaderEnd,
+          eligible,
+          isAlive: () => true,
+        };
         expect(view.isr).toEqual(controlled.isr);
         expect(wantedIsr(view, rules)).toBeNull();
         expect(view.proposed).toBeNull();

@@ -62,6 +62,7 @@ const rules = (change: { nowMs?: number; leaderStart?: number; leaderEnd?: numbe
   lagMaxMs: LAG,
   leaderStart: change.leaderStart ?? 0,
   leaderEnd: change.leaderEnd ?? 10,
+  isAlive: (id: number) => id !== change.ineligible,
   eligible: (id: number) => (id === change.ineligible ? null : 100n),
 });
 

@@ -220,6 +220,7 @@ export class Model {
           lagMaxMs: LAG_MAX_MS,
           leaderStart: 0,
           leaderEnd: broker.entries.length,
+          isAlive: (id) => !this.fenced.has(id),
           eligible: (id) => (this.fenced.has(id) ? null : this.#broker(id).brokerEpoch),
         },
       );

@@ -3,9 +3,17 @@ import {
   advanceHighWatermark,
   makeLeaderView,
   proposeSuccessor,
+  settleIsr,
+  updateJoining,
   type LeaderView,
 } from "../../../src/broker/replication/leader/leader-view.js";
-import { UNREACHABLE_MS, wantedHandover } from "../../../src/broker/replication/leader/successor.js";
+import {
+  DRAIN,
+  isHandingOver,
+  UNREACHABLE_MS,
+  updateDrain,
+  wantedHandover,
+} from "../../../src/broker/replication/leader/successor.js";
 import { isPeerReport, relayedReports } from "../../../src/controller/coordination/peer-reports.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { withCondition, type ReplicaCondition } from "../../../src/controller/metadata/replica-condition.js";
@@ -18,15 +26,20 @@ interface Situation {
   readonly conditions?: readonly (readonly [number, ReplicaCondition])[];
   /** "2>1": broker 2 fails to connect to broker 1. */
   readonly failing?: readonly string[];
+  /** Brokers from which the leader has had a response. */
+  readonly reached?: readonly number[];
+  /** Of brokers 2 and 3. */
+  readonly ends?: readonly [number, number];
   readonly forMs?: number;
   readonly view?: Partial<LeaderView>;
   readonly nowMs?: number;
 }
 
 const CUT_OFF = ["2>1", "3>1"];
+const SLOW_WITH_ACKS_1: Situation = { conditions: [[1, "slow"]], view: { acknowledgedEnd: 5_000 } };
 
 /** Broker 1 leads, with a high watermark of 10. */
-function leaderIn({ isr = [1, 2, 3], elr = [], conditions = [], view }: Situation) {
+function leaderIn({ isr = [1, 2, 3], elr = [], conditions = [], ends = [10, 10], view }: Situation) {
   const replicas = [1, 2, 3].map(nodeId);
   let directories: PartitionImage["directories"] = replicas.map(() => NO_UUID);
   for (const [id, condition] of conditions)
@@ -36,16 +49,22 @@ function leaderIn({ isr = [1, 2, 3], elr = [], conditions = [], view }: Situatio
   const partition = { topicId: NO_UUID, index: 0, ...members, ...state, adding: [], removing: [] };
   const known = { epochStart: 0, highWatermark: 10, minIsr: 2, nowMs: 0 };
   const made = Object.assign(makeLeaderView(nodeId(1), partition, known), view);
-  for (const follower of made.followers.values()) follower.end = 10;
+  for (const [id, follower] of made.followers) follower.end = ends[id - 2] ?? -1;
   return { partition, view: made };
 }
 
-function successor(situation: Situation): number | null {
-  const { down = [], failing = [], forMs = UNREACHABLE_MS, nowMs = 60_000 } = situation;
+function judged(situation: Situation) {
+  const { reached = [], down = [], failing = [], forMs = UNREACHABLE_MS, nowMs = 60_000 } = situation;
   const { partition, view } = leaderIn(situation);
   const isAlive = (id: number) => !down.includes(id);
   const unreachableMs = (from: number, to: number) => (failing.includes(`${from}>${to}`) ? forMs : null);
-  return wantedHandover(view, { nowMs, partition, isAlive, unreachableMs })?.successor ?? null;
+  const hasReached = (id: number) => reached.includes(id);
+  return { view, rules: { nowMs, partition, isAlive, unreachableMs, hasReached } };
+}
+
+function successor(situation: Situation): number | null {
+  const { view, rules } = judged(situation);
+  return wantedHandover(view, rules)?.successor ?? null;
 }
 
 test.each<[string, Situation, number | null]>([
@@ -55,7 +74,10 @@ test.each<[string, Situation, number | null]>([
   ["one follower can connect", { failing: ["2>1"] }, null],
   ["the followers are down", { failing: CUT_OFF, down: [2, 3] }, null],
   ["the followers are silent, but report nothing", { isr: [1], elr: [2, 3] }, null],
-  ["one follower is down and the other cannot connect", { failing: ["3>1"], down: [2] }, 3],
+  ["one follower is down and the other cannot connect", { failing: ["3>1"], down: [2], reached: [3] }, 3],
+  ["the only running follower may itself be broken", { failing: ["3>1"], down: [2], isr: [1], elr: [3] }, null],
+  ["the leader is slow, and one follower has its acks=1 records", { ...SLOW_WITH_ACKS_1, ends: [10, 5_000] }, 3],
+  ["the leader is slow, and alone has an acks=1 record", { ...SLOW_WITH_ACKS_1, ends: [10, 4_999] }, null],
   ["the leader cannot connect to its followers either", { failing: [...CUT_OFF, "1>2", "1>3"] }, 2],
   ["the first follower is unreachable too", { failing: [...CUT_OFF, "1>2", "3>2"] }, 3],
   ["no broker can connect to another", { failing: [...CUT_OFF, "1>2", "3>2", "1>3", "2>3"] }, null],
@@ -93,6 +115,48 @@ test.each<[string, Situation, number | null]>([
   ["the leader is slow below min.insync.replicas", { isr: [1], elr: [2], conditions: [[1, "slow"]] }, null],
 ])("the successor if %s", (_, situation, expected) => {
   expect(successor(situation)).toBe(expected);
+});
+
+test("a slow leader rejects acks=1 writes for a limited time, and only while it has a possible successor", () => {
+  const { view, rules } = judged(SLOW_WITH_ACKS_1);
+  const rejectsAfter = (ms: number) => isHandingOver(view, { nowMs: () => rules.nowMs + ms });
+  updateDrain(view, rules);
+  updateDrain(view, { ...rules, nowMs: rules.nowMs + 1_000 });
+  const times = [0, DRAIN.forMs - 1, DRAIN.forMs, DRAIN.everyMs - 1, DRAIN.everyMs];
+  expect(times.map(rejectsAfter)).toEqual([true, true, false, false, true]);
+  updateDrain(view, { ...rules, isAlive: (id) => id === 1 });
+  expect(rejectsAfter(0)).toBe(false);
+});
+
+/** The high watermark of a leader whose ISR has 20 records, while slow broker 3 has 10 and was last caught up at 0. */
+function committed(situation: Situation): number {
+  const { view, rules } = judged({ conditions: [[3, "slow"]], ends: [20, 10], ...situation });
+  view.minIsr = 1;
+  updateJoining(view, { ...rules, lagMaxMs: 30_000, leaderStart: 0, leaderEnd: 20, eligible: () => null });
+  advanceHighWatermark(view, 20);
+  return view.highWatermark;
+}
+
+test.each<[string, Situation, number]>([
+  ["keeps up", { isr: [1, 2], nowMs: 10_000 }, 20],
+  ["is falling behind", { isr: [1, 2], nowMs: 10_001 }, 10],
+  ["lags for almost replica.lag.time.max.ms", { isr: [1, 2], nowMs: 29_999 }, 10],
+  ["lags for replica.lag.time.max.ms", { isr: [1, 2], nowMs: 30_000 }, 20],
+  ["was already behind in an earlier epoch", { isr: [1, 2], nowMs: 10_001, view: { epochStart: 11 } }, 20],
+  ["is the second copy", { isr: [1], nowMs: 0 }, 10],
+  ["is the second copy, but lags too long", { isr: [1], nowMs: 30_000 }, 20],
+  ["is down", { isr: [1], nowMs: 0, down: [3] }, 20],
+])("the high watermark if a slow follower outside the ISR %s", (_, situation, expected) => {
+  expect(committed(situation)).toBe(expected);
+});
+
+test("a leader that is elected or left alone next to a slow follower commits nothing in that step", () => {
+  const [elected, left] = [[1], [1, 2]].map(
+    (isr) => leaderIn({ isr, conditions: [[3, "slow"]], view: { minIsr: 1 } }).view,
+  ) as [LeaderView, LeaderView];
+  settleIsr(left, { isr: [nodeId(1)], partitionEpoch: 2, recovering: false });
+  for (const view of [elected, left]) advanceHighWatermark(view, 20);
+  expect([elected.highWatermark, left.highWatermark]).toEqual([10, 10]);
 });
 
 test("nothing is committed without a successor from the ELR, even if min.insync.replicas is lowered", () => {

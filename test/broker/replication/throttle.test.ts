@@ -94,6 +94,7 @@ test("nobody whom the high watermark waits for, or who could join the ISR at onc
   const [leader = nodeId(1), member = leader, newcomer = leader] = replicas;
   const row = {
     replicas,
+    directories: [],
     isr: [leader, member],
     leader,
     leaderEpoch: 1,

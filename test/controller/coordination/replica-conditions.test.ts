@@ -6,6 +6,8 @@ import { decideIsr } from "../../../src/controller/coordination/decide/isr.js";
 import { decideReassignments } from "../../../src/controller/coordination/decide/reassign.js";
 import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
+import { START } from "../../../src/controller/coordination/decide/partition-change.js";
+import { impactBlock } from "../../../src/controller/coordination/shutdown/impact.js";
 import { checkImage } from "../../../src/controller/metadata/check-image.js";
 import type { PartitionImage } from "../../../src/controller/metadata/image.js";
 import { conditionOf, type ReplicaCondition } from "../../../src/controller/metadata/replica-condition.js";
@@ -131,10 +133,29 @@ test("a registration ends what the broker had reported, and nothing else", () =>
 
 test.each([1, 2])("with min.insync.replicas=%i, a slow replica leaves the ISR only if two others remain", (minIsr) => {
   const one = new Partition(minIsr);
+  one.resign(2);
   expect(one.report(1, "slow")).toMatchObject({ leader: 2, isr: [2, 3], elr: [] });
-  expect(one.propose(1, 2, 3)).toEqual({ ok: false, error: "INELIGIBLE_REPLICA" });
   expect(one.report(3, "slow")).toMatchObject({ leader: 2, isr: [2, 3] });
   expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+});
+
+test("a slow leader leaves the ISR only after it has resigned", () => {
+  const one = new Partition();
+  expect(one.report(1, "slow")).toMatchObject({ leader: 1, isr: [1, 2, 3] });
+  one.resign(3);
+  expect(one.report(1, "slow")).toMatchObject({ leader: 3, isr: [2, 3] });
+});
+
+test("with min.insync.replicas=1, a shutdown waits for a running slow replica to rejoin the ISR", () => {
+  const one = new Partition(1);
+  const harmed = () => impactBlock(one.image, nodeId(1), START, 10, one.context).harmed;
+  one.report(3, "slow");
+  expect(harmed()).toBe(1);
+  expect(one.propose(1, 2, 3)).toMatchObject({ ok: true });
+  expect(harmed()).toBe(0);
+  one.report(3, "slow");
+  one.fence(3);
+  expect(harmed()).toBe(0);
 });
 
 test("a slow replica stays in an ISR that min.insync.replicas needs, and does not get its leadership back", () => {

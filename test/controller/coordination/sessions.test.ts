@@ -5,9 +5,12 @@ import { ActiveController } from "../../../src/controller/coordination/active-co
 import { decodeCall, encodeCall } from "../../../src/controller/coordination/calls/envelope.js";
 import type { Registering } from "../../../src/controller/coordination/decide/brokers.js";
 import type { Decision } from "../../../src/controller/coordination/decide/context.js";
+import { decideConditions } from "../../../src/controller/coordination/decide/replica-conditions.js";
 import { decideCreateTopics } from "../../../src/controller/coordination/decide/topics.js";
 import type { Outcome } from "../../../src/controller/coordination/decision-log.js";
 import type { BrokerRequest, ControllerResponse } from "../../../src/controller/coordination/wire.js";
+import type { PartitionImage } from "../../../src/controller/metadata/image.js";
+import { conditionOf } from "../../../src/controller/metadata/replica-condition.js";
 import { Publisher } from "../../../src/controller/metadata/publisher.js";
 import type { MetadataRecord } from "../../../src/controller/metadata/records.js";
 import type { RpcStream } from "../../../src/platform/world/rpc.js";
@@ -88,6 +91,24 @@ test("without a recent majority, a broker of an older build gets a response only
   majority.isThere = false;
   expect(await ask({ ...heartbeat, takesUnconfirmed: true })).toMatchObject({ kind: "heartbeat", unconfirmed: true });
   expect(await ask(heartbeat)).toMatchObject({ error: "NOT_CONTROLLER" });
+});
+
+test.each([
+  ["an older build clears", {}, "online"],
+  ["this build keeps", { report: { syncMs: 900, unreachable: [] } }, "slow"],
+])("a heartbeat of %s the slow condition of its replicas", async (_, report, expected) => {
+  const model = new Model();
+  model.up(1, 2);
+  const topics = [{ name: "t", partitions: 1, replicationFactor: 2, assignments: [], configs: [] }];
+  model.do(decideCreateTopics(model.image, { kind: "create-topics", topics, validateOnly: false }, model.context));
+  const partition = () => model.image.topic("t")?.existing(0) as PartitionImage;
+  const { register, ask } = controllerOf(model);
+  const epoch = model.image.broker(nodeId(1))?.epoch ?? 0n;
+  await register({ ...model.registering(1), epoch }, epoch);
+  const slow = { topicId: partition().topicId, partition: 0, condition: "online", isSlow: true } as const;
+  model.commit(decideConditions(model.image, nodeId(1), [slow], model.context));
+  await ask({ kind: "heartbeat", applied: model.image.position, stopping: false, ends: [], ...report });
+  expect(conditionOf(partition(), nodeId(1))).toBe(expected);
 });
 
 test("a broker whose stream ends while it waits for an election has no session", async () => {

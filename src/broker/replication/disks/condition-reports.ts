@@ -70,7 +70,9 @@ export class ConditionReports {
     const minIsr = () => effectiveMinIsr(image, image.topicById(p.topicId)?.name ?? "", replicationFactor(p), defaults);
     const stored = conditionOf(p, nodeId);
     if (stored === "slow" && condition === "online" && !coordination.peers.keepsSlow) return null;
-    if (actual === stored && !mustLeave(image, p, nodeId, minIsr)) return null;
+    // A slow replica stays in the ISR while another one shuts down.
+    const isNeeded = actual === "slow" && coordination.peers.isAnotherLeaving(p.replicas, nodeId);
+    if (actual === stored && (isNeeded || !mustLeave(image, p, nodeId, minIsr))) return null;
     return { ...which, condition, ...(actual === "slow" && { isSlow: true }) };
   }
 

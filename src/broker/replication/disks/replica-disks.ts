@@ -247,8 +247,7 @@ export class ReplicaDisks {
     // A replica that is catching up delays no commit, and its disk may be slow only until it has finished.
     if (!p.isr.includes(nodeId) && conditionOf(p, nodeId) !== "slow") return false;
     const others = p.replicas.filter((id) => id !== nodeId);
-    // The controlled shutdown of another replica would wait for this one.
-    return isSlowAmong(disk, others) && !coordination.peers.leaving.some((id) => others.includes(id));
+    return isSlowAmong(disk, others);
   }
 
   #onRoom(directory: LogDirectory): void {

@@ -5,6 +5,9 @@ import type { Replica } from "../replica.js";
 import { FetchMemory } from "./fetch-memory.js";
 import { Fetcher, type FetcherParts } from "./fetcher.js";
 
+/** Shorter than UNREACHABLE_MS (successor.ts), so that the contact is more recent than the reported failure. */
+const REACHED_MS = 5_000;
+
 export class FetcherManager {
   readonly #fetchers = new Map<NodeId, Fetcher>();
   readonly #memory: FetchMemory;
@@ -41,10 +44,22 @@ export class FetcherManager {
 
   /** Does nothing after `stop`: a log that was being opened then may still call it. */
   follow(replica: Replica, leader: NodeId): void {
-    if (this.#stopped) return;
+    if (!this.#stopped) this.#of(leader).add(replica);
+  }
+
+  /** Connects to a broker, even if it leads nothing here, so that `hasReached` can tell. */
+  probe(id: NodeId): void {
+    if (!this.#stopped && !this.hasReached(id)) this.#of(id).probe();
+  }
+
+  hasReached(id: NodeId): boolean {
+    return this.parts.world.clock.nowMs() - (this.#fetchers.get(id)?.reachedMs ?? -Infinity) < REACHED_MS;
+  }
+
+  #of(leader: NodeId): Fetcher {
     let fetcher = this.#fetchers.get(leader);
     if (fetcher === undefined) this.#fetchers.set(leader, (fetcher = new Fetcher(this.parts, leader, this.#memory)));
-    fetcher.add(replica);
+    return fetcher;
   }
 
   /** Does nothing for a replica that is no follower. */

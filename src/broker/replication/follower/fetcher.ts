@@ -72,6 +72,9 @@ export class Fetcher {
   /** Kinds of failure that were logged since the last response. */
   readonly #faults = new Set<string>();
   #respondedMs = -Infinity;
+  #connectedMs = -Infinity;
+  /** One connection attempt is due, even without partitions. */
+  #isProbing = false;
   /** When the first of the connection attempts began that have all failed. */
   #unreachableSinceMs: number | null = null;
   /** Runs since the leader was asked to end the waiting fetch early. */
@@ -108,6 +111,19 @@ export class Fetcher {
     return sinceMs === null ? null : this.parts.world.clock.nowMs() - sinceMs;
   }
 
+  /** When the broker last completed a handshake or responded to a fetch. */
+  get reachedMs(): number {
+    return Math.max(this.#connectedMs, this.#respondedMs);
+  }
+
+  /** Connects once, unless fetches or retries already show whether the broker is reachable. */
+  probe(): void {
+    if (this.#client !== null || this.size > 0 || this.#unreachableSinceMs !== null) return;
+    this.#isProbing = true;
+    this.#wake?.();
+    this.#start();
+  }
+
   respondedMs({ key }: Replica): number {
     return this.#partitions.get(key)?.isRejected === false ? this.#respondedMs : -Infinity;
   }
@@ -122,6 +138,10 @@ export class Fetcher {
     }
     one.delayedUntilMs = -Infinity;
     if (one.slot === null) this.#list(one);
+    this.#start();
+  }
+
+  #start(): void {
     if (this.#running || this.#stopped) return;
     this.#running = true;
     this.parts.world.own(this.#run(), `following broker ${this.leader}`);
@@ -184,12 +204,13 @@ export class Fetcher {
   async #run(): Promise<void> {
     while (!this.#stopped) {
       // An unreachable broker is dialled even after it has lost its partitions: it gets them back once that succeeds.
-      if (this.#partitions.size === 0 && this.#unreachableSinceMs === null) {
+      if (this.#partitions.size === 0 && this.#unreachableSinceMs === null && !this.#isProbing) {
         this.#drop();
         await this.#pause(null);
         continue;
       }
       try {
+        this.#isProbing = false;
         if (await this.#fetch()) this.#onFetched();
       } catch (error) {
         if (!(error instanceof NetworkFault || error instanceof ConnectionLost || error instanceof ProtocolError))
@@ -310,6 +331,7 @@ export class Fetcher {
       throw error;
     });
     this.#unreachableSinceMs = null;
+    this.#connectedMs = world.clock.nowMs();
     if (this.#stopped) {
       client.close();
       throw new ConnectionLost("closed");

@@ -23,6 +23,7 @@ import { schemasUnchecked } from "../schema-verifier.js";
 import { isFailure } from "../traffic.js";
 import { ANY_MOVE, type Awaited, type Purgatory } from "../purgatory.js";
 import type { ReplicaSignal } from "../replica-signal.js";
+import { isHandingOver } from "./successor.js";
 import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { ProducerAdmission } from "./producer-admission.js";
@@ -386,7 +387,7 @@ function checkWritable(replica: Replica, options: ProduceOptions): Pending | nul
     return rejected("INVALID_TOPIC_EXCEPTION", `${topic} is an internal topic: only coordinators write to it`);
   const full = fullBroker(replica);
   if (full !== null) return rejected("KAFKA_STORAGE_ERROR", noRoom(full));
-  if (role.name === "leader" && options.acks === 1 && role.view.isResigning && role.view.proposed !== null)
+  if (role.name === "leader" && options.acks === 1 && isHandingOver(role.view, replica.parts))
     return rejected("NOT_LEADER_OR_FOLLOWER", "leadership is moving to another broker, retry");
   if (role.name === "leader" && options.acks === -1 && role.view.isr.length < role.view.minIsr)
     return rejected(

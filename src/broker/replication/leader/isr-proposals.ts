@@ -24,7 +24,7 @@ import {
   wantedIsr,
 } from "./leader-view.js";
 import type { IsrRules, LeaderView } from "./leader-view.js";
-import { wantedHandover, type Handover } from "./successor.js";
+import { updateDrain, wantedHandover, type Handover, type SuccessorRules } from "./successor.js";
 import type { Replica } from "../replica.js";
 import { countIsrChange } from "../traffic.js";
 
@@ -65,6 +65,7 @@ export class IsrProposals {
     readonly coordination: Coordination,
     readonly self: NodeId,
     readonly lagSetting: () => number,
+    readonly hasReached: SuccessorRules["hasReached"],
   ) {}
 
   /** Called each time that a replica moves. After an append a follower may be behind. */
@@ -77,7 +78,10 @@ export class IsrProposals {
 
   /** Proposes another ISR for this leader if it wants one. Also called when metadata has changed and no replica has moved. */
   consider(replica: Replica): void {
-    if (replica.role.name === "leader") replica.role.view.isrMayChange = false;
+    if (replica.role.name === "leader") {
+      replica.role.view.isrMayChange = false;
+      updateDrain(replica.role.view, this.#successorRules(replica));
+    }
     this.#watchJoining(replica);
     if (this.#closed || this.#queue.has(replica) || (this.#handover(replica) ?? this.#wanted(replica)) === null) return;
     this.#queue.set(replica, null);
@@ -151,17 +155,23 @@ export class IsrProposals {
     return role.name === "leader" ? wantedIsr(role.view, this.#rules(replica, role.view)) : null;
   }
 
-  #handover({ role, topicId, partition: index }: Replica): Handover | null {
+  #handover(replica: Replica): Handover | null {
+    const rules = this.#successorRules(replica);
+    return rules !== null && replica.role.name === "leader" ? wantedHandover(replica.role.view, rules) : null;
+  }
+
+  #successorRules({ role, topicId, partition: index }: Replica): SuccessorRules | null {
     const { image, peers } = this.coordination;
     if (role.name !== "leader" || peers.relayed === null || peers.relayed.length === 0) return null;
     const partition = image.topicById(topicId)?.partition(index);
     if (partition?.partitionEpoch !== role.view.partitionEpoch) return null;
-    return wantedHandover(role.view, {
+    return {
       nowMs: this.world.clock.nowMs(),
       partition,
       isAlive: (id) => isAlive(image, id),
       unreachableMs: (from, to) => unreachableMs(peers.of(from), to),
-    });
+      hasReached: this.hasReached,
+    };
   }
 
   #rules(replica: Replica, { minIsr }: LeaderView): IsrRules {
@@ -169,6 +179,8 @@ export class IsrProposals {
     const hasDisk = (id: NodeId) => {
       const p = image.topicById(replica.topicId)?.partition(replica.partition) ?? null;
       if (p === null || !(conditionOf(p, id) === "slow" ? peers.keepsSlow : keepsConditions)) return true;
+      // The controlled shutdown of another replica waits for a slow one to take its place.
+      if (conditionOf(p, id) === "slow" && peers.isAnotherLeaving(p.replicas, id)) return true;
       return mayJoin(image, p, id, minIsr);
     };
     return {
@@ -176,6 +188,7 @@ export class IsrProposals {
       lagMaxMs: this.#lagMaxMs(),
       leaderStart: replica.log.durableStart,
       leaderEnd: replica.log.writtenEnd,
+      isAlive: (id) => isAlive(image, id),
       eligible: (id) => {
         const broker = image.broker(id);
         return broker === null || broker.fenced || broker.stopping || !hasDisk(id) ? null : broker.epoch;

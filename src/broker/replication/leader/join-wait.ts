@@ -13,6 +13,9 @@ const QUICK_ROUND_MS = 1_000;
 const SHRINKING = 0.9;
 const WAIT = { rounds: 3, minMs: 1_000 };
 
+/** The part of replica.lag.time.max.ms for which commits run ahead of a follower on a slow disk. */
+const SLOW_LAG = 1 / 3;
+
 /** The interval between two fetches, in which a follower synced everything that was committed at the first. */
 export interface CatchUpRound {
   readonly endMs: number;
@@ -28,4 +31,22 @@ export function joinDeadlineMs(round: CatchUpRound | null, lagMaxMs: number): nu
   // The follower is still closing the gap by itself, so a later wait will be shorter.
   if (tookMs > QUICK_ROUND_MS && tookMs < SHRINKING * previousMs) return -Infinity;
   return endMs + Math.min(lagMaxMs, Math.max(WAIT.minMs, WAIT.rounds * tookMs));
+}
+
+export interface SlowFollower {
+  readonly caughtUpMs: number;
+  /** It has all records of earlier leader epochs. Otherwise its lag is unknown, and may be hours. */
+  readonly hasEpochStart: boolean;
+  /** The leader is the only in-sync replica. */
+  readonly isSecondCopy: boolean;
+}
+
+/**
+ * Until when the high watermark waits for a follower that is outside the ISR because its disk is slow. Its removal only
+ * saves latency: it must neither leave a single copy, nor end the back-pressure on producers that outrun the disk. As
+ * for a member of the ISR, the wait ends when the follower has not been caught up for replica.lag.time.max.ms.
+ */
+export function slowDeadlineMs(follower: SlowFollower, nowMs: number, lagMaxMs: number): number {
+  const isFallingBehind = follower.hasEpochStart && nowMs - follower.caughtUpMs > SLOW_LAG * lagMaxMs;
+  return follower.isSecondCopy || isFallingBehind ? follower.caughtUpMs + lagMaxMs : -Infinity;
 }

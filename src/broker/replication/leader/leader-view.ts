@@ -7,7 +7,8 @@ import { assert, unreachable } from "../../../platform/base/assert.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { IsrOutcome } from "../../../controller/coordination/coordination.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";
-import { joinDeadlineMs, type CatchUpRound } from "./join-wait.js";
+import { slowReplicas } from "../../../controller/metadata/replica-condition.js";
+import { joinDeadlineMs, slowDeadlineMs, type CatchUpRound } from "./join-wait.js";
 
 const NOT_FETCHED = -Infinity;
 
@@ -61,10 +62,14 @@ export interface LeaderView {
   proposed: readonly NodeId[] | null;
   /** The pending proposal is a handover (successor.ts). Meaningless while `proposed` is null. */
   isResigning: boolean;
+  /** Since when this slow leader has wanted to resign (successor.ts); null if it does not. */
+  drainSinceMs: number | null;
   /** The end of the last batch with acks=1, which is acknowledged before any follower has it. */
   acknowledgedEnd: number;
   /** Followers outside the ISR that the high watermark waits for, each with its deadline (join-wait.ts). */
   joining: readonly { readonly id: NodeId; readonly untilMs: number }[];
+  /** The replicas whose condition is "slow" in this partition epoch. */
+  slow: readonly NodeId[];
   /** The effective min.insync.replicas. */
   minIsr: number;
   /** Records below this offset are committed. */
@@ -105,7 +110,7 @@ export function makeLeaderView(
         copiedMs: known.nowMs,
       });
   }
-  return {
+  const view: LeaderView = {
     self,
     epoch: image.leaderEpoch,
     epochStart: known.epochStart,
@@ -115,8 +120,10 @@ export function makeLeaderView(
     isr: image.isr,
     proposed: null,
     isResigning: false,
+    drainSinceMs: null,
     acknowledgedEnd: known.acknowledgedEnd ?? 0,
     joining: [],
+    slow: slowReplicas(image),
     minIsr: known.minIsr,
     highWatermark: known.highWatermark,
     followers,
@@ -124,6 +131,15 @@ export function makeLeaderView(
     proposeAfterMs: 0,
     isrMayChange: true,
   };
+  awaitSecondCopy(view);
+  return view;
+}
+
+/** Keeps a leader that is now alone in the ISR from committing, until `updateJoining` has judged the slow followers. */
+function awaitSecondCopy(view: LeaderView): void {
+  if (view.isr.length > 1) return;
+  const added = view.slow.filter((id) => !isAwaited(view, id));
+  view.joining = [...view.joining, ...added.map((id) => ({ id, untilMs: -Infinity }))];
 }
 
 /**
@@ -192,8 +208,8 @@ export function onFollowerFetch(
   follower.committedAtFetch = view.highWatermark;
   follower.copiedEnd = at.offset;
   follower.copiedMs = at.nowMs;
-  // A fetch can only expand the ISR, so a complete ISR requires no check.
-  if (changed && view.isr.length < view.replicas.length) view.isrMayChange = true;
+  // A fetch can only expand the ISR, so a complete ISR requires no check unless a handover waits for this follower.
+  if (changed && (view.isr.length < view.replicas.length || view.drainSinceMs !== null)) view.isrMayChange = true;
   return changed;
 }
 
@@ -253,17 +269,25 @@ export interface IsrRules {
    * down or unknown, or if the state of its disk makes it ineligible (`mayJoin`).
    */
   readonly eligible: (id: NodeId) => bigint | null;
+  /** Neither fenced nor shutting down. */
+  readonly isAlive: (id: NodeId) => boolean;
 }
 
 /** Decides which followers outside the ISR the high watermark waits for. @returns true if a wait has ended */
 export function updateJoining(view: LeaderView, rules: IsrRules): boolean {
   const before = view.joining;
   if (before.length === 0 && view.isr.length === view.replicas.length) return false;
-  view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch }]) => {
+  view.joining = [...view.followers].flatMap(([id, { round, brokerEpoch, caughtUpMs, end }]) => {
+    if (view.isr.includes(id)) return [];
+    if (view.slow.includes(id) && rules.isAlive(id)) {
+      const slow = { caughtUpMs, hasEpochStart: end >= view.epochStart, isSecondCopy: view.isr.length === 1 };
+      const untilMs = slowDeadlineMs(slow, rules.nowMs, rules.lagMaxMs);
+      if (rules.nowMs < untilMs) return [{ id, untilMs }];
+    }
     // A wait always runs to its deadline. The catch-up round that reaches the paused high watermark is shorter than
     // earlier rounds, and must not shorten the wait.
     const runningMs = before.find((joiner) => joiner.id === id)?.untilMs ?? -Infinity;
-    const untilMs = view.isr.includes(id) ? -Infinity : Math.max(runningMs, joinDeadlineMs(round, rules.lagMaxMs));
+    const untilMs = Math.max(runningMs, joinDeadlineMs(round, rules.lagMaxMs));
     return rules.nowMs < untilMs && rules.eligible(id) === brokerEpoch ? [{ id, untilMs }] : [];
   });
   return before.some(({ id }) => !view.joining.some((joiner) => joiner.id === id));
@@ -343,13 +367,16 @@ export function lagDeadlineMs(
 export function settleIsr(
   view: LeaderView,
   settled: { readonly isr: readonly NodeId[]; readonly partitionEpoch: number; readonly recovering: boolean },
+  slow = view.slow,
 ): void {
   if (settled.partitionEpoch <= view.partitionEpoch) return;
   view.partitionEpoch = settled.partitionEpoch;
   view.isr = settled.isr;
   view.recovering = settled.recovering;
+  view.slow = slow;
   view.proposed = null;
   view.isrMayChange = true;
+  awaitSecondCopy(view);
 }
 
 /**

@@ -73,8 +73,9 @@ export function decideIsr(
     });
     if (!eligible) return refuse("INELIGIBLE_REPLICA");
     const rules = topicRules(image, topic.name, context);
-    if (isr.some((id) => !p.isr.includes(id) && !mayJoin(image, p, id, rules.minIsr(p))))
-      return refuse("INELIGIBLE_REPLICA");
+    // The leader decides when a slow replica is needed, for example before a controlled shutdown.
+    const isAdmitted = (id: NodeId) => conditionOf(p, id) === "slow" || mayJoin(image, p, id, rules.minIsr(p));
+    if (isr.some((id) => !p.isr.includes(id) && !isAdmitted(id))) return refuse("INELIGIBLE_REPLICA");
     const ordered = p.replicas.filter((id) => isr.includes(id));
     const row = changed(p, {
       isr: ordered,

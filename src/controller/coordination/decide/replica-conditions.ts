@@ -3,7 +3,8 @@
  * min.insync.replicas: nothing could be written without them either, and below that minimum a new leader cannot show what is committed. So disks that fill up together change nothing
  * for readers.
  *
- * Slow replicas leave in the same way, but lower latency never justifies a single in-sync copy: two others must remain. A slow leader that stays resigns by itself (successor.ts).
+ * Slow replicas leave in the same way, but lower latency never justifies a single in-sync copy: two others must remain. A slow leader first resigns by itself (successor.ts),
+ * because only it knows which follower has its acks=1 records.
  */
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
@@ -19,13 +20,23 @@ import {
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { ConditionReport } from "../coordination.js";
 import { isAlive, type DecideContext } from "./context.js";
-import { changed, elected, topicRules, withoutMember, type TopicRules } from "./partition-change.js";
+import {
+  changeBlock,
+  changed,
+  elected,
+  topicRules,
+  withoutMember,
+  type Block,
+  type TopicRules,
+  type Turn,
+} from "./partition-change.js";
 
 /** Is this replica in the ISR, or its leader, although its disk says otherwise? Its broker reports again for as long as that is so. */
 export function mustLeave(image: ClusterImage, p: PartitionImage, id: NodeId, minIsr: () => number): boolean {
   const condition = conditionOf(p, id);
   if (condition === "online" || !p.isr.includes(id)) return false;
   if (condition === "offline") return p.isr.length > 1 || p.leader === id;
+  if (condition === "slow" && p.leader === id) return false;
   return isDispensable(image, p, condition, minIsr());
 }
 
@@ -60,6 +71,16 @@ export function decideConditions(
     if (rows.length > 0) records.push({ kind: "partitions-changed", topicId, rows });
   }
   return records;
+}
+
+/** Clears a broker's "slow" conditions. An older build cannot withdraw those that it finds after a rollback. */
+export function clearSlowBlock(image: ClusterImage, id: NodeId, turn: Turn, context: DecideContext): Block {
+  const own = image.broker(id)?.directories[0] ?? NO_UUID;
+  return changeBlock(image, { ...turn, broker: id, wanted: (row) => row.holds }, context, (p) =>
+    conditionOf(p, id) === "slow"
+      ? changed(p, { isr: p.isr, elr: p.elr, leader: p.leader, directories: withCondition(p, id, "online", own) })
+      : null,
+  );
 }
 
 function reported(

@@ -19,6 +19,7 @@ import {
   type Registering,
 } from "../decide/brokers.js";
 import type { DecideContext } from "../decide/context.js";
+import { clearSlowBlock } from "../decide/replica-conditions.js";
 import type { DecisionLog, Outcome } from "../decision-log.js";
 import type { Absence } from "../events/metadata-events.js";
 import { walkPartitions, type WalkParts } from "./partition-walk.js";
@@ -202,6 +203,10 @@ export class BrokerLifecycle implements WalkParts {
       if (leads()) this.#fencing.delete(id);
     });
     this.world.own(fencing, `fencing broker ${id}`);
+  }
+
+  clearSlow(id: NodeId): void {
+    this.world.own(walkPartitions(this, id, this.#leading(), clearSlowBlock), `clearing conditions of broker ${id}`);
   }
 
   /** Why a registration ends the one before it. */

@@ -2,8 +2,9 @@
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { ClusterImage } from "../../metadata/cluster-image.js";
 import { replicationFactor } from "../../metadata/image.js";
+import { slowReplicas } from "../../metadata/replica-condition.js";
 import { effectiveMinIsr } from "../../metadata/topic-settings.js";
-import type { DecideContext } from "../decide/context.js";
+import { isAlive, type DecideContext } from "../decide/context.js";
 import type { Cursor } from "../decide/partition-change.js";
 
 export interface Impact {
@@ -41,12 +42,14 @@ export function impactBlock(
     const first = topic.name === from.topic ? from.index : 0;
     if (left <= 0) return { harmed, harm, unsparing, next: { topic: topic.name, index: first } };
     const minIsr = effectiveMinIsr(image, topic.name, Infinity, context.defaults);
-    const indexes = topic.columns.scan(id, (row) => row.inIsr && ones(row.isrBits) <= minIsr, left, first);
+    const indexes = topic.columns.scan(id, (row) => row.inIsr && ones(row.isrBits) <= Math.max(2, minIsr), left, first);
     left -= 1 + indexes.length;
     for (const index of indexes) {
       const p = topic.existing(index);
       const factor = replicationFactor(p);
-      const needed = Math.min(minIsr, factor);
+      // A slow replica left the ISR on the condition that two others remain, and rejoins for this shutdown.
+      const hasStandby = slowReplicas(p).some((other) => !p.isr.includes(other) && isAlive(image, other));
+      const needed = Math.min(hasStandby ? Math.max(2, minIsr) : minIsr, factor);
       const others = p.isr.length - 1;
       if (others < Math.min(needed, factor - 1)) {
         harm ??= `${topic.name}-${index} would have ${others} of ${factor} replicas in sync, but requires ${Math.min(needed, factor - 1)}`;

@@ -12,9 +12,9 @@ afterEach(async () => {
   await stage.end();
 });
 
-async function start(partitions = 6): Promise<void> {
-  stage = await DiskCluster.make(3, { "leader.imbalance.check.interval.seconds": "2" });
-  await stage.create("t", partitions, 3);
+async function start(partitions = 6, settings = {}, replicas = 3): Promise<void> {
+  stage = await DiskCluster.make(3, { "leader.imbalance.check.interval.seconds": "2", ...settings });
+  await stage.create("t", partitions, replicas);
   await stage.write();
 }
 
@@ -26,6 +26,23 @@ async function writeFor(ms: number): Promise<void> {
     await stage.write("t", 30);
 }
 
+/** Writes one record directly to a broker. */
+async function append(id: number, acks: 1 | -1) {
+  const options = { acks, timeoutMs: 20_000, transactionalId: null, internalTopics: false, zstd: true } as never;
+  const records = buildBatch([{ key: null, value: Buffer.from("x"), timestamp: stage.wallMs }]);
+  return (await stage.replicas(id).produce([{ ref: { topic: "t", partition: 0 }, records }], options).done)[0];
+}
+
+const logOf = (id: number) => [...stage.replicas(id).held].find(({ topic }) => topic === "t")?.log;
+
+/** One partition, of which broker 2 is outside the ISR. */
+async function startWithSlowReplica(minIsr: number, syncMs = 500): Promise<void> {
+  await start(1, { "min.insync.replicas": String(minIsr) });
+  stage.cluster.node(2).machine.disk.syncDelayMs = syncMs;
+  await writeFor(35_000);
+  expect(outside(2)).toEqual([0]);
+}
+
 test("only the replicas on the slow one of two disks leave, status names it, and they return without any load", async () => {
   await start();
   stage.volume(2, "/b").syncDelayMs = 1_000;
@@ -33,6 +50,7 @@ test("only the replicas on the slow one of two disks leave, status names it, and
   const slow = stage.held(2, "/b");
   expect([slow.length, outside(2)]).toEqual([3, slow]);
   expect(await problems()).toMatch(/not healthy: broker 2: the disk of \/b is slow \(fsyncs took 1/);
+  expect(await problems()).toMatch(/3 +broker 2 is outside the ISR with a slow disk/);
   expect(stage.lines.filter((line) => line.includes("disk is much slower"))).toHaveLength(1);
   const beganMs = stage.sim.nowMs;
   await stage.write();
@@ -57,15 +75,59 @@ test("a slow replica takes the place of one that fails", async () => {
   await stage.expectAllRecords();
 });
 
-test("a slow replica rejoins the ISR before another one shuts down", async () => {
+test.each(["crashes", "stops without waiting"])(
+  "with min.insync.replicas=1, a write has two copies after a replica %s",
+  async (how) => {
+    await startWithSlowReplica(1, 1_000);
+    stage.sim.network.watch = ({ port, dialler }) => (port === BROKER_PORT && dialler === "n2" ? 1_500 : 0);
+    await append(stage.leaderOf("t", 0) ?? -1, -1);
+    if (how === "crashes") stage.down(3);
+    else void stage.replicas(3).parts.coordination.shutdown.leave({ waitMs: 300, moveMs: 5_000 });
+    await stage.until("broker 3 has left the ISR", () => outside(3).length === 1 && stage.leaderOf("t", 0) === 1);
+    await stage.sim.sleep(50);
+    expect(await append(1, -1)).toMatchObject({ error: "NONE" });
+    expect(logOf(2)?.durableEnd).toBe(logOf(1)?.end);
+  },
+);
+
+test("a slow leader hands over every acks=1 record that it has acknowledged", async () => {
   await start(1);
-  stage.cluster.node(2).machine.disk.syncDelayMs = 500;
-  await writeFor(35_000);
-  expect(outside(2)).toEqual([0]);
-  const { shutdown } = stage.replicas(3).parts.coordination;
-  expect(await shutdown.leave({ waitMs: 20_000, moveMs: 5_000 })).toMatchObject({ phase: "safe", broke: [] });
-  expect(stage.partitions()[0]?.isr.toSorted()).toEqual([1, 2]);
+  const leader = stage.leaderOf("t", 0) ?? -1;
+  stage.cluster.node(leader).machine.disk.syncDelayMs = 500;
+  const follower = (leader % 3) + 1;
+  await writeFor(12_000);
+  expect(stage.leaderOf("t", 0)).toBe(leader);
+  let end = logOf(leader)?.end ?? 0;
+  // Fetch responses are now late, so the followers always lack the latest records.
+  stage.sim.network.watch = ({ port }) => (port === BROKER_PORT ? 300 : 0);
+  for (const untilMs = stage.sim.nowMs + 40_000; stage.leaderOf("t", 0) === leader; await stage.sim.sleep(20)) {
+    expect(stage.sim.nowMs).toBeLessThan(untilMs);
+    void append(leader, -1); // keeps the disk syncing
+    const written = append(leader, 1);
+    const writtenEnd = logOf(leader)?.end ?? 0;
+    void written.then((outcome) => (end = outcome?.error === "NONE" ? writtenEnd : end));
+  }
+  await stage.until("it has left the ISR", () => outside(leader).length === 1);
+  await stage.sim.sleep(2_000);
+  expect(logOf(follower)?.end).toBeGreaterThanOrEqual(end);
 });
+
+test("status shows the lag of a slow replica that does not keep up", async () => {
+  await startWithSlowReplica(2);
+  stage.sim.network.watch = ({ port, dialler }) => (port === BROKER_PORT && dialler === "n2" ? 1e6 : 0);
+  await writeFor(15_000);
+  expect(await problems()).toMatch(/broker 2 is .*behind broker \d in 1 partition/);
+});
+
+test.each([1, 2])(
+  "with min.insync.replicas=%i, a slow replica rejoins the ISR before another one shuts down",
+  async (minIsr) => {
+    await startWithSlowReplica(minIsr);
+    const { shutdown } = stage.replicas(3).parts.coordination;
+    expect(await shutdown.leave({ waitMs: 20_000, moveMs: 5_000 })).toMatchObject({ phase: "safe", broke: [] });
+    expect(stage.partitions()[0]?.isr.toSorted()).toEqual([1, 2]);
+  },
+);
 
 test("a hiccup of 15 s changes nothing", async () => {
   await start(1);
@@ -96,15 +158,25 @@ test("an idle leader that no follower can reach hands over, and status says why"
   await stage.expectAllRecords();
 });
 
+test.each([
+  ["hands over if it can connect to that follower", false],
+  ["stays if the follower is unreachable too", true],
+])("a leader to which its only follower cannot connect %s", async (_, isIsolated) => {
+  await start(1, {}, 2);
+  const [leader, follower] = stage.partitions()[0]?.replicas ?? [];
+  const blocked = [`n${follower}>n${leader}`, ...(isIsolated ? [`n${leader}>n${follower}`] : [])];
+  stage.sim.network.watch = ({ port, to, dialler }) =>
+    port === BROKER_PORT && blocked.includes(`${dialler}>${to}`) ? 1e6 : 0;
+  await stage.sim.sleep(60_000);
+  expect(stage.leaderOf("t", 0)).toBe(isIsolated ? leader : follower);
+});
+
 test("an unreachable leader keeps a partition of which it alone has an acknowledged record", async () => {
   await start(1);
   const leader = stage.leaderOf("t", 0) ?? -1;
   block(leader);
   await stage.sim.sleep(8_000);
-  const options = { acks: 1, timeoutMs: 1_000, transactionalId: null, internalTopics: false, zstd: true } as never;
-  const records = buildBatch([{ key: null, value: Buffer.from("x"), timestamp: stage.wallMs }]);
-  const item = { ref: { topic: "t", partition: 0 }, records };
-  expect((await stage.replicas(leader).produce([item], options).done)[0]).toMatchObject({ error: "NONE" });
+  expect(await append(leader, 1)).toMatchObject({ error: "NONE" });
   await stage.sim.sleep(35_000);
   expect(stage.partitions()[0]).toMatchObject({ leader, isr: [leader] });
 });
