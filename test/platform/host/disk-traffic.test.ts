@@ -16,13 +16,13 @@ test.each(["sync", "bounded"] as const)("a hanging %s call stays visible while o
   expect(traffic.silence.ms).toBe(0);
 });
 
-test("one of several log directories does not use sendfile, whose read errors would stop the broker", async () => {
+test("one of several log directories uses sendfile too", async () => {
   const making = await hostMaking();
   try {
     const world = await making.world({ disk: "d" });
     const guarded = new DiskGuard(world, ".", 2, () => undefined).world;
     const files = [world, guarded].map(({ disk }) => disk.open("segment", { create: true }));
-    expect(files.map((file) => "lend" in file)).toEqual([true, false]);
+    expect(files.map((file) => file.region?.(0, 10)?.length)).toEqual([10, 10]);
   } finally {
     await making.end();
   }
