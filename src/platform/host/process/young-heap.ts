@@ -25,7 +25,7 @@ export function keepYoungHeapSmall(): void {
     const isQuiet = performance.eventLoopUtilization(now, before).utilization < QUIET;
     before = now;
     const isLarge = youngBytes() > SMALL_BYTES;
-    if (isQuiet && isLarge) (collect ??= makeCollect())({ type: "minor" });
+    if (isQuiet && isLarge) (collect ??= makeCollect())?.({ type: "minor" });
     setTimeout(look, isQuiet && !isLarge ? SELDOM_MS : SOON_MS).unref();
   };
   setTimeout(look, SOON_MS).unref();
@@ -36,10 +36,13 @@ export function youngBytes(): number {
   return v8.getHeapSpaceStatistics().find((one) => one.space_name === "new_space")?.physical_space_size ?? 0;
 }
 
-/** V8 exposes its collector to contexts that are created while this flag is set. */
-function makeCollect(): Collect {
+/**
+ * V8 exposes its collector to contexts that are created while this flag is set.
+ * @returns null if another thread has cleared the flag meanwhile, since all threads share it
+ */
+function makeCollect(): Collect | null {
   v8.setFlagsFromString("--expose-gc");
-  const collect: unknown = vm.runInNewContext("gc");
+  const collect: unknown = vm.runInNewContext("globalThis.gc");
   v8.setFlagsFromString("--no-expose-gc");
-  return typeof collect === "function" ? (collect as Collect) : () => undefined;
+  return typeof collect === "function" ? (collect as Collect) : null;
 }
