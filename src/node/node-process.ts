@@ -73,7 +73,6 @@ export async function joinRoles(roles: Roles): Promise<void> {
   const log = openLog({ level });
   const lines = log.logger({ node: config.nodeId }, null);
   for (const warning of warnings) lines.warn({ detail: warning }, "setting");
-  logMemoryLimit(lines);
   warnOfOutdatedRuntime(lines);
   warnOfAuthenticationBypass(lines, config);
   const running: Running = {
@@ -110,6 +109,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
   preventDeadlockAtExit();
   onUncaughtError((error) => fail("uncaught exception", error));
   onStopSignal((signal) => void stop(signal));
+  logMemoryLimit(lines);
   onParentGone(() => void stop("parent process has exited"));
   onNpmGone(() => {
     if (!stopping) stop("npm, the parent process, has exited");

@@ -123,7 +123,7 @@ test("every metric that the chart's rules and its dashboard use is served", asyn
     [...rules, ...panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))].flatMap(metricsIn),
   );
   const served = new Set((await all()).map(({ name }) => name));
-  expect(rules).toHaveLength(24);
+  expect(rules).toHaveLength(25);
   expect(used.size).toBeGreaterThan(20);
   // `up` is Prometheus' own, and this cluster has no share group and no follower that is catching up.
   const absent = [
