@@ -220,7 +220,7 @@ async function ownZooKeeper(
 async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surroundings): Promise<RunningNode> {
   const world = (role: "controller" | "broker") => {
     const made = makeWorld({
-awaitsDescriptors: true,
+      awaitsDescriptors: true,
       root: config.dataDirectory,
       syncClass: role === "controller" ? "raft" : "data",
       rpc: hub,

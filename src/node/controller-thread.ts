@@ -49,7 +49,7 @@ async function run(side: ThreadSide): Promise<void> {
     ...(config.roles.broker && config.voters.length === 1 ? { neighbours: new Map() } : {}), // most likely alone
   });
   const world = makeWorld({
-awaitsDescriptors: true,
+    awaitsDescriptors: true,
     root: config.metadataDirectory,
     syncClass: "raft",
     rpc: hub,

@@ -163,7 +163,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
       !config.roles.broker || carrier === null || stopping
         ? null
         : makeWorld({
-awaitsDescriptors: true,
+            awaitsDescriptors: true,
             root: config.dataDirectory,
             syncClass: "data",
             rpc: carrier,

@@ -29,7 +29,7 @@ export async function startOwnZooKeeper({
   readonly tickMs?: number;
 }): Promise<OwnZooKeeper> {
   const world = makeWorld({
-awaitsDescriptors: true,
+    awaitsDescriptors: true,
     root,
     syncClass: "raft",
     rpc: NO_RPC, // a single server has no peers

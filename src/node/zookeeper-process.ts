@@ -59,7 +59,7 @@ export async function runZooKeeper(options: ZooKeeperProcess): Promise<void> {
 
   const self = ensemble.find((member) => member.id === id);
   const world = makeWorld({
-awaitsDescriptors: true,
+    awaitsDescriptors: true,
     root: absolutePath(options.data),
     syncClass: "raft",
     rpc: self === undefined ? NO_RPC : await openHub(self),

@@ -71,11 +71,10 @@ export function makeWorld(options: WorldOptions): HostWorld {
     pass: life.pass,
     random: new WorldRandom(life, SYSTEM_RANDOM),
     disk,
-    network: new HostNetwork(
-      life,
-      crowded("rejecting connections: close to the open file limit"),
-      { giveWay: () => disk.giveWay(), ...options.network },
-    ),
+    network: new HostNetwork(life, crowded("rejecting connections: close to the open file limit"), {
+      giveWay: () => disk.giveWay(),
+      ...options.network,
+    }),
     rpc: new CarrierRpc(life, options.rpc),
     logger: options.log.logger(options.logFields ?? {}, life),
     events: new EventRing(clock),

@@ -84,7 +84,8 @@ interface Order {
 }
 
 type Outcome =
-  { readonly output: Uint8Array } | { readonly error: { readonly name: string; readonly message: string; readonly code?: string } };
+  | { readonly output: Uint8Array }
+  | { readonly error: { readonly name: string; readonly message: string; readonly code?: string } };
 
 /** The worker's source, as text so that it needs no file of its own. Runs one job at a time, with the thread's memory or a new one, and returns errors as plain data. */
 const WORKER = `
