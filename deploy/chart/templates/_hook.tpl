@@ -49,7 +49,8 @@ in Kubernetes.
 {{- range $pool := include "kontiki.pools" . | splitList " " -}}
 {{- $made = append $made (include "kontiki.pod" (dict "root" $root "pool" $pool)) -}}
 {{- end -}}
-{{- join "\n" $made | sha256sum | trunc 16 -}}
+{{- /* Without the letter, some YAML parsers read a digest such as 123e4567 as a number. */ -}}
+{{- join "\n" $made | sha256sum | trunc 16 | print "r" -}}
 {{- end -}}
 
 {{/*
