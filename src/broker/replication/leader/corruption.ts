@@ -117,11 +117,8 @@ function readRanges(
   const stored = client === null ? null : new StoredRead(state, plan, client.onFault);
   const isLeftInLog = stored !== null && plan.bytes >= (client?.storedFromBytes ?? Infinity);
   const result = (parts: ReadRecords["parts"], release = nothing) => ({ parts, release, begin, next, aborted, stored });
-  const done = ({ parts, release }: LentBytes): ReadRecords => {
-    if (!isLeftInLog) return result(parts, release);
-    release(); // the records were read only to verify them
-    return result(stored.parts(0, bytesTotal(parts)));
-  };
+  const done = (lent: LentBytes): ReadRecords =>
+    isLeftInLog ? result(stored.parts(0, bytesTotal(lent.parts)), stored.keep(lent)) : result(lent.parts, lent.release);
   if (plan.ranges.every((range) => range.hot))
     return isLeftInLog && !plan.fromDisk ? result(stored.parts(0, plan.bytes)) : done(log.readNow(plan));
   const readCold = (): Promise<Read> =>

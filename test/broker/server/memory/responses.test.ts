@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { isIntact } from "../../../../src/protocol/records/batch.js";
 import { STALLED_MS } from "../../../../src/broker/server/memory/client-memory.js";
 import { type Client, LIMIT, MB, range, smallBroker, type SmallBroker } from "./small-broker.js";
@@ -73,6 +73,21 @@ test("frozen consumers do not shrink the chunks of others while memory is free",
   await freeze(100, (one) => one.fetch("a"));
   await client.fetch("a");
   expect(broker.memory.chunkBytes(false)).toBe(2 ** 20);
+});
+
+test("cold records are read once for a fast consumer, and a frozen one does not keep them in memory", async () => {
+  broker.shares.responses.limitBytes = 100 * MB;
+  const { records } = (await client.fetch("a")) ?? {};
+  makeCold();
+  const { file } =
+    [...broker.cluster.broker(1).manager.held].find(({ topic }) => topic === "a")?.log.parts.state.active ?? {};
+  const readAt = file && vi.spyOn(file, "readAt");
+  expect(Buffer.compare((await client.fetch("a"))?.records ?? Buffer.alloc(0), records ?? Buffer.alloc(1))).toBe(0);
+  expect(readAt?.mock.calls.filter(([, into]) => into.length > 100_000)).toEqual([]);
+  const thaw = await freeze(1, (one) => one.fetch("a"));
+  await broker.sim.sleep(1_000);
+  expect(broker.shares.responses.usedBytes).toBeLessThan(1.1 * MB);
+  expect(Buffer.compare((await thaw())[0]?.records ?? Buffer.alloc(0), records ?? Buffer.alloc(1))).toBe(0);
 });
 
 test("cold reads wait for memory, and all get records", async () => {
