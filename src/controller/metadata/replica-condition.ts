@@ -6,8 +6,8 @@ import { uuid, uuidFromBytes, uuidToBytes, type NodeId, type Uuid } from "../../
 import type { MetadataImage, PartitionImage } from "./image.js";
 
 /**
- * "slow": its fsyncs take much longer than those of the other replicas. "full": it can be read, and has no room for
- * records. "offline": its disk has failed.
+ * "slow": its fsyncs take much longer than those of the other replicas. "full": it can be read, but has no disk
+ * space for records. "offline": its disk has failed.
  */
 export type ReplicaCondition = "online" | "slow" | "full" | "offline";
 

@@ -1,4 +1,7 @@
-/** Reports to the controller which replicas have a slow disk, no room or no disk, until the metadata shows it. So it does not matter which report is lost, or which controller gets it. */
+/**
+ * Reports replicas whose disk is slow, full or offline to the controller. Reports are repeated until the metadata shows
+ * them, so a lost report or a controller failover does no harm.
+ */
 import type { ConditionReport, TopicIdPartition } from "../../../controller/coordination/coordination.js";
 import { mustLeave } from "../../../controller/coordination/decide/replica-conditions.js";
 import { replicationFactor, type PartitionImage } from "../../../controller/metadata/image.js";

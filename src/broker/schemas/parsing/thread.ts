@@ -28,7 +28,7 @@ export class ParserThread {
     this.#queue = new CallQueue("be parsed", memoryLimits(world.memoryBudget).waitingBytes);
   }
 
-  /** @throws RegistryRefusal "invalidSchema" also if the job fails or reaches a limit; "store" without a thread */
+  /** @throws RegistryRefusal "invalidSchema" if the job fails or reaches a limit, or "store" if no thread starts */
   ask(call: PendingCall, question: PrintQuestion): Promise<JobAnswer<Printed>>;
   ask(call: PendingCall, question: CompareQuestion): Promise<JobAnswer<Compared>>;
   async ask(call: PendingCall, question: PrintQuestion | CompareQuestion): Promise<unknown> {
