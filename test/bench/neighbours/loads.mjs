@@ -3,7 +3,7 @@
  *
  *   heavy      processes of heavy.mjs. `unit` and `per` describe what one achieves: `per` is a total of heavy.mjs.
  *   ordinary   options of Neighbour.java
- *   windows    the measurements, in seconds by the suffix of their name
+ *   windows    the measurements: `seconds`, a `suffix` for the name, and further `ordinary` options
  */
 
 /** Partition counts by topic. */
@@ -43,7 +43,7 @@ export const LOADS = {
       },
     ],
     ordinary: { "first-bytes": 1e6 },
-    windows: { "": 20 }, // the duration of one upload
+    windows: [{ seconds: 20 }], // the duration of one upload
   },
   "tls-replay": { heavy: [REPLAY, COMPRESSED], ordinary: { compression: "gzip" } },
   "connection-storm": { heavy: [REPLAY, STORM] },
@@ -60,7 +60,15 @@ export const LOADS = {
     heavy: [{ kind: "transactional-ids", ...FLOOD, ...operations("ids") }],
     ordinary: { transactional: true },
   },
-  "slow-disk": { heavy: [], hasSlowDisk: true, windows: { ", first 30 s": 30, ", afterwards": 10 } },
+  "slow-disk": {
+    heavy: [],
+    hasSlowDisk: true,
+    windows: [
+      // A disk counts as slow after 20 to 25 s. Until then records queue up, but must not reach request.timeout.ms.
+      { suffix: ", first 30 s", seconds: 30, ordinary: { "timeout-ms": 30_000 } },
+      { suffix: ", afterwards", seconds: 10 },
+    ],
+  },
 };
 
 /** Exercises the code of the other loads, without leaving much state or data. */

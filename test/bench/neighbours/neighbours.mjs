@@ -98,7 +98,7 @@ function closeStage() {
 async function runLoads({ system, kind, dist }, memoryMib) {
   const logPrefix = `${recorder.file.replace(/\.jsonl$/, "")}-${system.replace(/\W/g, "-")}-${memoryMib}`;
   for (const name of names) {
-    const load = { windows: { "": seconds }, ...LOADS[name] };
+    const load = { windows: [{ seconds }], ...LOADS[name] };
     const { hasSlowDisk } = load;
     try {
       if (hasSlowDisk) await closeStage();

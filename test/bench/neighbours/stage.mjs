@@ -57,7 +57,7 @@ export class Stage {
 
   async warmUp(seconds) {
     const loads = this.#cluster.count === 1 ? WARM_UP : WARM_UP.slice(-1);
-    for (const load of seconds > 0 ? loads : []) await this.run({ ...load, windows: { "": seconds / loads.length } });
+    for (const load of seconds > 0 ? loads : []) await this.run({ ...load, windows: [{ seconds: seconds / loads.length }] });
     await this.recover();
   }
 
@@ -84,8 +84,8 @@ export class Stage {
       if (heavy.length > 0) await sleep(BUILD_UP_MS);
       if (hasSlowDisk) writeFileSync(this.#slowDiskFlag(await this.#quorumFollower()), "");
       const results = [];
-      for (const [suffix, seconds] of Object.entries(windows))
-        results.push({ suffix, ...(await this.#measure(heavy, seconds, ordinary)) });
+      for (const { suffix = "", seconds, ordinary: own } of windows)
+        results.push({ suffix, ...(await this.#measure(heavy, seconds, { ...ordinary, ...own })) });
       return results;
     } finally {
       await this.#stopHeavy();
