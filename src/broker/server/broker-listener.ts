@@ -13,11 +13,10 @@ const SWEEP_MS = 5_000;
 /** How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a waiting fetch, at another broker. */
 const DRAIN_MS = 500;
 const POLL_MS = 10;
+const SEND_BUFFER = "socket.send.buffer.bytes";
 const RECEIVE_BUFFER = "socket.receive.buffer.bytes";
 /** From this round-trip time on, the default receive buffer would limit a producer to less than about 30 MB/s. */
 const DISTANT_MS = 5;
-/** The default maximum of net.ipv4.tcp_rmem. Such buffers may take a quarter of the memory if all of them fill up. */
-const AUTOTUNED_BYTES = 6 * 2 ** 20;
 
 export class BrokerListener {
   readonly #connections = new Set<ClientConnection>();
@@ -135,10 +134,15 @@ export class BrokerListener {
 }
 
 export function socketBuffers({ settings, world }: Pick<BrokerServices, "settings" | "world">): SocketBuffers {
+  const { processBytes } = world.memoryBudget.limits;
+  const isSet = (name: string) => settings.fixed.has(name);
   return {
-    unsentBytes: settings.number("socket.send.buffer.bytes"),
+    unsentBytes: settings.number(SEND_BUFFER),
     receiveBytes: settings.number(RECEIVE_BUFFER),
-    autotunedFromMs: settings.fixed.has(RECEIVE_BUFFER) ? Infinity : DISTANT_MS,
-    autotunedLeft: Math.floor(world.memoryBudget.limits.processBytes / 4 / AUTOTUNED_BYTES),
+    distantFromMs: DISTANT_MS,
+    spareBytes: {
+      autotuned: isSet(RECEIVE_BUFFER) ? 0 : processBytes / 4,
+      enlarged: isSet(RECEIVE_BUFFER) || isSet(SEND_BUFFER) ? 0 : processBytes / 16,
+    },
   };
 }

@@ -15,10 +15,13 @@ export interface SocketBuffers {
   /** Written bytes that wait to be sent. Bytes in flight are not limited. */
   readonly unsentBytes: number;
   readonly receiveBytes: number;
-  /** A connection with at least this round-trip time ignores `receiveBytes`. */
-  readonly autotunedFromMs: number;
-  /** How many further connections may do that. The listeners that share this object count it down, and up again. */
-  autotunedLeft: number;
+  /** A connection with at least this round-trip time is distant. */
+  readonly distantFromMs: number;
+  /**
+   * Memory for connections that exceed these sizes: distant ones whose receive buffer the kernel autotunes, and others
+   * with enlarged buffers. The listeners that share this object count it down, and up again.
+   */
+  readonly spareBytes: { autotuned: number; enlarged: number };
 }
 
 export interface ListenOptions extends Remote {

@@ -1,5 +1,6 @@
 /** How a listener accepts connections, and how much kernel memory they may hold. */
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import * as net from "node:net";
 import * as tls from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
@@ -15,9 +16,12 @@ const serving = { current: () => material, versions: ["TLSv1.3"], ciphers: null,
 const BUFFERS: SocketBuffers = {
   unsentBytes: 50_000,
   receiveBytes: 40_000,
-  autotunedFromMs: Infinity,
-  autotunedLeft: 1,
+  distantFromMs: Infinity,
+  spareBytes: { autotuned: 0, enlarged: 0 },
 };
+const MIB = 2 ** 20;
+const autotunedMaxBytes = () => Number(readFileSync("/proc/sys/net/ipv4/tcp_rmem", "utf8").split("\t")[2]);
+const distant = (autotuned: number) => ({ ...BUFFERS, distantFromMs: 0.001, spareBytes: { autotuned, enlarged: 0 } });
 
 async function listen(options: Partial<ListenOptions>, onConnection: (connection: Connection) => void) {
   const making = await hostMaking();
@@ -63,22 +67,33 @@ describe.skipIf(process.platform !== "linux")("on Linux", () => {
   });
 
   test("a distant client's receive buffer is not fixed", async () => {
-    const { sizes } = await accept({ ...BUFFERS, autotunedFromMs: 0.001 });
+    const { sizes } = await accept(distant(autotunedMaxBytes()));
     expect(sizes().unsent).toBe(100_000);
     expect(sizes().receive).not.toBe(80_000);
   });
 
   test.each([false, true])(
-    "only a limited number of distant clients is autotuned at a time (TLS: %s)",
+    "distant clients are autotuned only while the largest buffer of each would fit (TLS: %s)",
     async (isSecure) => {
-      const buffers = { ...BUFFERS, autotunedFromMs: 0.001 };
+      const buffers = distant(2 * autotunedMaxBytes() - 1);
       const { connection, setsockopt } = await accept(buffers, isSecure);
       setsockopt.mockRestore();
       expect((await accept(buffers, isSecure)).sizes().receive).toBe(80_000);
       connection.destroy();
-      await vi.waitFor(() => expect(buffers.autotunedLeft).toBe(1));
+      await vi.waitFor(() => expect(buffers.spareBytes.autotuned).toBe(2 * autotunedMaxBytes() - 1));
     },
   );
+
+  test("clients get enlarged buffers while there is spare memory, and return it", async () => {
+    const buffers = { ...BUFFERS, spareBytes: { autotuned: 0, enlarged: MIB } };
+    const { connection, sizes, setsockopt } = await accept(buffers);
+    expect(sizes().unsent).toBe(MIB);
+    expect(sizes().receive).toBeGreaterThan(400_000); // net.core.rmem_max may cap it
+    setsockopt.mockRestore();
+    expect((await accept(buffers)).sizes()).toEqual({ unsent: 100_000, receive: 80_000 });
+    connection.destroy();
+    await vi.waitFor(() => expect(buffers.spareBytes.enlarged).toBe(MIB));
+  });
 
   test("a size of -1 keeps the system's default", async () => {
     const { setsockopt } = await accept({ ...BUFFERS, unsentBytes: -1, receiveBytes: -1 });

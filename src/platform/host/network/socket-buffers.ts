@@ -4,6 +4,7 @@
  * The options are set after the handshake rather than on the listener. The window scale then allows any buffer size,
  * and each connection can have its own limits.
  */
+import { readFileSync } from "node:fs";
 import type * as net from "node:net";
 import type { SocketBuffers } from "../../world/network.js";
 import { descriptorOf, socketCalls } from "./socket-calls.js";
@@ -18,16 +19,28 @@ const TCP_NOTSENT_LOWAT: Option = [6, 25];
 /** The position of `tcpi_rtt` in `struct tcp_info`, in 32-bit words. */
 const RTT_WORD = 17;
 const INT_MAX = 2 ** 31 - 1;
+/**
+ * With Kafka's sizes, a producer's requests in flight do not fit into the buffer. If there are few producers, each
+ * fsync then covers fewer requests, which costs a tenth of the throughput.
+ */
+const ENLARGED = { unsentBytes: 512 * 1024, receiveBytes: 512 * 1024 };
+
+let autotunedMaxBytes: number | undefined;
 
 export function limitBuffers(socket: net.Socket, buffers: SocketBuffers): void {
-  const { unsentBytes, receiveBytes, autotunedFromMs } = buffers;
+  const borrows = (kind: keyof SocketBuffers["spareBytes"], bytes: number) => {
+    if (buffers.spareBytes[kind] < bytes) return false;
+    buffers.spareBytes[kind] -= bytes;
+    socket.once("close", () => (buffers.spareBytes[kind] += bytes));
+    return true;
+  };
+  const isDistant = roundTripMs(socket) >= buffers.distantFromMs;
+  const isAutotuned = isDistant && borrows("autotuned", (autotunedMaxBytes ??= readAutotunedMax()));
+  const isEnlarged = !isAutotuned && borrows("enlarged", doubled(ENLARGED.receiveBytes));
+  const { unsentBytes, receiveBytes } = isEnlarged ? ENLARGED : buffers;
   // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a long link.
   if (unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(unsentBytes));
-  if (receiveBytes <= 0) return;
-  if (buffers.autotunedLeft > 0 && roundTripMs(socket) >= autotunedFromMs) {
-    buffers.autotunedLeft--;
-    return void socket.once("close", () => buffers.autotunedLeft++);
-  }
+  if (receiveBytes <= 0 || isAutotuned) return;
   set(socket, SO_RCVBUF, receiveBytes);
   // The handshake limited the window to the default buffer, and only autotuning would raise that limit.
   set(socket, TCP_WINDOW_CLAMP, doubled(receiveBytes));
@@ -37,6 +50,16 @@ export function limitBuffers(socket: net.Socket, buffers: SocketBuffers): void {
 export function unlimitBuffers(socket: net.Socket): void {
   set(socket, TCP_NOTSENT_LOWAT, 0);
   set(socket, SO_BUF_LOCK, 0);
+}
+
+/** The kernel's default is 6 MiB, or 32 MiB in recent versions. */
+function readAutotunedMax(): number {
+  try {
+    const [, , max] = readFileSync("/proc/sys/net/ipv4/tcp_rmem", "utf8").split(/\s+/);
+    return Number(max);
+  } catch {
+    return 32 * 2 ** 20;
+  }
 }
 
 /** Linux doubles SO_SNDBUF and SO_RCVBUF, so this is how much a socket of Kafka holds with the same setting. */
