@@ -15,9 +15,8 @@ export const ELEMENT_BYTES = 680;
 const ELEMENTS_MAX = 1 << 20;
 /** One TLS record. */
 export const CHUNK_MIN_BYTES = 16_000;
-const CHUNK_MAX_BYTES = MIB;
 /** All transfers together read and encrypt about this much in one turn of the event loop. */
-const TURN_BYTES = 4 * MIB;
+const TURN_BYTES = MIB;
 const RECEIVED_MAX_BYTES = 256 * MIB;
 const FETCH_BYTES = { min: MIB, max: 12 * MIB };
 
@@ -76,7 +75,7 @@ export class ClientMemory {
     const { share } = this.responses;
     const turnBytes = TURN_BYTES / (1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count);
     const freeBytes = Math.min(share.freeBytes / 32, isTls ? this.connections.tlsWriteBytes : Infinity);
-    const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(CHUNK_MAX_BYTES, turnBytes, freeBytes))); // as in BufferPool
+    const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(turnBytes, freeBytes))); // as in BufferPool
     return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(share.limitBytes / 8));
   }
 

@@ -72,7 +72,7 @@ test("frozen consumers do not shrink the chunks of others while memory is free",
   broker.shares.responses.limitBytes = 1_000 * MB;
   await freeze(100, (one) => one.fetch("a"));
   await client.fetch("a");
-  expect(broker.memory.chunkBytes(false)).toBe(2 ** 20);
+  expect(broker.memory.chunkBytes(false)).toBe(512 * 1024);
 });
 
 test("cold records are read once for a fast consumer, and a frozen one does not keep them in memory", async () => {
