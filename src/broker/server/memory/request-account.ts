@@ -166,9 +166,10 @@ export class RequestAccount {
     const isNew = lease.bytes === 0 && this.#delay?.is !== "granted";
     if (isNew && !isPlentiful && !this.owner.canBegin()) return { is: "blocked" };
     const isUpload = lease.bytes === 0 && missingBytes > UPLOAD_MIN_BYTES;
+    // Before the pool is asked, or this upload would enter the pool's queue ahead of those that wait for their turn.
+    if (isUpload && !uploads.admits(this.owner.resume)) return { is: "blocked" };
     const wantedBytes = () => (isUpload && this.memory.isSaturated ? Infinity : this.#wantedBytes(frame));
     if (pool.admits(lease, wantedBytes())) {
-      if (isUpload && !uploads.admits(this.owner.resume)) return { is: "blocked" };
       if (isUpload) uploads.spend(missingBytes / UPLOAD_BYTES_PER_MS);
       return null;
     }

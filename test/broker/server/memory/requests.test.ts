@@ -1,6 +1,7 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { CONNECTION_BYTES, SPARE_SLOTS } from "../../../../src/broker/server/memory/connection-slots.js";
-import { type Client, LIMIT, produceFrame, range, smallBroker, type SmallBroker } from "./small-broker.js";
+import { type AccountOwner, RequestAccount } from "../../../../src/broker/server/memory/request-account.js";
+import { type Client, LIMIT, MB, produceFrame, range, smallBroker, type SmallBroker } from "./small-broker.js";
 
 const BATCH = 200_000;
 let broker: SmallBroker;
@@ -150,4 +151,28 @@ test("uploads do not begin while received requests queue for the disk, and small
   expect(broker.shares.requests.peakBytes).toBeLessThan(2 * LIMIT);
   expect(await broker.durationMs(() => client.produce("b", 16_000, { acks: 1 }))).toBeLessThan(50);
   expect(new Set(await Promise.all(errors))).toEqual(new Set([0]));
+});
+
+test("uploads begin in the order of their arrival, whether they wait for their turn or for memory", async () => {
+  const { memory, sim } = broker;
+  const isSaturated = vi.spyOn(memory, "isSaturated", "get").mockReturnValue(false);
+  const begun: number[] = [];
+  const arrive = (i: number) => {
+    const resume = () =>
+      void (account.reserve(MB / 2, 2_000, produceFrame("a", 1).subarray(4, 99)) > 0 && begun.push(i));
+    const owner = { resume, isAuthenticated: () => true, isNode: () => false, canBegin: () => true };
+    const account = new RequestAccount(memory, owner as AccountOwner, null);
+    resume();
+    return account;
+  };
+  memory.uploads.spend(Infinity);
+  const accounts = [arrive(0), arrive(1)];
+  isSaturated.mockReturnValue(true);
+  accounts.push(arrive(2));
+  await sim.sleep(10);
+  isSaturated.mockReturnValue(false);
+  memory.requests.lease().release();
+  await sim.sleep(10);
+  expect(begun).toEqual([0, 1, 2]);
+  for (const account of accounts) account.discardNext();
 });
