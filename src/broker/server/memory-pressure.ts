@@ -34,7 +34,7 @@ export function memoryPressure({ memoryBudget, clock }: Pick<World, "memoryBudge
 
 export function describeShare(share: MemoryShare, isRejecting: boolean) {
   const { name, usedBytes, limitBytes, lastRejection } = share;
-  const top = share.clients.top();
+  const top = share.clients.top(usedBytes);
   const culprit =
     top !== null
       ? `${clientText(top.client)} caused ${Math.floor(100 * top.fraction)} % of its recent growth`
@@ -65,7 +65,7 @@ const isLasting = (share: MemoryShare) => share.isState || share.name === "parti
 
 function levelText(share: MemoryShare): string {
   if (isOverLimit(share)) return `is exceeded by stored state (${sizeText(share.usedBytes)}), so the heap may run out`;
-  return share.fillRatio() < 1 ? "is nearly exhausted" : "is exhausted";
+  return share.isState || share.fillRatio() < 1 ? "is nearly exhausted" : "is exhausted";
 }
 
 /** Stored state is loaded regardless of the limit, for example after the broker's memory was lowered. */

@@ -99,10 +99,20 @@ export class CoordinatorMemory {
     const { hosted, replicas } = this.#placement;
     // A broker that stands in for others accepts no more for one shard than its leader could once they are back.
     const aloneBytes = (heldBytes + bytes) * Math.max(1, Math.min(hosted, replicas)) - share.usedBytes * share.weight;
-    const pressure = share.pressure(Math.max(pendingBytes * share.weight, aloneBytes));
+    const pressure = share.pressure(Math.max((pendingBytes + this.#unloadedBytes()) * share.weight, aloneBytes));
     if (demand !== "upkeep") return share.admits(demand, client, pressure);
     const reserveFill = share.pressure(unsettledBytes * share.weight).fill - share.pressure().fill;
     return share.admits(demand, null, pressure) || reserveFill <= UPKEEP_RESERVE;
+  }
+
+  /** What loading shards will probably add. Their memory is not free for the others to grow into meanwhile. */
+  #unloadedBytes(): number {
+    let [loaded, loadedBytes] = [0, 0];
+    for (const { isLoaded, usedBytes } of this.shards)
+      if (isLoaded) [loaded, loadedBytes] = [loaded + 1, loadedBytes + usedBytes];
+    return loaded === this.shards.size
+      ? 0
+      : Math.max(0, (loadedBytes / Math.max(1, loaded)) * this.shards.size - this.share.usedBytes);
   }
 
   updateWeight(): void {

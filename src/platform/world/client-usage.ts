@@ -20,6 +20,11 @@ const NAME_MAX_LENGTH = 100;
 const FRACTION_MIN = 0.2;
 /** How much a client is charged for its application on other hosts, or for other applications on its host. */
 const RELATED_WEIGHT = 1 / 8;
+/**
+ * Loaded state has no known owner. It is divided like the recent growth, once that amounts to this fraction of it.
+ * Otherwise every restart would let a client that leaks state begin again as a small one.
+ */
+const REPRESENTATIVE = 1 / 16;
 
 interface Counter {
   client: MemoryClient;
@@ -46,17 +51,18 @@ export class ClientUsage {
   }
 
   /**
-   * The client's part of `usedBytes`; state that was loaded belongs to nobody. It is mainly the smaller of its
-   * application's and its host's, because unrelated applications share hosts and default client ids.
+   * The client's part of `usedBytes`. It is mainly the smaller of its application's and its host's, because unrelated
+   * applications share hosts and default client ids.
    */
   fractionOf(client: MemoryClient, usedBytes: number): number {
     const { application, host } = namesOf(client);
     const counts = [this.#byApplication.get(application)?.bytes ?? 0, this.#byHost.get(host)?.bytes ?? 0];
     const bytes = (1 - RELATED_WEIGHT) * Math.min(...counts) + RELATED_WEIGHT * Math.max(...counts);
-    return bytes / Math.max(1, this.#totalBytes, usedBytes);
+    return bytes / Math.max(1, this.#totalBytes, REPRESENTATIVE * usedBytes);
   }
 
-  top(): TopClient | null {
+  top(usedBytes = 0): TopClient | null {
+    if (this.#totalBytes < FRACTION_MIN * REPRESENTATIVE * usedBytes) return null;
     const [application, host] = [this.#largest(this.#byApplication), this.#largest(this.#byHost)];
     // An application is the more useful name, unless most of the growth came from another host.
     const isElsewhere = host !== null && ![host.client.host, "*"].includes(application?.client.host ?? "");

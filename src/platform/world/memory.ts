@@ -189,7 +189,10 @@ export class MemoryBudget {
     for (const share of this.#state) share.loweredBy = heapBytes < ownHeapBytes ? "a broker with less memory" : null;
     schemas.maxBytes = Math.floor(SCHEMAS_FRACTION * this.limitBytes);
     partitions.add(replicas * REPLICA_BYTES - partitions.usedBytes);
-    partitions.source = replicasMax(ownHeapBytes, this.stateBytes) * REPLICA_BYTES;
+    // Other state can prevent new replicas, but it does not put the existing ones over their limit.
+    const [aloneMax, sharedMax] = [replicasMax(ownHeapBytes, 0), replicasMax(ownHeapBytes, this.stateBytes)];
+    partitions.source = Math.max(sharedMax, Math.min(replicas, aloneMax)) * REPLICA_BYTES;
+    partitions.loweredBy = sharedMax < aloneMax ? "other kinds of state" : null;
     // A smaller broker hosts fewer replicas than this one may.
     partitions.weight = Math.min(1, replicasMax(heapBytes, 0) / Math.max(1, replicas));
     const unusedBytes =

@@ -28,7 +28,7 @@ function broker(brokers: number, leads: (partition: number) => boolean, loadedBy
   const fill = (demand: Demand, some: readonly ShardMemory[] = shards) => {
     while (some.length > 0) some = some.filter((shard) => grow(shard, demand));
   };
-  return { share, shards, fill, first: shards[0] as ShardMemory };
+  return { pool, share, shards, fill, first: shards[0] as ShardMemory };
 }
 
 test.each([3, 5, 12])("each of %i brokers can hold all that the leaders of its replicas accepted", (count) => {
@@ -64,6 +64,16 @@ test("state that was loaded above the limit has a bounded reserve for upkeep", (
   expect(first.fits("growth", 1)).toBe(false);
   fill("upkeep");
   expect(share.usedBytes / LIMIT).toBeCloseTo(2.05);
+});
+
+test("a broker does not give away the memory that the shards of a failed one need while they load", () => {
+  const { pool, share, fill, shards } = broker(3, (partition) => partition % 3 === 0);
+  fill("new");
+  const loading = Array.from({ length: 8 }, () => new ShardMemory(pool));
+  const shardBytes = share.usedBytes / shards.length;
+  fill("new");
+  for (const shard of loading) shard.add(shardBytes);
+  expect(share.pressure().fill).toBeCloseTo(0.9, 2);
 });
 
 test("closed shards hold nothing", () => {

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { memoryPressure } from "../../../src/broker/server/memory-pressure.js";
+import { describeShare, memoryPressure } from "../../../src/broker/server/memory-pressure.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
 import { oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
 import { ClientUsage, type MemoryClient } from "../../../src/platform/world/client-usage.js";
@@ -113,6 +113,37 @@ test("an application with the default client id can start while one of that name
   const budget = small();
   leak(budget, "producers", (i) => client(`producer-${i}`, `host${i % 8}`));
   expect(budget.shares.producers.admits("new", client("producer-1", "z"))).toBe(true);
+});
+
+/** Returns a new budget that has loaded the groups of another. */
+function restarted({ shares }: MemoryBudget): MemoryBudget {
+  const budget = small();
+  budget.shares.groups.add(shares.groups.usedBytes);
+  return budget;
+}
+
+test("a client that leaks through ten restarts leaves memory for other clients and for new topics", () => {
+  let budget = small();
+  for (let i = 0; i <= 10; i++) leak((budget = restarted(budget)), "groups", () => client("leak", "a"));
+  expect(startsAnything(budget)).toBe(true);
+  expect(replicasMax(256 * MIB, budget.stateBytes)).toBeGreaterThan(100);
+});
+
+test("loaded state is not held against the first small client after a restart", () => {
+  const before = small();
+  leak(before, "groups", () => client("leak", "a"));
+  const memoryBudget = restarted(before);
+  leak(memoryBudget, "groups", () => innocent, 0.005 * memoryBudget.limitBytes);
+  expect(startsAnything(memoryBudget)).toBe(true);
+  expect(describeShare(memoryBudget.shares.groups, false).detail).toMatch(/is nearly exhausted$/);
+});
+
+test("other state can prevent new replicas, but does not put the existing ones over their limit", () => {
+  const budget = small();
+  budget.shares.transactions.add(0.9 * budget.limitBytes);
+  budget.adjust(Infinity, 100);
+  expect(budget.shares.partitions.fillRatio()).toBe(1);
+  expect(describeShare(budget.shares.partitions, false).detail).toMatch(/other kinds of state\) is exhausted$/);
 });
 
 test("a client is no longer blamed once its state has expired", () => {
