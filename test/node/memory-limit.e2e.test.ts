@@ -80,6 +80,15 @@ describe("a node's heap", () => {
     expect(event?.detail).toContain("--max-old-space-size=12288");
   });
 
+  test("keeps its default size with a preloaded module, which keeps its inherited descriptor", async () => {
+    const [preload, output] = [join(directory, "preload.cjs"), join(directory, "preload.txt")];
+    fs.writeFileSync(preload, 'if (require("worker_threads").isMainThread) require("fs").writeSync(3, "loaded");');
+    const script = 'exec "$0" --require "$1" "$2" node --config "$3" 3>"$4"';
+    const event = await limitOf(["/bin/bash", "-c", script, node, preload, MAIN, await configFile(), output], LIMIT);
+    expect(event?.detail).toContain("--max-old-space-size=12288");
+    expect(fs.readFileSync(output, "utf8")).toBe("loaded");
+  });
+
   test("keeps its default size in another program's process", async () => {
     const program = join(directory, "program.cjs");
     fs.writeFileSync(program, `require(${JSON.stringify(MAIN)});`);

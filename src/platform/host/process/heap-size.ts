@@ -45,7 +45,9 @@ function isRestartable(): boolean {
   if (process.platform === "win32" || "bun" in process.versions || "deno" in process.versions) return false;
   const isOwnProgram = require.main?.filename.startsWith(resolve(__dirname, "../../../..") + sep) === true;
   const hasChannel = process.connected !== undefined || /--inspect/.test(runtimeFlags());
-  return isOwnProgram && !hasChannel && !hasReadStream();
+  // A preloaded module would run twice, and may use an inherited descriptor whose number then belongs to another file.
+  const hasPreload = /(^|\s)(-r|--require|--import)\b/.test(runtimeFlags());
+  return isOwnProgram && !hasChannel && !hasPreload && !hasReadStream();
 }
 
 /** Node aborts if execve fails, as it does under a user-mode emulator, or after an upgrade has removed the binary. */
