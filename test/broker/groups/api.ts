@@ -83,6 +83,7 @@ export interface Asking {
   readonly listener?: string;
   /** The number of the connection that it comes on. */
   readonly connection?: number;
+  readonly clientId?: string;
 }
 
 export class GroupApi {
@@ -148,10 +149,7 @@ export class GroupApi {
     };
   }
 
-  #context({ version, listener = "PLAINTEXT", connection = 1 }: Asking): RequestContext {
-    return requestContext(
-      { authorizer: this.authorizer, version, clientId: "client" },
-      { listener, number: connection },
-    );
+  #context({ version, listener = "PLAINTEXT", connection = 1, clientId = "client" }: Asking): RequestContext {
+    return requestContext({ authorizer: this.authorizer, version, clientId }, { listener, number: connection });
   }
 }

@@ -23,9 +23,18 @@ export async function finished<Result>(sim: GroupSim, work: Promise<Result>): Pr
   return await work;
 }
 
-export async function commit(sim: GroupSim, groupId: string, indexes = range(50), committedMetadata = "") {
+export async function commit(
+  sim: GroupSim,
+  groupId: string,
+  indexes = range(50),
+  committedMetadata = "",
+  clientId = "client",
+) {
   const partitions = indexes.map((partitionIndex) => ({ partitionIndex, committedOffset: 5n, committedMetadata }));
-  const { topics } = await sim.api.offsetCommit({ groupId, topics: [{ name: "t", partitions }] }, context(8));
+  const { topics } = await sim.api.offsetCommit(
+    { groupId, topics: [{ name: "t", partitions }] },
+    { version: 8, clientId },
+  );
   return named(topics?.[0]?.partitions?.[0] ?? {});
 }
 

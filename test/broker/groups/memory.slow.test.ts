@@ -11,13 +11,14 @@ const FULL = "COORDINATOR_LOAD_IN_PROGRESS";
 const MIB = 2 ** 20;
 const IN_512_MIB = stateLimitBytes(256 * MIB);
 
-/** Creates groups until they are rejected, then enlarges them until that is rejected too. */
+/** Creates groups until they are rejected, then lets a client that holds less enlarge them until that is too. */
 async function fill(sim: GroupSim): Promise<readonly string[]> {
   shareOf(sim).limitBytes = 400_000;
   const ids = range(400).map((i) => `filler ${i}`);
-  const errors = await finished(sim, Promise.all(ids.map((id) => commit(sim, id, [0]))));
+  const errors: string[] = [];
+  for (const id of ids) errors.push(await sim.now(commit(sim, id, [0])));
   const accepted = ids.filter((_, i) => errors[i] === "NONE");
-  const grown = await finished(sim, Promise.all(accepted.map((id) => commit(sim, id, range(20)))));
+  const grown = await finished(sim, Promise.all(accepted.map((id) => commit(sim, id, range(20), "", "other"))));
   for (const outcomes of [errors, grown]) expect([...new Set(outcomes)]).toEqual(["NONE", FULL]);
   return accepted;
 }
