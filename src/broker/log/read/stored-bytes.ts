@@ -6,7 +6,7 @@ import type { LogState } from "../log-state.js";
 import { LogError, type LentBytes, type ReadPlan } from "../types.js";
 
 /** Verified records stay in memory for this long, within this total, so that a fast reader's are not read twice. */
-const KEPT = { ms: 1_000, maxBytes: 64 * 2 ** 20 };
+const KEPT = { ms: 1_000, maxBytes: 16 * 2 ** 20 };
 
 /** What the parts of one read have in common. */
 export class StoredRead {

@@ -121,9 +121,10 @@ function readRanges(
     isLeftInLog ? result(stored.parts(0, bytesTotal(lent.parts)), stored.keep(lent)) : result(lent.parts, lent.release);
   if (plan.ranges.every((range) => range.hot))
     return isLeftInLog && !plan.fromDisk ? result(stored.parts(0, plan.bytes)) : done(log.readNow(plan));
-  const readCold = (): Promise<Read> =>
+  const readCold = (lease?: Lease): Promise<Read> =>
     log.read(plan).then(
       (lent) => {
+        lease?.release(); // `done` counts the records itself
         if (state.cuts === cuts) return done(lent);
         lent.release();
         return INTERRUPTED;
@@ -137,7 +138,7 @@ function readRanges(
   if (client === null) return readCold();
   const readWithin = async (lease: Lease) => {
     try {
-      return state.closed || state.layout !== layout ? INTERRUPTED : await readCold();
+      return state.closed || state.layout !== layout ? INTERRUPTED : await readCold(lease);
     } finally {
       lease.release();
     }

@@ -17,6 +17,8 @@ const ELEMENTS_MAX = 1 << 20;
 export const CHUNK_MIN_BYTES = 16_000;
 /** All transfers together read and encrypt about this much in one turn of the event loop. */
 const TURN_BYTES = MIB;
+/** But each gets this much if memory allows: with 16 kB, 200 TLS consumers cost twice the CPU time. */
+const TURN_MIN_BYTES = 64 * 1024;
 const RECEIVED_MAX_BYTES = 256 * MIB;
 const FETCH_BYTES = { min: MIB, max: 12 * MIB };
 
@@ -73,7 +75,8 @@ export class ClientMemory {
   /** How much of a response a connection may have in memory. A reader that has stopped counts only with its memory. */
   chunkBytes(isTls: boolean): number {
     const { share } = this.responses;
-    const turnBytes = TURN_BYTES / (1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count);
+    const transfers = 1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count;
+    const turnBytes = Math.max(TURN_MIN_BYTES, TURN_BYTES / transfers);
     const freeBytes = Math.min(share.freeBytes / 32, isTls ? this.connections.tlsWriteBytes : Infinity);
     const bufferBytes = 2 ** Math.floor(Math.log2(Math.min(turnBytes, freeBytes))); // as in BufferPool
     return Math.min(Math.max(CHUNK_MIN_BYTES, bufferBytes), Math.ceil(share.limitBytes / 8));

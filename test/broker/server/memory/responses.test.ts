@@ -75,6 +75,15 @@ test("frozen consumers do not shrink the chunks of others while memory is free",
   expect(broker.memory.chunkBytes(false)).toBe(512 * 1024);
 });
 
+test("chunks shrink while many are being sent, but only scarce memory makes them smaller than 64 KiB", () => {
+  const { memory, shares } = broker;
+  shares.responses.limitBytes = 1_000 * MB;
+  for (let i = 0; i < 200; i++) memory.onChunk();
+  expect(memory.chunkBytes(false)).toBe(64 * 1024);
+  shares.responses.limitBytes = MB / 4;
+  expect(memory.chunkBytes(false)).toBe(16_000);
+});
+
 test("cold records are read once for a fast consumer, and a frozen one does not keep them in memory", async () => {
   broker.shares.responses.limitBytes = 100 * MB;
   const { records } = (await client.fetch("a")) ?? {};
