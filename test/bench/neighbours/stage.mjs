@@ -57,7 +57,8 @@ export class Stage {
 
   async warmUp(seconds) {
     const loads = this.#cluster.count === 1 ? WARM_UP : WARM_UP.slice(-1);
-    for (const load of seconds > 0 ? loads : []) await this.run({ ...load, windows: [{ seconds: seconds / loads.length }] });
+    for (const load of seconds > 0 ? loads : [])
+      await this.run({ ...load, windows: [{ seconds: seconds / loads.length }] });
     await this.recover();
   }
 
