@@ -13,7 +13,6 @@ const SWEEP_MS = 5_000;
 /** How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a waiting fetch, at another broker. */
 const DRAIN_MS = 500;
 const POLL_MS = 10;
-const SEND_BUFFER = "socket.send.buffer.bytes";
 const RECEIVE_BUFFER = "socket.receive.buffer.bytes";
 /** From this round-trip time on, the default receive buffer would limit a producer to less than about 30 MB/s. */
 const DISTANT_MS = 5;
@@ -134,15 +133,11 @@ export class BrokerListener {
 }
 
 export function socketBuffers({ settings, world }: Pick<BrokerServices, "settings" | "world">): SocketBuffers {
-  const { processBytes } = world.memoryBudget.limits;
-  const isSet = (name: string) => settings.fixed.has(name);
+  const memoryBytes = settings.fixed.has(RECEIVE_BUFFER) ? 0 : world.memoryBudget.limits.processBytes;
   return {
-    unsentBytes: settings.number(SEND_BUFFER),
+    unsentBytes: settings.number("socket.send.buffer.bytes"),
     receiveBytes: settings.number(RECEIVE_BUFFER),
     distantFromMs: DISTANT_MS,
-    spareBytes: {
-      autotuned: isSet(RECEIVE_BUFFER) ? 0 : processBytes / 4,
-      enlarged: isSet(RECEIVE_BUFFER) || isSet(SEND_BUFFER) ? 0 : processBytes / 16,
-    },
+    spareBytes: { autotuned: memoryBytes / 4, enlarged: memoryBytes / 16 },
   };
 }

@@ -18,8 +18,8 @@ export interface SocketBuffers {
   /** A connection with at least this round-trip time is distant. */
   readonly distantFromMs: number;
   /**
-   * Memory for connections that exceed these sizes: distant ones whose receive buffer the kernel autotunes, and others
-   * with enlarged buffers. The listeners that share this object count it down, and up again.
+   * Memory for connections that exceed `receiveBytes`: distant ones whose buffer the kernel autotunes, and others with an
+   * enlarged one. The listeners that share this object count it down, and up again.
    */
   readonly spareBytes: { autotuned: number; enlarged: number };
 }

@@ -84,10 +84,10 @@ describe.skipIf(process.platform !== "linux")("on Linux", () => {
     },
   );
 
-  test("clients get enlarged buffers while there is spare memory, and return it", async () => {
+  test("clients get enlarged receive buffers while there is spare memory, and return it", async () => {
     const buffers = { ...BUFFERS, spareBytes: { autotuned: 0, enlarged: MIB } };
     const { connection, sizes, setsockopt } = await accept(buffers);
-    expect(sizes().unsent).toBe(MIB);
+    expect(sizes().unsent).toBe(100_000);
     expect(sizes().receive).toBeGreaterThan(400_000); // net.core.rmem_max may cap it
     setsockopt.mockRestore();
     expect((await accept(buffers)).sizes()).toEqual({ unsent: 100_000, receive: 80_000 });

@@ -20,10 +20,10 @@ const TCP_NOTSENT_LOWAT: Option = [6, 25];
 const RTT_WORD = 17;
 const INT_MAX = 2 ** 31 - 1;
 /**
- * With Kafka's sizes, a producer's requests in flight do not fit into the buffer. If there are few producers, each
+ * With Kafka's size, a producer's requests in flight do not fit into the buffer. If there are few producers, each
  * fsync then covers fewer requests, which costs a tenth of the throughput.
  */
-const ENLARGED = { unsentBytes: 512 * 1024, receiveBytes: 512 * 1024 };
+const ENLARGED_BYTES = 512 * 1024;
 
 let autotunedMaxBytes: number | undefined;
 
@@ -34,13 +34,12 @@ export function limitBuffers(socket: net.Socket, buffers: SocketBuffers): void {
     socket.once("close", () => (buffers.spareBytes[kind] += bytes));
     return true;
   };
-  const isDistant = roundTripMs(socket) >= buffers.distantFromMs;
-  const isAutotuned = isDistant && borrows("autotuned", (autotunedMaxBytes ??= readAutotunedMax()));
-  const isEnlarged = !isAutotuned && borrows("enlarged", doubled(ENLARGED.receiveBytes));
-  const { unsentBytes, receiveBytes } = isEnlarged ? ENLARGED : buffers;
   // SO_SNDBUF would also limit the bytes in flight, and with them the throughput of a long link.
-  if (unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(unsentBytes));
-  if (receiveBytes <= 0 || isAutotuned) return;
+  if (buffers.unsentBytes > 0) set(socket, TCP_NOTSENT_LOWAT, doubled(buffers.unsentBytes));
+  if (buffers.receiveBytes <= 0) return;
+  const isDistant = roundTripMs(socket) >= buffers.distantFromMs;
+  if (isDistant && borrows("autotuned", (autotunedMaxBytes ??= readAutotunedMax()))) return;
+  const receiveBytes = borrows("enlarged", doubled(ENLARGED_BYTES)) ? ENLARGED_BYTES : buffers.receiveBytes;
   set(socket, SO_RCVBUF, receiveBytes);
   // The handshake limited the window to the default buffer, and only autotuning would raise that limit.
   set(socket, TCP_WINDOW_CLAMP, doubled(receiveBytes));
