@@ -17,7 +17,7 @@ const ELEMENTS_MAX = 1 << 20;
 export const CHUNK_MIN_BYTES = 16_000;
 /** All transfers together read and encrypt about this much in one turn of the event loop. */
 const TURN_BYTES = MIB;
-/** But each gets this much if memory allows: with 16 kB, 200 TLS consumers cost twice the CPU time. */
+/** But each gets this much if memory allows: with 16 kB, 200 TLS consumers took up to 80 % more CPU time. */
 const TURN_MIN_BYTES = 64 * 1024;
 const RECEIVED_MAX_BYTES = 256 * MIB;
 const FETCH_BYTES = { min: MIB, max: 12 * MIB };
