@@ -11,8 +11,8 @@ export { ProtocolError } from "./reader.js";
 const API_VERSIONS = 18;
 /** A frame's buffer grows with the bytes received, so that a large size field alone allocates nothing. */
 const GROW_FIRST_BYTES = 64 * 1024;
-/** Pooling smaller frames costs more than it saves. */
-const POOLED_MIN_BYTES = 16 * 1024;
+/** Smaller frames share Node's slabs. A larger one would get its own ArrayBuffer, and those trigger full collections. */
+const POOLED_MIN_BYTES = 2 * 1024;
 
 export interface RequestHeader {
   readonly apiKey: number;

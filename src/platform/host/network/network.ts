@@ -16,6 +16,7 @@ import { PreparedNames } from "./prepared-names.js";
 import { clearTimeout, realNowMs, setTimeout } from "../real-timers.js";
 import { limitBuffers, unlimitBuffers } from "./socket-buffers.js";
 import { descriptorOf, socketCalls } from "./socket-calls.js";
+import { shareTlsReads } from "./tls-reads.js";
 import { NotTls } from "../tls/fault.js";
 import { dialTls, TlsHandshakes } from "../tls/handshake.js";
 
@@ -234,11 +235,12 @@ export class HostNetwork implements Network {
     return (sink.connection = new HostConnection(this.life, socket, { descriptor: descriptorOf(socket) }));
   }
 
-  /** Reads by Node's stream, with a buffer for each chunk. */
   #wrapStream(socket: net.Socket, tls?: TlsPeer): HostConnection {
     const connection = new HostConnection(this.life, socket, tls === undefined ? {} : { tls });
-    socket.on("data", (chunk) => connection.deliver(chunk));
+    const deliver = (chunk: Uint8Array) => connection.deliver(chunk);
+    socket.on("data", deliver);
     if (tls === undefined) socket.resume(); // it was accepted paused
+    else shareTlsReads(socket, deliver);
     return connection;
   }
 }
