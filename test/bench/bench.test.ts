@@ -12,6 +12,7 @@ interface Bench {
   generatedFiles(scenarios: Scenarios): Record<string, string | null>;
   whyUnpublishable(results: object): string | null;
   planOf(options: object, names: string[]): object;
+  turnOrder(systems: string[], round: number, caseIndex: number): string[];
   relayedMetric(relayedBytes: number, producedBytes: number): unknown[];
 }
 
@@ -105,6 +106,14 @@ test.each([
   ["does not compare", { ...run(1, 1), rows: [{ system: "kontiki" }] }],
 ])("results are not published: %s", async (reason, results) => {
   expect((await load()).whyUnpublishable(results)).toContain(reason);
+});
+
+test("the system that goes first changes with every case and with every round", async () => {
+  const bench = await load();
+  const round = (systems: string[], number: number) =>
+    [0, 1, 2].map((i) => bench.turnOrder(systems, number, i).join("")).join(" ");
+  expect([round(["A", "B"], 1), round(["A", "B"], 2)]).toEqual(["BA AB BA", "AB BA AB"]);
+  expect(round(["A", "B", "C"], 1)).toBe("BCA CAB ABC");
 });
 
 const cluster = ["a=127.0.0.1:1"];

@@ -1,7 +1,9 @@
 /** A cluster under test, with the benchmark's clients and topics. `nodes` is null for an existing cluster. */
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { writeSettings } from "../../node-files.mjs";
 import { KafkaNodes } from "../lib/kafka-processes.mjs";
 import { Nodes, sleep } from "../lib/processes.mjs";
@@ -19,8 +21,6 @@ class FloorNodes extends Nodes {
 }
 
 const LAUNCHERS = { kontiki: Nodes, kafka: KafkaNodes, floor: FloorNodes };
-/** Deleted topics must free their disk space and page cache before the next case. */
-const SETTINGS = { "log.segment.delete.delay.ms": 1000 };
 const TOPIC_PREFIX = "kontiki-bench-";
 const REMOVAL_TIMEOUT_MS = 120_000;
 
@@ -50,8 +50,10 @@ export class Cluster {
    * @param configure receives the local nodes before they are formatted, and returns `{ broker(id), client }`:
    *   additional settings for each broker and for all Java clients
    * @param roundTripMs delays the traffic between brokers
+   * @param deleteDelayMs is short, because deleted topics must free their disk space and page cache before the next case
    */
-  async prepare({ count = 3, configure, roundTripMs }) {
+  async prepare({ count = 3, configure, roundTripMs, deleteDelayMs = 1000 }) {
+    const settings = { "log.segment.delete.delay.ms": deleteDelayMs };
     const { kind, dist } = this.#system;
     if (kind !== undefined) {
       const nodes = (this.nodes = await LAUNCHERS[kind].make(count, dist));
@@ -61,7 +63,7 @@ export class Cluster {
       }
       const { broker, client = {} } = (await configure?.(nodes)) ?? {};
       for (const id of nodes.ids)
-        nodes.overrides.set(id, { ...SETTINGS, ...this.links?.settings(nodes, id), ...broker?.(id) });
+        nodes.overrides.set(id, { ...settings, ...this.links?.settings(nodes, id), ...broker?.(id) });
       this.#connection = {
         bootstrap: nodes.brokers.join(),
         config: join(nodes.data, "client.properties"),
@@ -172,6 +174,8 @@ export class Cluster {
     const hasFiles = (id) => readdirSync(join(this.nodes.data, `node-${id}`)).some(isDeleted) || isFreeing(id);
     for (const deadlineMs = performance.now() + REMOVAL_TIMEOUT_MS; this.nodes.ids.some(hasFiles); await sleep(100))
       if (performance.now() > deadlineMs) throw new Error("the files of a deleted topic were not removed");
+    // Otherwise the next fsync, which may be another system's, would commit the deletions and start their discards.
+    await promisify(execFile)("sync", ["--file-system", this.nodes.data]);
   }
 
   /** Clients stop before a topic is deleted, because their metadata requests could recreate it. */

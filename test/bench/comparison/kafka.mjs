@@ -4,8 +4,8 @@
 //   npm run bench -- SCENARIO [OPTIONS]                the same with Kontiki alone; see `npm run bench -- --list`
 //
 //   --quick                  small volumes, one round, no warm-up: minutes instead of an hour
-//   --rounds N               default: 3
-//   --max-warm-up SECONDS    how long steady and production wait for Kafka's JIT compiler; default: 480
+//   --rounds N               default: 5
+//   --max-warm-up SECONDS    how long steady and production wait for Kafka's JIT compiler; default: 360
 //   --systems LIST           kafka, kontiki, floor; default: kafka,kontiki. Name one twice to see the noise.
 //   --against LIST           also measures other Kontiki commits or dist directories
 //   --only PATTERN           only the cases whose name matches

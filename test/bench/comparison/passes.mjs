@@ -21,21 +21,21 @@ export async function fsyncMs({ data }) {
 
 /**
  * Warms up for `minMs`, and then while a JVM is still compiling, but starts no pass after `maxMs`.
- * @param cases a list of `{ name, partitions, load, options }`
- * @returns a function that measures one round of `passes` passes
+ * @param cases a list of `{ name, partitions, settings, load, options }`
+ * @returns the turns of a round: functions that measure one case, or only run it if their argument is true
  */
-export async function warmRounds(context, cluster, cases, { minMs, maxMs = context.plan.maxWarmUpMs, passes = 1 }) {
+export async function warmRounds(context, cluster, cases, { minMs, maxMs = context.plan.maxWarmUpMs }) {
   const selected = cases.filter(({ name }) => context.plan.only.test(name));
-  const measure = ({ name, partitions, load, options }, warmUp) => {
+  const measure = ({ name, partitions, settings, load, options }, warmUp, awaitsRemoval) => {
     const work = (topic) => load(cluster, { topic, ...options });
-    return context.measure(name, () => cluster.withTopic({ partitions, awaitsRemoval: !warmUp }, work), { warmUp });
+    return context.measure(name, () => cluster.withTopic({ partitions, settings, awaitsRemoval }, work), { warmUp });
   };
 
   const beganMs = performance.now();
   for (let isDone = context.plan.quick || selected.length === 0; !isDone;) {
     const jitPercents = [];
     for (const one of selected) {
-      const metrics = await measure(one, true);
+      const metrics = await measure(one, true, false);
       if (metrics === undefined) throw new Error("a case failed during the warm-up");
       jitPercents.push(metrics.find(([metric]) => metric === CONDITIONS.jit)?.[2] ?? 0);
     }
@@ -44,9 +44,8 @@ export async function warmRounds(context, cluster, cases, { minMs, maxMs = conte
   }
   if (!context.plan.quick) await cluster.awaitRemoval();
 
-  return async () => {
-    if (cluster.nodes !== null)
-      await context.measure("idle disk", async () => [[CONDITIONS.fsync, "ms", await fsyncMs(cluster.nodes)]]);
-    for (let pass = 0; pass < context.pick(passes, 1); pass++) for (const one of selected) await measure(one, false);
-  };
+  const probeDisk = (warmUp) =>
+    context.measure("idle disk", async () => [[CONDITIONS.fsync, "ms", await fsyncMs(cluster.nodes)]], { warmUp });
+  const turns = selected.map((one) => (warmUp) => measure(one, warmUp, true));
+  return cluster.nodes === null || !context.plan.only.test("idle disk") ? turns : [probeDisk, ...turns];
 }

@@ -3,7 +3,7 @@
 /**
  * `existing` marks scenarios that need only a client connection. `module` is the file in scenarios/ that exports a
  * function with the scenario's name in camel case. With `warmsOnce`, that function only warms up a cluster, and returns
- * a function that measures one round on it.
+ * the turns of one round on it.
  */
 export const SCENARIOS = {
   steady: {
@@ -50,6 +50,10 @@ export const ALIASES = {
   latency: ["steady"],
   partitions: ["produce"],
 };
+
+/** Returns the order of the systems for one case. The first system changes with every case, and with every round. */
+export const turnOrder = (systems, round, caseIndex) =>
+  systems.map((_, i) => systems[(round + caseIndex + i) % systems.length]);
 
 export const OPTIONS = {
   quick: { type: "boolean" },
@@ -126,8 +130,8 @@ export function planOf(options, names) {
     scenarios,
     systems: (options.cluster ? existingClusters : localSystems)(options, scenarios),
     quick: options.quick === true,
-    rounds: positive("rounds", options.rounds ?? (options.quick ? 1 : 3)),
-    maxWarmUpMs: 1000 * positive("max-warm-up", options["max-warm-up"] ?? 480),
+    rounds: positive("rounds", options.rounds ?? (options.quick ? 1 : 5)),
+    maxWarmUpMs: 1000 * positive("max-warm-up", options["max-warm-up"] ?? 360),
     replicas: positive("replicas", options.replicas ?? 3),
     only: new RegExp(options.only ?? ""),
   };

@@ -2,7 +2,7 @@
 import { labelOf } from "../report/results.mjs";
 import { short } from "../report/table.mjs";
 import { Context } from "./context.mjs";
-import { SCENARIOS } from "./plan.mjs";
+import { SCENARIOS, turnOrder } from "./plan.mjs";
 import { watchOtherPrograms } from "./procfs.mjs";
 
 /** Returns the exit code. */
@@ -48,16 +48,23 @@ export async function run(plan) {
       }
   }
 
-  /** Each system warms up once, and its cluster is idle during the turns of the others. */
+  /**
+   * Each system warms up once, and its cluster is idle during the turns of the others. A turn is one case, because the
+   * machine's speed drifts. Round 0 does not count: it ends the long pause of the systems that warmed up first.
+   */
   async function withWarmClusters(scenario, warmUp) {
     const place = { scenario, round: 1 };
     const contexts = plan.systems.map((system) => open(place, system));
-    const rounds = new Map();
-    for (const next of contexts) rounds.set(next, await turn(`${scenario}, warm-up`, next, warmUp, contexts));
-    for (; place.round <= plan.rounds; place.round++)
-      for (const [next, measure] of rounds) {
-        await turn(`${scenario}, round ${place.round} of ${plan.rounds}`, next, measure, contexts);
-      }
+    const turns = new Map();
+    for (const next of contexts) turns.set(next, await turn(`${scenario}, warm-up`, next, warmUp, contexts));
+    const count = Math.max(...contexts.map((next) => turns.get(next)?.length ?? 0));
+    for (let round = plan.quick ? 1 : 0; round <= plan.rounds; round++) {
+      place.round = Math.max(1, round);
+      const title = `${scenario}, ${round === 0 ? "uncounted round" : `round ${round} of ${plan.rounds}`}`;
+      for (let i = 0; i < count; i++)
+        for (const next of turnOrder(contexts, round, i))
+          await turn(title, next, () => turns.get(next)[i](round === 0), contexts);
+    }
     place.round = plan.rounds;
     for (const next of contexts) await next.close();
   }
@@ -66,9 +73,7 @@ export async function run(plan) {
     const { module, warmsOnce } = SCENARIOS[scenario];
     const functions = await import(`./scenarios/${module}.mjs`);
     const start = functions[scenario.replace(/-(.)/g, (_, letter) => letter.toUpperCase())];
-    if (!warmsOnce) await withNewClusters(scenario, start);
-    else if (plan.quick) await withNewClusters(scenario, async (next) => (await start(next))());
-    else await withWarmClusters(scenario, start);
+    await (warmsOnce ? withWarmClusters : withNewClusters)(scenario, start);
   }
   if (isInterrupted) return 130;
   await new Promise((resolve) => process.stdout.write(plan.recorder.finish(), resolve));

@@ -4,11 +4,13 @@ import { warmRounds } from "../passes.mjs";
 import { withSaslSsl } from "./tls.mjs";
 
 const JAVA_DEFAULTS = { "batch-bytes": 16384, "linger-ms": 5 };
-const WARM_UP = { minMs: 150_000 };
+/** Every turn waits for its topic's removal. Kafka also polls at this interval, so other scenarios keep a longer one. */
+const CLUSTER = { deleteDelayMs: 250 };
+const WARM_UP = { minMs: 100_000 };
 
 /** @param client additional options of the load clients */
 function casesOf(context, client, prefix = "") {
-  const durationMs = context.pick(8000, 3000);
+  const durationMs = context.pick(4000, 3000);
   const unlimited = { bytes: 600e6, "max-ms": durationMs };
   return [
     ["500 records/s", 12, fixedRate, { "measure-ms": durationMs, rate: 500, "linger-ms": 0 }],
@@ -19,19 +21,19 @@ function casesOf(context, client, prefix = "") {
     name: prefix + name,
     partitions,
     load,
-    options: { ...JAVA_DEFAULTS, "warmup-ms": 2000, ...options, ...client },
+    options: { ...JAVA_DEFAULTS, "warmup-ms": 1000, ...options, ...client },
   }));
 }
 
 export async function steady(context, client) {
-  return warmRounds(context, await context.startCluster(), casesOf(context, client), { ...WARM_UP, passes: 2 });
+  return warmRounds(context, await context.startCluster(CLUSTER), casesOf(context, client), WARM_UP);
 }
 
 export const steadyZstd = (context) => steady(context, { compression: "zstd" });
 
-/** A round runs each case once per codec, and so takes as long as the two passes of `steady`. */
+/** A round runs each case once per codec. */
 export async function production(context) {
-  const cluster = await context.startCluster({ configure: withSaslSsl, roundTripMs: 2 });
+  const cluster = await context.startCluster({ ...CLUSTER, configure: withSaslSsl, roundTripMs: 2 });
   const casesWith = (compression) => casesOf(context, { compression, payload: "json" }, `${compression}, `);
   return warmRounds(context, cluster, ["zstd", "lz4"].flatMap(casesWith), WARM_UP);
 }
