@@ -1,4 +1,4 @@
-/** The headline scenarios: the same four cases with default clients, on loopback and as production runs them. */
+/** The headline scenarios: the same cases with default clients, on loopback and as production runs them. */
 import { fixedRate, fullSpeed } from "../load.mjs";
 import { warmRounds } from "../passes.mjs";
 import { withSaslSsl } from "./tls.mjs";
@@ -26,7 +26,12 @@ function casesOf(context, client, prefix = "") {
 }
 
 export async function steady(context, client) {
-  return warmRounds(context, await context.startCluster(CLUSTER), casesOf(context, client), WARM_UP);
+  const cases = casesOf(context, client);
+  const { kind } = context.system;
+  // Kontiki and the floor always sync. Existing clusters skip this case, because their kind is unknown.
+  const settings = kind === "kafka" ? ["flush.messages=1"] : [];
+  if (kind !== undefined) cases.splice(1, 0, { ...cases[0], name: "500 records/s, both sync to disk", settings });
+  return warmRounds(context, await context.startCluster(CLUSTER), cases, WARM_UP);
 }
 
 export const steadyZstd = (context) => steady(context, { compression: "zstd" });
