@@ -1,11 +1,11 @@
 // Runs Apache Kafka and Kontiki alternately under the same clients, and writes raw results, tables and a plot.
 //
-//   npm run bench -- kafka [SCENARIO...] [OPTIONS]     default: steady production distance footprint; or `all`
+//   npm run bench -- kafka [SCENARIO...] [OPTIONS]     default: steady production footprint; or `all`
 //   npm run bench -- SCENARIO [OPTIONS]                the same with Kontiki alone; see `npm run bench -- --list`
 //
 //   --quick                  small volumes, one round, no warm-up: minutes instead of an hour
 //   --rounds N               default: 5
-//   --max-warm-up SECONDS    how long steady and production wait for Kafka's JIT compiler; default: 360
+//   --max-warm-up SECONDS    how long the warm scenarios wait for Kafka's JIT compiler; default: 360
 //   --systems LIST           kafka, kontiki, floor; default: kafka,kontiki. Name one twice to see the noise.
 //   --against LIST           also measures other Kontiki commits or dist directories
 //   --only PATTERN           only the cases whose name matches

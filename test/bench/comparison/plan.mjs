@@ -119,9 +119,7 @@ function localSystems(options, scenarios) {
 
 export function planOf(options, names) {
   const defaults =
-    options.cluster || options.systems?.includes("floor")
-      ? ["steady"]
-      : ["steady", "production", "distance", "footprint"];
+    options.cluster || options.systems?.includes("floor") ? ["steady"] : ["steady", "production", "footprint"];
   const expanded = names.flatMap((name) => (Object.hasOwn(ALIASES, name) ? ALIASES[name] : name));
   const scenarios = names.length === 0 ? defaults : [...new Set(expanded)];
   for (const name of scenarios)

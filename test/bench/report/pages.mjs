@@ -10,12 +10,8 @@ export const ROOT = join(import.meta.dirname, "../../..");
 export const RESULTS = join(ROOT, "test/bench/results");
 const PAGE = "docs/concepts/performance.md";
 /** These scenarios have their own section in the page. All others share the last one. */
-const SECTIONS = ["steady", "production", "distance", "wire", "consume", "failover-kill", "footprint"];
-const PLOTS = {
-  steady: "performance.svg",
-  production: "performance-production.svg",
-  distance: "performance-distance.svg",
-};
+const SECTIONS = ["steady", "production", "failover-kill", "footprint"];
+const PLOTS = { steady: "performance.svg", production: "performance-production.svg" };
 /** The README's columns: title, scenario, prefix of the cases. */
 const COLUMNS = [
   ["steady", "steady", ""],

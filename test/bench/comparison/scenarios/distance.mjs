@@ -30,5 +30,5 @@ export async function distance(context) {
     // Each of these producers sends every 100 ms, so records wait only for replication.
     { ...paced, name: "200 records/s, 20 producers", options: { ...rate, rate: 200, producers: 20 } },
   ];
-  return warmRounds(context, cluster, cases, { minMs: 35_000, maxMs: 35_000 });
+  return warmRounds(context, cluster, cases, { minMs: 100_000 });
 }
