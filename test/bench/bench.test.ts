@@ -45,15 +45,44 @@ test("the README, the manual and the plot show the committed results", async () 
   }
 });
 
-test("runs combine into rounds, ratios are per round, and the warm-up does not count", async () => {
+test("runs combine into rounds, a ratio divides the medians, and the warm-up does not count", async () => {
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
   expect(files["README.md"]).toMatch(
-    /memory when idle \| 0.45 \(0.10 to 0.50\) \|\n\nMemory benchmark: medians of 3 rounds/,
+    /memory when idle \| 0.20 \(0.10 to 0.50\) \|\n\nMemory benchmark: medians of 3 rounds/,
   );
-  expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.45/);
+  expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.20/);
   expect(files["docs/images/performance.svg"]).toBeNull();
   expect(() => bench.byScenario([run(1, 1), run(1, 1, { commit: "def" })])).toThrow("cannot combine");
+});
+
+/** Checks each table row that ends with Kontiki's figure, Kafka's figure and their ratio. Returns how many there are. */
+function expectQuotients(page: string | null | undefined): number {
+  const tables = page?.match(/^\|.* Kontiki \/ Kafka \|\n(\|.*\n)+/gm) ?? [];
+  const rows = tables.flatMap((table) => table.trim().split("\n").slice(2));
+  for (const row of rows) {
+    const cells = row.split("|").slice(-4, -1);
+    const [kontiki, kafka, ratio = ""] = cells.map((cell) => /[\d.]+/.exec(cell.replaceAll(",", ""))?.[0]);
+    expect((Number(kontiki) / Number(kafka)).toFixed(ratio.split(".")[1]?.length), row).toBe(ratio);
+  }
+  return rows.length;
+}
+
+test("every published ratio is the quotient of the two figures next to it", async () => {
+  const bench = await load();
+  const files = bench.generatedFiles(bench.committedResults());
+  expect(expectQuotients(files["docs/concepts/performance.md"])).toBeGreaterThan(30);
+});
+
+test.each([
+  [10.049, 1.0051, "9.90"], // The unrounded figures would give 10.00.
+  [1234.4, 100.49, "12.34"],
+  [200.9, 9918.7, "0.020"],
+])("a ratio divides the rounded figures: %d / %d is %s", async (kontiki, kafka, ratio) => {
+  const bench = await load();
+  const page = bench.generatedFiles(bench.byScenario([run(kontiki, kafka)]))["docs/concepts/performance.md"];
+  expect(expectQuotients(page)).toBe(1);
+  expect(page).toContain(` ${ratio} |`);
 });
 
 test.each([

@@ -16,10 +16,23 @@ import { short, table } from "./table.mjs";
 export const NOT_WARM = "Quick run: the systems are not warm, which penalizes Kafka's JVM. Do not quote these figures.";
 export const plural = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
 
-export function ratioText(ratios) {
-  if (ratios === undefined) return "-";
-  const spread = ratios.count > 1 ? ` (${ratios.min.toFixed(2)} to ${ratios.max.toFixed(2)})` : "";
-  return `${ratios.median.toFixed(2)}${spread}`;
+export const ratioDigits = (ratio) => (ratio > 0 && ratio < 0.1 ? ratio.toPrecision(2) : ratio.toFixed(2));
+
+/**
+ * Divides the two medians as they are printed, so that a reader gets the same result. `min` and `max` span the ratios
+ * of the single rounds. Returns undefined if there is no ratio.
+ */
+export function ratioOf(entry, system, other) {
+  const printed = (name) => Number(short(entry.values(name)?.median).replaceAll(",", ""));
+  const [value, rounds] = [printed(system) / printed(other), entry.ratios(system, other)];
+  if (!Number.isFinite(value) || rounds === undefined) return undefined;
+  return { value, min: Math.min(value, rounds.min), max: Math.max(value, rounds.max), count: rounds.count };
+}
+
+export function ratioText(ratio) {
+  if (ratio === undefined) return "-";
+  const spread = ratio.count > 1 ? ` (${ratioDigits(ratio.min)} to ${ratioDigits(ratio.max)})` : "";
+  return `${ratioDigits(ratio.value)}${spread}`;
 }
 
 export function roundsText({ rows }) {
@@ -70,7 +83,7 @@ export function markdown(results) {
   const lines = entriesOf(results).map((entry, i, all) => [
     `${all[i - 1]?.case === entry.case ? "…" : `${entry.case}:`} ${labelOf(entry)}`,
     short(entry.values(first)?.median),
-    ...others.flatMap((other) => [short(entry.values(other)?.median), ratioText(entry.ratios(first, other))]),
+    ...others.flatMap((other) => [short(entry.values(other)?.median), ratioText(ratioOf(entry, first, other))]),
   ]);
   const cold = coldCases(results).map(({ name, percent }) => `${name} (${Math.round(percent)} %)`);
   const failures = results.rows.filter((row) => row.failed);

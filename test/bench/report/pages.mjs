@@ -1,7 +1,7 @@
 /** Generates the figures of the README and the manual from the committed results. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { coldCases, markdown, plural, ratioText, roundsText } from "./markdown.mjs";
+import { coldCases, markdown, plural, ratioOf, ratioText, roundsText } from "./markdown.mjs";
 import { plot } from "./plot.mjs";
 import { byScenario, entriesOf, parseResults, systemsOf } from "./results.mjs";
 import { table } from "./table.mjs";
@@ -62,7 +62,7 @@ function headline(scenarios) {
   const ratio = (scenario, name, metric) => {
     const entry = entriesOf(scenarios.get(scenario)).find((entry) => entry.case === name && entry.metric === metric);
     if (entry === undefined) throw new Error(`the results of ${scenario} lack "${name}: ${metric}"`);
-    return ratioText(entry.ratios("kontiki", "kafka"));
+    return ratioText(ratioOf(entry, "kontiki", "kafka"));
   };
   const columns = COLUMNS.filter(([, scenario]) => scenario === "steady" || scenarios.has(scenario));
   const cells = (name, metric) =>

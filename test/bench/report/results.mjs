@@ -66,7 +66,7 @@ export const range = (values) =>
     ? undefined
     : { median: median(values), min: Math.min(...values), max: Math.max(...values), count: values.length };
 
-/** Returns one entry per case and metric. A round counts with its median, and ratios are calculated per round. */
+/** Returns one entry per case and metric. A round counts with its median, and `ratios` has one ratio per round. */
 export function entriesOf({ rows }) {
   const counted = rows.filter((row) => row.metric !== undefined && !row.warmUp && !isCondition(row));
   const keyOf = (row) => JSON.stringify([row.case, row.metric, row.unit]);
