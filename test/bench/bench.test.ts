@@ -49,10 +49,11 @@ test("runs combine into rounds, a ratio divides the medians, and the warm-up doe
   const bench = await load();
   const files = bench.generatedFiles(bench.byScenario([run(10, 100), run(20, 40), run(90, 200)]));
   expect(files["README.md"]).toMatch(
-    /memory when idle \| 0.20 \(0.10 to 0.50\) \|\n\nMemory benchmark: medians of 3 rounds/,
+    /idle node \| +20 MB \| 100 MB \| 0.20 \(0.10 to 0.50\) \|\n\nMedians of 3 rounds/,
   );
   expect(files["docs/concepts/performance.md"]).toMatch(/memory, MB \| +20 \| +100 \| 0.20/);
   expect(files["docs/images/performance.svg"]).toBeNull();
+  expect(files["docs/images/performance-ratios.svg"]).toBeNull();
   expect(() => bench.byScenario([run(1, 1), run(1, 1, { commit: "def" })])).toThrow("cannot combine");
 });
 
@@ -72,6 +73,7 @@ test("every published ratio is the quotient of the two figures next to it", asyn
   const bench = await load();
   const files = bench.generatedFiles(bench.committedResults());
   expect(expectQuotients(files["docs/concepts/performance.md"])).toBeGreaterThan(30);
+  expect(expectQuotients(files["README.md"])).toBeGreaterThan(5);
 });
 
 test.each([
@@ -99,24 +101,45 @@ test.each([
   expect(files["README.md"]?.includes("JIT compilation still took")).toBe(warns);
 });
 
-test("the README shows steady and both codecs of production, also where Kafka is ahead", async () => {
-  const bench = await load();
-  const steady = bench.committedResults().get("steady") as ReturnType<typeof run>;
-  const variant = (scenario: string, prefix: string, ratio: number) =>
-    steady.rows.map((row) => ({
+const SYNCED = "500 records/s, both sync to disk";
+
+/** Returns a run with every row of the README, in which each figure is `ratio` for Kontiki and 1 for Kafka. */
+function completeRun(bench: Bench, ratio: number) {
+  const committed = [...bench.committedResults().values()] as ReturnType<typeof run>[];
+  const rows = committed.flatMap((results) => results.rows);
+  const added = [
+    ...rows.filter((row) => row.case === "500 records/s").map((row) => ({ ...row, case: SYNCED })),
+    ...run(1, 1).rows.map((row) => ({
       ...row,
-      scenario,
-      case: prefix + row.case,
-      value: row.system === "kafka" ? 1 : ratio,
-    }));
-  const rows = [
-    ...variant("steady", "", 2),
-    ...variant("production", "zstd, ", 0.5),
-    ...variant("production", "lz4, ", 3),
+      scenario: "start",
+      case: "three empty nodes",
+      metric: "first acknowledgement",
+      unit: "ms",
+    })),
   ];
-  const files = bench.generatedFiles(bench.byScenario([{ ...steady, rows }]));
-  expect(files["README.md"]).toMatch(/throughput, 12 partitions +\| +2.00.*\| +0.50.*\| +3.00/);
+  return {
+    ...run(1, 1),
+    rows: [...rows, ...added].map((row) => ({ ...row, value: row.system === "kafka" ? 1 : ratio })),
+  };
+}
+
+test.each(["0.50", "3.00"])("the README has eight rows and plots 33 ratios if all of them are %s", async (ratio) => {
+  const bench = await load();
+  const files = bench.generatedFiles(bench.byScenario([completeRun(bench, Number(ratio))]));
+  expect(expectQuotients(files["README.md"])).toBe(8);
+  expect(files["docs/images/performance-ratios.svg"]?.split(`>${ratio}<`)).toHaveLength(33 + 1);
   expect(files["docs/images/performance-production.svg"]).toContain("lz4, 500 records/s");
+});
+
+test("the README omits the synced case and the startup time if they were not measured, but no other case", async () => {
+  const bench = await load();
+  const results = completeRun(bench, 2);
+  const readmeWithout = (...cases: string[]) => {
+    const rows = results.rows.filter((row) => row.scenario !== "start" && !cases.includes(row.case));
+    return bench.generatedFiles(bench.byScenario([{ ...results, rows }]))["README.md"];
+  };
+  expect(expectQuotients(readmeWithout(SYNCED))).toBe(6);
+  expect(() => readmeWithout("10,000 records/s")).toThrow('the results of steady lack "10,000 records/s');
 });
 
 test("a case fails if replication bypasses the relays, or if clients use them", async () => {

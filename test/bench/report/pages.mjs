@@ -3,34 +3,47 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { coldCases, markdown, plural, ratioOf, ratioText, roundsText } from "./markdown.mjs";
 import { plot } from "./plot.mjs";
-import { byScenario, entriesOf, parseResults, systemsOf } from "./results.mjs";
-import { table } from "./table.mjs";
+import { ratioPlot } from "./ratio-plot.mjs";
+import { byScenario, entriesOf, parseResults, systemsOf, unique } from "./results.mjs";
+import { short, table } from "./table.mjs";
 
 export const ROOT = join(import.meta.dirname, "../../..");
 export const RESULTS = join(ROOT, "test/bench/results");
 const PAGE = "docs/concepts/performance.md";
 /** These scenarios have their own section in the page. All others share the last one. */
-const SECTIONS = ["steady", "production", "failover-kill", "footprint"];
+const SECTIONS = ["steady", "production", "failover-kill", "footprint", "start"];
 const PLOTS = { steady: "performance.svg", production: "performance-production.svg" };
-/** The README's columns: title, scenario, prefix of the cases. */
-const COLUMNS = [
+const RATIO_PLOT = "docs/images/performance-ratios.svg";
+/** The panels of the README's plot: title, scenario, prefix of the cases. */
+const PANELS = [
   ["steady", "steady", ""],
   ["production, zstd", "production", "zstd, "],
   ["production, lz4", "production", "lz4, "],
 ];
-/** The README's rows: title, case, metric. They cover every figure of the nodes, whichever system is ahead. */
-const HEADLINE = [
+const SYNCED = "500 records/s, both sync to disk";
+/** The rows of the README's plot: title, case, metric. They cover every figure of the nodes. */
+const PLOTTED = [
   ...["12 partitions", "100 partitions"].flatMap((size) => [
-    [`throughput, ${size}`, `full speed, ${size}`, "throughput"],
-    [`CPU per byte, ${size}`, `full speed, ${size}`, "CPU of the nodes"],
+    [`${size}: throughput`, `full speed, ${size}`, "throughput"],
+    [`${size}: CPU per byte`, `full speed, ${size}`, "CPU of the nodes"],
   ]),
-  ...["10,000 records/s", "500 records/s"].flatMap((rate) => [
-    [`median latency at ${rate}`, rate, "end-to-end p50"],
-    [`p99 latency at ${rate}`, rate, "end-to-end p99"],
-    [`CPU at ${rate}`, rate, "CPU of the nodes"],
+  ...["10,000 records/s", "500 records/s", SYNCED].flatMap((name) => [
+    [`${name}: p50`, name, "end-to-end p50"],
+    [`${name}: p99`, name, "end-to-end p99"],
+    [`${name}: CPU`, name, "CPU of the nodes"],
   ]),
 ];
-const SUBJECTS = { steady: "Steady", production: "Production", footprint: "Memory" };
+/** The rows of the README's table: title, scenario, case, metric. They are fixed, whichever system is ahead. */
+const HEADLINE = [
+  ["Throughput with TLS and zstd", "production", "zstd, full speed, 12 partitions", "throughput"],
+  ["Broker CPU at that throughput", "production", "zstd, full speed, 12 partitions", "CPU of the nodes"],
+  ["p50 latency, plaintext, 10,000 records/s", "steady", "10,000 records/s", "end-to-end p50"],
+  ["p99 latency, plaintext, 10,000 records/s", "steady", "10,000 records/s", "end-to-end p99"],
+  ["p50 latency if Kafka also syncs to disk, 500 records/s", "steady", SYNCED, "end-to-end p50"],
+  ["Failover after `kill -9` of a leader", "failover-kill", "kill -9 of the leader", "gap, median"],
+  ["Memory of an idle node", "footprint", "idle, 1 partition", "memory"],
+  ["Startup of three empty nodes", "start", "three empty nodes", "first acknowledgement"],
+];
 
 export function committedResults() {
   const files = readdirSync(RESULTS).filter((name) => name.endsWith(".jsonl"));
@@ -58,29 +71,58 @@ export function replaceBlock(page, name, content) {
   return `${page.slice(0, from + begin.length)}\n${content}\n${page.slice(to)}`;
 }
 
-function headline(scenarios) {
-  const ratio = (scenario, name, metric) => {
-    const entry = entriesOf(scenarios.get(scenario)).find((entry) => entry.case === name && entry.metric === metric);
-    if (entry === undefined) throw new Error(`the results of ${scenario} lack "${name}: ${metric}"`);
-    return ratioText(ratioOf(entry, "kontiki", "kafka"));
-  };
-  const columns = COLUMNS.filter(([, scenario]) => scenario === "steady" || scenarios.has(scenario));
-  const cells = (name, metric) =>
-    columns.map(([, scenario, prefix]) => (scenarios.has(scenario) ? ratio(scenario, prefix + name, metric) : ""));
-  const memory = scenarios.has("footprint") ? ratio("footprint", "idle, 1 partition", "memory") : "";
-  const rows = [
-    ...HEADLINE.map(([title, name, metric]) => [title, ...cells(name, metric)]),
-    ["memory when idle", ...columns.map((_, i) => (i === 0 ? memory : ""))],
-  ].filter((row) => row.slice(1).some(Boolean));
-  if (rows.length === 0) return "No results are committed.";
-  const notes = Object.entries(SUBJECTS).flatMap(([scenario, subject]) => {
-    const results = scenarios.get(scenario);
-    if (results === undefined) return [];
-    const jit = Math.max(0, ...coldCases(results).map(({ percent }) => Math.round(percent)));
-    const cold = jit > 0 ? `; JIT compilation still took up to ${jit} % of Kafka's CPU` : "";
-    return `${subject} benchmark: ${roundsText(results).toLowerCase()} on ${plural(results.conditions.hardware.cores, "core")}${cold}.`;
+/** Only the synced case may be missing from a measured scenario. Any other row would disappear unnoticed. */
+function entryOf(scenarios, scenario, name, metric) {
+  if (!scenarios.has(scenario)) return undefined;
+  const entry = entriesOf(scenarios.get(scenario)).find((entry) => entry.case === name && entry.metric === metric);
+  if (entry === undefined && !name.endsWith(SYNCED))
+    throw new Error(`the results of ${scenario} lack "${name}: ${metric}"`);
+  return entry;
+}
+
+function headlinePlot(scenarios) {
+  const panels = PANELS.filter(([, scenario]) => scenarios.has(scenario));
+  if (panels.length === 0) return null;
+  const rows = PLOTTED.map(([title, name, metric]) => ({
+    title,
+    isHigherBetter: metric === "throughput",
+    ratios: panels.map(([, scenario, prefix]) => {
+      const entry = entryOf(scenarios, scenario, prefix + name, metric);
+      return entry && ratioOf(entry, "kontiki", "kafka");
+    }),
+  }));
+  return ratioPlot(
+    panels.map(([title]) => title),
+    rows.filter(({ ratios }) => ratios.some(Boolean)),
+  );
+}
+
+function headline(scenarios, hasPlot) {
+  const rows = HEADLINE.flatMap(([title, ...place]) => {
+    const entry = entryOf(scenarios, ...place);
+    if (entry === undefined) return [];
+    const figure = (system) => `${short(entry.values(system).median)} ${entry.unit}`;
+    return [[title, figure("kontiki"), figure("kafka"), ratioText(ratioOf(entry, "kontiki", "kafka"))]];
   });
-  return `${table([["Kontiki / Kafka", ...columns.map(([title]) => title)], ...rows])}\n\n${notes.join("\n")}`;
+  if (rows.length === 0) return "No results are committed.";
+  const shown = unique(HEADLINE.map(([, scenario]) => scenario)).filter((scenario) => scenarios.has(scenario));
+  const conditionsOf = (scenario) => {
+    const results = scenarios.get(scenario);
+    const jit = Math.max(0, ...coldCases(results).map(({ percent }) => Math.round(percent)));
+    const cold = jit > 0 ? `, while JIT compilation still took up to ${jit} % of Kafka's CPU` : "";
+    return `${roundsText(results)} on ${plural(results.conditions.hardware.cores, "core")}${cold}`;
+  };
+  const notes = unique(shown.map(conditionsOf)).map((conditions) => {
+    const names = shown.filter((scenario) => conditionsOf(scenario) === conditions);
+    return `${conditions}: ${names.map((name) => `\`${name}\``).join(", ")}.`;
+  });
+  return [
+    table([["", "Kontiki", "Kafka", "Kontiki / Kafka"], ...rows]),
+    hasPlot && `![Ratios of Kontiki to Kafka for throughput, CPU and latency in steady and production](${RATIO_PLOT})`,
+    notes.join("\n"),
+  ]
+    .filter(Boolean)
+    .join("\n\n");
 }
 
 /** Returns the content of each generated file by path. Null means that the file must not exist. */
@@ -95,8 +137,10 @@ export function generatedFiles(scenarios) {
   const page = SECTIONS.reduce((text, name) => replaceBlock(text, name, section(name)), read(PAGE));
   const others = [...scenarios.keys()].filter((name) => !SECTIONS.includes(name)).sort();
   const plotOf = (name) => (scenarios.has(name) ? plot(new Map([[name, scenarios.get(name)]])) : null);
+  const ratios = headlinePlot(scenarios);
   return {
-    "README.md": replaceBlock(read("README.md"), "headline", headline(scenarios)),
+    "README.md": replaceBlock(read("README.md"), "headline", headline(scenarios, ratios !== null)),
+    [RATIO_PLOT]: ratios,
     [PAGE]: replaceBlock(page, "others", others.map((name) => `## Scenario ${name}\n\n${section(name)}`).join("\n\n")),
     ...Object.fromEntries(Object.entries(PLOTS).map(([name, file]) => [`docs/images/${file}`, plotOf(name)])),
   };

@@ -7,7 +7,7 @@ const [MARGIN, PANEL, BAR, LINE, COLUMNS] = [16, 270, 195, 16, 3];
 const COLORS = ["#d9480f", "#8a8f98", "#2e86ab", "#3fa34d", "#8e5ea2"];
 
 const escape = (content) => content.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);
-const text = (x, y, content, style = "") =>
+export const text = (x, y, content, style = "") =>
   `<text x="${x}" y="${y}"${style && ` class="${style}"`}>${escape(content)}</text>`;
 const bar = (x, y, width, i) =>
   `<rect x="${x}" y="${y}" width="${width}" height="12" fill="${COLORS[i % COLORS.length]}"/>`;
@@ -54,7 +54,10 @@ export function plot(scenarios) {
         );
     }
   }
-  const [width, height] = [2 * MARGIN + COLUMNS * PANEL, y + MARGIN];
+  return svg(2 * MARGIN + COLUMNS * PANEL, y + MARGIN, parts);
+}
+
+export function svg(width, height, parts) {
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">
 <style>
   text { font: 12px system-ui, sans-serif; fill: #1c1e21; } .note { fill: #5b6270; }
