@@ -1,47 +1,59 @@
 /**
- * Preloaded into a node, to count the work of its main thread. Each SIGUSR2 takes the next step, and notes its result in the folder that KONTIKI_COUNTS names.
- * Allocations come first: code whose calls are counted is not optimized, and allocates more.
+ * Preloaded into a node, to count the work of its main thread. SIGUSR2 reads the counter that is named in the file
+ * `counter` of the directory KONTIKI_COUNTS, and writes the result to PID.json there.
+ *
+ * A counter starts at its first reading, and returns what was counted since the previous one.
  */
-const { renameSync, writeFileSync } = require("node:fs");
+const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const { Session } = require("node:inspector");
 const { GCProfiler, getHeapStatistics } = require("node:v8");
 const { isMainThread } = require("node:worker_threads");
 
-function* steps() {
-  const collections = new GCProfiler();
-  const before = getHeapStatistics().used_heap_size;
-  collections.start();
-  yield null;
-  const used = (moment) => moment.heapStatistics.usedHeapSize;
-  const grown = getHeapStatistics().used_heap_size - before;
-  yield collections.stop().statistics.reduce((sum, one) => sum + used(one.beforeGC) - used(one.afterGC), grown);
-
-  const session = new Session();
-  session.connect();
-  const take = () => {
-    let scripts = [];
-    session.post("Profiler.takePreciseCoverage", (_, { result }) => (scripts = result));
-    return scripts.flatMap(({ url, scriptId, functions }) =>
-      functions.map(({ functionName, ranges: [{ startOffset, count }] }) => ({
-        file: url.replace(/.*\/dist\//, "") || "generated",
-        name: `${functionName}@${url === "" ? `${scriptId}:` : ""}${startOffset}`,
-        count,
-      })),
-    );
-  };
-  session.post("Profiler.enable");
-  session.post("Profiler.startPreciseCoverage", { callCount: true });
-  yield null;
-  take();
-  yield null;
-  yield take();
+/** Allocated bytes are the growth in memory use plus all that the collections in between have freed. */
+function* allocations(inUseNow, inUseAt) {
+  for (let bytes = 0; ;) {
+    const collections = new GCProfiler();
+    const before = inUseNow(getHeapStatistics());
+    collections.start();
+    yield bytes;
+    const grown = inUseNow(getHeapStatistics()) - before;
+    const freed = ({ beforeGC, afterGC }) => inUseAt(beforeGC.heapStatistics) - inUseAt(afterGC.heapStatistics);
+    bytes = collections.stop().statistics.reduce((sum, collection) => sum + freed(collection), grown);
+  }
 }
 
+/** V8 optimizes no code once this has started, so count heap bytes first. */
+function* calls() {
+  const session = new Session();
+  session.connect();
+  session.post("Profiler.enable");
+  session.post("Profiler.startPreciseCoverage", { callCount: true });
+  for (;;) {
+    let scripts = [];
+    session.post("Profiler.takePreciseCoverage", (_, { result }) => (scripts = result));
+    yield scripts;
+  }
+}
+
+const counters = {
+  calls: calls(),
+  heapBytes: allocations(
+    (now) => now.used_heap_size,
+    (then) => then.usedHeapSize,
+  ),
+  // Requires --no-concurrent-array-buffer-sweeping. Otherwise buffers are freed after the collection has ended.
+  offHeapBytes: allocations(
+    (now) => now.external_memory,
+    (then) => then.externalMemory,
+  ),
+};
+
 if (isMainThread) {
-  const counting = steps();
-  const path = `${process.env.KONTIKI_COUNTS}/${process.pid}.json`;
+  const directory = process.env.KONTIKI_COUNTS;
+  const path = `${directory}/${process.pid}.json`;
   process.on("SIGUSR2", () => {
-    writeFileSync(`${path}.new`, JSON.stringify(counting.next().value));
+    const { value } = counters[readFileSync(`${directory}/counter`, "utf8")].next();
+    writeFileSync(`${path}.new`, JSON.stringify(value));
     renameSync(`${path}.new`, path);
   });
 }

@@ -17,7 +17,7 @@ import { buildsOf } from "../lib/builds.mjs";
 import { Nodes, sleep } from "../lib/processes.mjs";
 import { makeBatch, RawClient } from "../lib/raw-client.mjs";
 import { Recorder } from "../report/recorder.mjs";
-import { recordCost } from "./record-cost.mjs";
+import { formatFunction, recordCost } from "./record-cost.mjs";
 
 const { values: options } = parseArgs({
   options: {
@@ -179,8 +179,7 @@ async function run([system, dist], round) {
   if (wanted.test("one record")) {
     const { figures, functions } = await recordCost(Number(options.nodes), dist);
     keep("one record", figures);
-    if (options.functions)
-      for (const { calls, file, name } of functions) console.error(calls.toFixed(1).padStart(7), file, name);
+    if (options.functions) console.error(functions.map(formatFunction).join("\n"));
   }
   const phases = Object.entries(PHASES).filter(([name]) => wanted.test(name));
   if (phases.length === 0 && !wanted.test("start")) return;
