@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { isDescriptorPath } from "../../../src/platform/host/disk/input-file.js";
-import { heapFlags } from "../../../src/platform/host/process/heap-size.js";
+import { collectorFlags, heapFlags } from "../../../src/platform/host/process/heap-size.js";
 import { detectLimit, oldSpaceFlagBytes } from "../../../src/platform/host/process/memory-limits.js";
 
 const MIB = 2 ** 20;
@@ -59,6 +59,16 @@ test.each([
   [12, 12, "--max-heap-size=100", ""],
 ])("a limit of %d GiB, where Node sees %d and has %j, adds %j", (gib, viewGib, flags, added) => {
   expect(heapFlags(gib * GIB, viewGib * GIB, flags).join(" ")).toBe(added);
+});
+
+test.each([
+  [0.25, "", "--no-memory-reducer --initial-old-space-size=16"],
+  [0.5, "--max-old-space-size=256", "--no-memory-reducer --initial-old-space-size=32"],
+  [12, "", "--no-memory-reducer --initial-old-space-size=64"],
+  [12, "--no-memory-reducer --initial-old-space-size=64", ""],
+  [12, "--memory-reducer", ""],
+])("with %d GiB and %j, the collector gets %j", (gib, flags, added) => {
+  expect(collectorFlags(gib * GIB, flags).join(" ")).toBe(added);
 });
 
 test("paths of inherited file descriptors are recognized", () => {
