@@ -1,0 +1,85 @@
+/** TLS connections read into one shared buffer, which must not show in what their owners receive. */
+import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
+import * as tls from "node:tls";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import type { HostWorld } from "../../../src/platform/host/world.js";
+import type { Connection } from "../../../src/platform/world/network.js";
+import type { TlsServerOptions } from "../../../src/platform/world/tls.js";
+import { Authority } from "../../protocol/security/certificates.js";
+import { hostMaking, type HostMaking } from "./making.js";
+
+const authority = Authority.create();
+const material = { own: authority.issue(), authorities: authority.certificate };
+const serving: TlsServerOptions = { current: () => material, versions: ["TLSv1.3"], ciphers: null, clients: "none" };
+const sha = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
+
+let making: HostMaking;
+let world: HostWorld;
+beforeAll(async () => {
+  making = await hostMaking();
+  world = await making.world();
+});
+afterAll(() => making.end());
+
+async function listen(onConnection: (connection: Connection) => void) {
+  const { port } = await world.network.listen({ host: "127.0.0.1", port: 0, tls: serving }, onConnection);
+  return () => tls.connect({ host: "127.0.0.1", port, ca: authority.certificate });
+}
+
+test("TLS records arrive in one buffer", async () => {
+  const buffers: ArrayBufferLike[] = [];
+  const connect = await listen((connection) => {
+    connection.onData(({ buffer }) => buffers.push(buffer));
+    connection.onFinish(() => connection.finish());
+    connection.write([Buffer.from("ready")]);
+  });
+  const client = connect();
+  await once(client, "data");
+  await once(client.end(Buffer.alloc(1 << 20)), "close");
+  expect(buffers.length).toBeGreaterThanOrEqual(64);
+  expect(new Set(buffers).size).toBe(1);
+});
+
+test("connections that pause receive nothing meanwhile, and all their bytes in order before the end", async () => {
+  let chunksWhilePaused = 0;
+  const connect = await listen((connection) => {
+    const hash = createHash("sha256");
+    let [chunks, isPaused] = [0, false];
+    connection.onData((chunk) => {
+      if (isPaused) chunksWhilePaused++;
+      hash.update(chunk);
+      if (chunks++ % 50 !== 0) return;
+      isPaused = true;
+      connection.pause();
+      world.clock.after(1, () => {
+        isPaused = false;
+        connection.resume();
+      });
+    });
+    connection.onFinish(() => {
+      connection.write([Buffer.from(hash.digest("hex"))]);
+      connection.finish();
+    });
+  });
+  const send = async (recordBytes: number) => {
+    const [client, bytes] = [connect(), randomBytes(500 * recordBytes)];
+    for (let at = 0; at < bytes.length; at += recordBytes)
+      await new Promise((written) => client.write(bytes.subarray(at, at + recordBytes), written));
+    expect((await client.end().toArray()).join("")).toBe(sha(bytes));
+  };
+  await Promise.all([10, 700, 5_000, 20_000].map(send));
+  expect(chunksWhilePaused).toBe(0);
+});
+
+test("a paused connection holds its sender back", async () => {
+  const connect = await listen((connection) => connection.onData(() => connection.pause()));
+  const client = connect();
+  const piece = Buffer.alloc(1 << 20);
+  const isAccepted = () =>
+    Promise.race([new Promise((written) => client.write(piece, () => written(true))), world.clock.sleep(300)]);
+  let pieces = 0;
+  while (pieces < 100 && (await isAccepted()) === true) pieces++;
+  client.destroy();
+  expect(pieces).toBeLessThan(100);
+});
