@@ -5,9 +5,11 @@ import { override } from "../../../src/platform/base/override.js";
 import { openLogDirectory } from "../../../src/broker/log/directory/log-directory.js";
 import type { LogDirectoryOptions } from "../../../src/broker/log/directory/directory-services.js";
 import { decodeJournal, HEAD_BYTES, type FoundJournal } from "../../../src/broker/log/journal/journal-format.js";
+import { SPREAD } from "../../../src/broker/log/journal/checkpoint.js";
 import { grownMaxBytes } from "../../../src/broker/log/journal/sizing.js";
 import type { LogSettings, PartitionLog } from "../../../src/broker/log/partition-log.js";
 import { sizeAt, stampBase } from "../../../src/protocol/records/batch.js";
+import type { Machine } from "../../../src/testing/sim-host/machine.js";
 import type { SimWorld } from "../../../src/testing/sim-host/world.js";
 import { DiskFault, type DiskFile } from "../../../src/platform/world/disk.js";
 import { never } from "../../../src/platform/world/lifetime.js";
@@ -265,6 +267,76 @@ describe("the two halves", () => {
     for (let i = 0; i < 8; i++) await round(logs, 5_000);
     await warmUp(logs);
     expect(shape()).toEqual({ version: 2, files: [SECOND, ROOM], holds: true });
+  });
+});
+
+describe("a checkpoint", () => {
+  const LOGS = 8;
+  const filledShare = (machine: Machine) =>
+    decodeJournal(Buffer.from(machine.disk.durable(SECOND) ?? [])).end / (JOURNAL_BYTES / 2);
+
+  /** Fills the first half with records of all logs. From then on, only the last log is written. */
+  async function begun(seed = 1) {
+    const staged = stage(seed);
+    const { machine } = staged;
+    const opened = await staged.open(LOGS + 1);
+    const [members, writer] = [opened.logs.slice(0, LOGS), opened.logs.slice(LOGS)];
+    await warmUp(members);
+    while (decodeJournal(Buffer.from(machine.disk.durable(SECOND) ?? [])).redos.length === 0) await round(writer, 200);
+    const synced = () => members.filter((log) => unsyncedBytes(machine, log) === 0).length;
+    return { ...staged, ...opened, members, writer, synced };
+  }
+
+  test("syncs its segments as the other half fills, and ends before that is full", async () => {
+    const { machine, writer, synced, journal } = await begun();
+    while (filledShare(machine) < 0.9) {
+      const { frames } = journal;
+      await round(writer, 200);
+      expect(journal.frames).toBe(frames + 1);
+      const due = Math.min(LOGS, ((LOGS + 1) * filledShare(machine)) / SPREAD.filledShare);
+      expect(Math.abs(synced() - due), `at ${filledShare(machine)}`).toBeLessThanOrEqual(2);
+    }
+    expect(synced()).toBe(LOGS);
+    expect(decodeJournal(Buffer.from(machine.disk.durable(JOURNAL) ?? [])).redos).toEqual([]);
+  });
+
+  test("ends in time under a light load", async () => {
+    const { writer, synced } = await begun();
+    for (let i = 0; i < 5; i++) await Promise.all([round(writer, 1), sim.sleep(SPREAD.ms / 4)]);
+    expect(synced()).toBe(LOGS);
+  });
+
+  test.each<[string, (opened: Awaited<ReturnType<typeof begun>>, last: PartitionLog) => Promise<unknown>]>([
+    ["a truncation", (_, last) => last.truncateTo(offset(1))],
+    ["a deletion", ({ directory }, last) => directory.deleteLog(last)],
+    ["a segment roll", ({ journal }, last) => journal.waitForCheckpoint(last.parts.writer)],
+    ["a shutdown", ({ journal }) => journal.close()],
+  ])("does not delay %s", async (_, act) => {
+    const opened = await begun();
+    const beganMs = sim.nowMs;
+    expect(opened.synced()).toBeLessThan(3);
+    await act(opened, opened.members.at(-1) as PartitionLog);
+    expect(sim.nowMs - beganMs).toBeLessThan(200);
+  });
+
+  test("skips a segment that was synced meanwhile, although it has newer bytes", async () => {
+    const { machine, members, writer } = await begun();
+    const last = members.at(-1) as PartitionLog;
+    await last.parts.writer.syncSegment();
+    await round([last]);
+    while (filledShare(machine) < 0.9) await round(writer, 200);
+    expect(members.map((log) => unsyncedBytes(machine, log) > 0)).toEqual(members.map((log) => log === last));
+  });
+
+  test.each(Array.from({ length: 40 }, (_, seed) => seed))("loses nothing in a power loss, seed %i", async (seed) => {
+    const { machine, logs, members, writer, start } = await begun(seed);
+    const draw = drawsFrom(seed);
+    // The seeds cover every stage of this checkpoint, and then the overwriting of its half.
+    for (let i = 0; i < 4 * seed; i++) await round(draw(8) === 0 ? members.slice(0, draw(4)) : writer, 200);
+    const before = logs.map((log) => readAll(log));
+    machine.powerLoss("none");
+    const after = await start(LOGS + 1);
+    expect([after.logs.map((log) => readAll(log)), after.lines]).toEqual([before, []]);
   });
 });
 

@@ -83,6 +83,10 @@ export class LogWriter implements SyncTarget, JournalMember {
     return this.#queue.bytes >= QUEUE_MAX_BYTES;
   }
 
+  get dirtyVersion(): number {
+    return this.#writeBehind.dirtyVersion;
+  }
+
   get writing(): Segment {
     return this.#writing;
   }
@@ -288,9 +292,8 @@ export class LogWriter implements SyncTarget, JournalMember {
     return (this.#latest.sync = this.#latest.fileSync = sync);
   }
 
-  /** Syncs all buffered or journaled bytes to the segment. Also works on a closed log, whose files may be kept. */
-  async syncSegment(): Promise<void> {
-    const { dirtyVersion } = this.#writeBehind;
+  /** Syncs buffered or journaled bytes to the segment. Also works on a closed log, whose files may be kept. */
+  async syncSegment(dirtyVersion = this.dirtyVersion): Promise<void> {
     while (this.#writeBehind.syncedVersion < dirtyVersion) {
       if (!isFileBusy(this.#machine)) this.#latest.fileSync = this.#flush();
       await this.#latest.fileSync;

@@ -20,6 +20,7 @@ import type { JournalVersion, SegmentRange } from "./journal-format.js";
 const FRAME_MAX_BYTES = 1024 * 1024;
 /** The file is extended in advance with zeros, by at most this many bytes at a time. */
 const GROWTH_MAX_BYTES = 256 * 1024;
+const ZEROS = Buffer.alloc(GROWTH_MAX_BYTES);
 
 export interface JournalServices {
   readonly world: World;
@@ -59,6 +60,10 @@ export class JournalFile {
 
   get frameMaxBytes(): number {
     return this.#frame.length;
+  }
+
+  get filledShare(): number {
+    return this.#position / this.maxBytes;
   }
 
   /** Writes and syncs a new header, which invalidates all frames in the file. @throws DiskFault "full" */
@@ -105,7 +110,7 @@ export class JournalFile {
     else {
       // Zeros are wasted after a large frame: another one of its size extends the file anyway.
       const aheadBytes = bytes.length > GROWTH_MAX_BYTES ? 0 : Math.min(end, GROWTH_MAX_BYTES, this.maxBytes - end);
-      const zeros = Buffer.alloc(Math.max(0, aheadBytes));
+      const zeros = ZEROS.subarray(0, Math.max(0, aheadBytes));
       this.#file.writeAt(this.#position, [bytes, zeros]);
       const addedBytes = end + zeros.length - this.#size;
       this.services.diskSpace.take(addedBytes);

@@ -9,9 +9,9 @@
  *   other half   header                         receives frames while the first half is checkpointed
  *
  * A generation is one use of a half, and its members are the logs that depend on it. The generation ends when the half
- * is full or a member has to leave. A checkpoint follows: every member syncs its segment, and only then are the frames
- * discarded. A log leaves the journal before any change other than an append, so a replay never restores removed bytes.
- * Whenever the journal cannot accept a sync request, the log syncs its segment directly.
+ * is full or a member has to leave. A checkpoint (checkpoint.ts) follows: every member syncs its segment, and only then
+ * are the frames discarded. A log leaves the journal before any change other than an append, so a replay never restores
+ * removed bytes. Whenever the journal cannot accept a sync request, the log syncs its segment directly.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { Semaphore } from "../../../platform/base/semaphore.js";
@@ -23,6 +23,7 @@ import { SlowSyncs } from "../../../platform/world/slow-syncs.js";
 import { JOURNAL_HALVES } from "../files/file-names.js";
 import type { FilePool } from "../files/file-pool.js";
 import type { Pacer } from "../pace/pacer.js";
+import { Checkpoint } from "./checkpoint.js";
 import { SpaceReservation } from "./space-reservation.js";
 import { JournalFile, type JournalServices, type UnsyncedRange } from "./journal-file.js";
 import type { JournalVersion } from "./journal-format.js";
@@ -55,8 +56,10 @@ export interface JournalMember {
   unsynced(): UnsyncedRange | null;
   /** Notifies the log that its unsynced range was written to a frame. `sync` resolves when the frame is durable. */
   beginJournaledSync(sync: Promise<void>): void;
-  /** Resolves when all bytes that the log has buffered or journaled so far are synced in its segment. */
-  syncSegment(): Promise<void>;
+  /** Rises whenever the log buffers or journals bytes. */
+  readonly dirtyVersion: number;
+  /** Resolves when the bytes up to this version are synced in the segment, which they may be already. */
+  syncSegment(dirtyVersion: number): Promise<void>;
   /** Notifies the log that the journal declined its request, so the log must sync its segment directly. */
   syncDirectly(): void;
 }
@@ -90,6 +93,8 @@ interface Generation {
   isClosed: boolean;
   /** The timer that closes the generation for `waitForCheckpoint`. */
   deadline: Timer | null;
+  /** Null until the generation has ended. */
+  checkpoint: Checkpoint | null;
 }
 
 export class Journal {
@@ -194,8 +199,10 @@ export class Journal {
   async waitForCheckpoint(log: JournalMember): Promise<void> {
     const { clock } = this.services.world;
     const generations = this.#generations.filter(({ members }) => members.has(log));
-    for (const generation of generations)
+    for (const generation of generations) {
       if (!generation.isClosed) generation.deadline ??= clock.after(SEALED_MS, () => this.#endGeneration(generation));
+      generation.checkpoint?.advance(1);
+    }
     await Promise.all(
       generations.map(({ checkpointWaiters }) => new Promise<void>((resolve) => checkpointWaiters.push(resolve))),
     );
@@ -295,10 +302,26 @@ export class Journal {
       generation = await this.#beginning.run(() => this.#beginGeneration(first.file))
     ) {
       await generation.ended;
-      const flushes = new Semaphore(FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
-      await Promise.all([...generation.members].map((log) => flushes.run(() => log.syncSegment())));
+      await this.#checkpoint(generation);
       if (!isCurrent()) this.#remove();
     }
+  }
+
+  #checkpoint(generation: Generation): Promise<void> {
+    const syncs = [...generation.members].map((log) => {
+      const { dirtyVersion } = log; // later bytes belong to the other half
+      return () => log.syncSegment(dirtyVersion);
+    });
+    const checkpoint = (generation.checkpoint = new Checkpoint(this.services.world.clock));
+    this.#advanceCheckpoints();
+    return checkpoint.run(syncs, FLUSHES_MAX[this.#isRemoving ? "remove" : "overwrite"]);
+  }
+
+  /** A checkpoint is not spread if something waits for it, or if no half is left for new frames. */
+  #advanceCheckpoints(): void {
+    const filledShare = this.#active?.file.filledShare ?? 1;
+    for (const { checkpoint, checkpointWaiters } of this.#generations)
+      checkpoint?.advance(checkpointWaiters.length > 0 ? 1 : filledShare);
   }
 
   /** Discards the file's frames and starts a new generation. @returns null if the journal is being removed */
@@ -316,6 +339,7 @@ export class Journal {
       end,
       isClosed: false,
       deadline: null,
+      checkpoint: null,
     };
     this.#setGenerations([...this.#generations, generation]);
     return generation;
@@ -330,6 +354,7 @@ export class Journal {
   #commit(): void {
     if (this.#isSyncing) return;
     while (this.#ending.length > 0) this.#ending.shift()?.end();
+    this.#advanceCheckpoints();
     if (this.#waiting.size === 0) return;
     const generation = this.#active;
     if (generation === null) return this.#takeWaiting().forEach((log) => log.syncDirectly());

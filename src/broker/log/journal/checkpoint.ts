@@ -1,0 +1,47 @@
+/**
+ * Syncs the segments of a journal generation. A burst of these syncs would delay the journal's own fsyncs, for which
+ * producers wait. So they are spread over the time in which the other half fills, as PostgreSQL spreads its checkpoints.
+ *
+ *   other half   ░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░·········
+ *   syncs        A      B      C      D        │ the rest is a margin for slow syncs
+ */
+import { Semaphore } from "../../../platform/base/semaphore.js";
+import type { Clock } from "../../../platform/world/clock.js";
+
+/**
+ * All syncs have started when the other half has this fill level, or after this time. The time limit matters under a
+ * light load, because a generation's members keep their files open and count against the journal's limit on logs.
+ */
+export const SPREAD = { filledShare: 0.75, ms: 2_000 } as const;
+
+/** The share of a checkpoint's syncs that should have started. Values above 1 mean all. */
+export const dueShare = (filledShare: number, elapsedMs: number): number =>
+  Math.max(filledShare / SPREAD.filledShare, elapsedMs / SPREAD.ms);
+
+export class Checkpoint {
+  readonly #beganMs: number;
+  /** The syncs that have a turn but are not due yet. */
+  readonly #waiting: { readonly share: number; readonly start: () => void }[] = [];
+  /** Never decreases. */
+  #dueShare = 0;
+
+  constructor(private readonly clock: Pick<Clock, "nowMs">) {
+    this.#beganMs = clock.nowMs();
+  }
+
+  /** Resolves when all syncs have finished, which takes calls of `advance`. */
+  async run(syncs: readonly (() => Promise<void>)[], concurrency: number): Promise<void> {
+    const turns = new Semaphore(concurrency);
+    const syncWhenDue = async (sync: () => Promise<void>, share: number) => {
+      if (share > this.#dueShare) await new Promise<void>((start) => this.#waiting.push({ share, start }));
+      await sync();
+    };
+    await Promise.all(syncs.map((sync, i) => turns.run(() => syncWhenDue(sync, i / syncs.length))));
+  }
+
+  /** @param filledShare the fill level of the other half. 1 starts all remaining syncs. */
+  advance(filledShare: number): void {
+    this.#dueShare = Math.max(this.#dueShare, dueShare(filledShare, this.clock.nowMs() - this.#beganMs));
+    while ((this.#waiting[0]?.share ?? Infinity) <= this.#dueShare) this.#waiting.shift()?.start();
+  }
+}
