@@ -85,14 +85,14 @@ const mayRecompress = (bytes: Uint8Array, { compression }: ProduceRules) =>
 export function requestValidator(
   world: Pick<World, "offload" | "slices" | "memoryBudget" | "zstdDecoder"> & { readonly clock: Pick<Clock, "nowMs"> },
   pool?: ValidationPool,
-): (bytes: Uint8Array, rules: ProduceRules) => Promise<Validated> {
+): (bytes: Uint8Array, rules: ProduceRules) => Validated | Promise<Validated> {
   const slice = world.slices.task("batch validation");
   const memoryBytes = decompressionMemoryBytes(world.memoryBudget.limits);
   const immediateEndMs = world.clock.nowMs() + IMMEDIATE.ms;
   let immediateLeft = IMMEDIATE.batches;
   let growthLeftBytes = memoryBytes / 4;
   let previous: Promise<unknown> = Promise.resolve();
-  const validateAlone = (bytes: Uint8Array, rules: ProduceRules): Promise<Validated> => {
+  const validateAlone = (bytes: Uint8Array, rules: ProduceRules): Validated | Promise<Validated> => {
     const limitGrowth = (result: Validated) => {
       if (!result.ok || result.batch.length <= bytes.length) return result;
       if (growthLeftBytes <= 0) return GROWN_TOO_MUCH;
@@ -104,7 +104,7 @@ export function requestValidator(
     let step = () => (slice.isOver(BATCH_STEPS) ? slice.next().then(validate) : validate());
     if (immediateLeft-- > 0 && world.clock.nowMs() < immediateEndMs) {
       const result = validateInline(world, bytes, rules);
-      if (result !== null) return Promise.resolve(limitGrowth(result));
+      if (result !== null) return limitGrowth(result);
       step = () => validateInWorker(world, bytes, rules).then(limitGrowth);
     }
     const validated = previous.then(step);

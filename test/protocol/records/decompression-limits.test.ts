@@ -142,7 +142,7 @@ test.each([
   const world = { ...countingWorld(), clock: { nowMs: () => (nowMs += ms) } };
   expect(world.slices.task("coordinator loading").isOver(Infinity)).toBe(true);
   const [validate, batch] = [requestValidator(world), zeros("gzip", 40)];
-  const validating = Array.from({ length: count }, () => validate(batch, RULES).then(() => done++));
+  const validating = Array.from({ length: count }, () => Promise.resolve(validate(batch, RULES)).then(() => done++));
   await validating[immediate - 1];
   expect([done, world.counts.turns]).toEqual([immediate, 0]);
   await Promise.all(validating);

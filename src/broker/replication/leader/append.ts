@@ -68,6 +68,9 @@ type Pending = {
 type Admissions = readonly Admission[];
 /** Without a transactional id there is nothing to verify. */
 const NOT_TRANSACTIONAL: Admissions = [];
+/** An element is null if its batch is validated as it is appended. */
+type Validations = readonly (Validated | null)[];
+const NOT_VALIDATED: Validations = [];
 const LEADER_CHANGED: Admission = {
   ok: false,
   error: "NOT_LEADER_OR_FOLLOWER",
@@ -108,10 +111,12 @@ export class Appender {
       const leader = this.replicas.findLeader(item.ref);
       return { item, leader, role: leader.ok ? leader.replica.role : null };
     });
-    const heavy = batches.some(isHeavyBatch);
     const admissions = options.transactionalId === null ? NOT_TRANSACTIONAL : this.#admitAll(batches, options);
-    if (!heavy && !isPromise(admissions)) {
-      const pending = batches.map((batch, i) => this.#append(batch, options, null, admissions[i]));
+    const validations = batches.some(isHeavyBatch) ? this.#validateAll(batches, options) : NOT_VALIDATED;
+    const appendAll = (checked: Validations, admitted: Admissions) =>
+      batches.map((batch, i) => this.#append(batch, options, checked[i] ?? null, admitted[i]));
+    if (!isPromise(validations) && !isPromise(admissions)) {
+      const pending = appendAll(validations, admissions);
       return {
         admitted: this.#waitForQueueCapacity(pending),
         done: this.#outcomes(pending, options),
@@ -119,10 +124,7 @@ export class Appender {
       };
     }
     let appended: readonly Pending[] | null = null;
-    const appending = Promise.all([heavy ? this.#validateAll(batches, options) : [], admissions]).then(
-      ([checked, admitted]) =>
-        (appended = batches.map((batch, i) => this.#append(batch, options, checked[i] ?? null, admitted[i]))),
-    );
+    const appending = Promise.all([validations, admissions]).then((results) => (appended = appendAll(...results)));
     return {
       admitted: appending.then((pending) => this.#waitForQueueCapacity(pending) ?? undefined),
       done: appending.then((pending) => this.#outcomes(pending, options)),
@@ -147,18 +149,23 @@ export class Appender {
    * Validates compressed batches, in time slices or worker threads, and looks up the schemas that their topics require.
    * This finishes before any batch of the request is appended. Other batches are validated as they are appended.
    */
-  #validateAll(batches: readonly Batch[], options: ProduceOptions): Promise<readonly (Validated | null)[]> {
+  #validateAll(batches: readonly Batch[], options: ProduceOptions): Validations | Promise<Validations> {
     const validate = requestValidator(this.world, this.#pool);
-    return Promise.all(
-      batches.map(async (batch) => {
+    return allOf(
+      batches.map((batch) => {
         const { item, leader } = batch;
         if (item.records === null || !leader.ok || !isHeavyBatch(batch)) return null;
-        const validated = await validate(item.records, this.#rules(leader.replica, options));
-        if (!validated.ok || validated.schemas === undefined) return validated;
-        if (this.parts.schemas === undefined) return schemasUnchecked("this broker has no schema registry");
-        return (await this.parts.schemas.verify(leader.replica.topic, validated.schemas)) ?? validated;
+        const validated = validate(item.records, this.#rules(leader.replica, options));
+        return needsSchemas(leader.replica.rules) ? this.#verifySchemas(leader.replica, validated) : validated;
       }),
     );
+  }
+
+  async #verifySchemas({ topic }: Replica, validating: Validated | Promise<Validated>): Promise<Validated> {
+    const validated = await validating;
+    if (!validated.ok || validated.schemas === undefined) return validated;
+    if (this.parts.schemas === undefined) return schemasUnchecked("this broker has no schema registry");
+    return (await this.parts.schemas.verify(topic, validated.schemas)) ?? validated;
   }
 
   /**
@@ -178,9 +185,7 @@ export class Appender {
       if (message !== null) return { ok: false, error: "NOT_ENOUGH_REPLICAS", message };
       return this.gate.admit(leader.replica, records, options);
     });
-    return admissions.some((admission) => isPromise(admission))
-      ? Promise.all(admissions.map((admission) => Promise.resolve(admission)))
-      : (admissions as Admissions);
+    return allOf(admissions);
   }
 
   /**
@@ -370,11 +375,17 @@ export class Appender {
   }
 }
 
+/** Like `Promise.all`, but synchronous if it can be, so that pipelined requests are appended in the same turn. */
+function allOf<T>(values: readonly (T | Promise<T>)[]): readonly T[] | Promise<readonly T[]> {
+  if (!values.some((value) => isPromise(value))) return values as readonly T[];
+  return Promise.all(values.map((value) => Promise.resolve(value)));
+}
+
 const isConflict = ({ conflict }: Pending) => conflict !== undefined;
 
 const needsSchemas = (rules: TopicRules) => rules.keyNeedsSchema || rules.valueNeedsSchema;
 
-/** Whether the batch requires asynchronous validation: a schema lookup, compression or decompression. */
+/** Whether validation may have to wait, because it requires a schema lookup, compression or decompression. */
 function isHeavyBatch({ item: { records }, leader }: Batch): boolean {
   if (records === null || !leader.ok) return false;
   return needsSchemas(leader.replica.rules) || needsCodec(records, leader.replica.rules);
