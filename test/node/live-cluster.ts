@@ -3,6 +3,7 @@ import type { NodeId } from "../../src/platform/base/ids.js";
 import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import type { MetadataImage } from "../../src/controller/metadata/image.js";
 import { initCodecs } from "../../src/protocol/records/codecs.js";
+import type { MachineOptions } from "../../src/testing/sim-host/machine.js";
 import { SimCluster } from "../../src/testing/simulator/cluster/cluster.js";
 import { BROKER_PORT } from "../../src/testing/simulator/cluster/node.js";
 import { LiveStage } from "../testing/sim-host/live-stage.js";
@@ -11,8 +12,9 @@ export class LiveCluster extends LiveStage {
   readonly world = this.sim.world("client");
   readonly cluster: SimCluster;
 
-  constructor(nodes: number, settings: { readonly [name: string]: string } = {}) {
+  constructor(nodes: number, settings: { readonly [name: string]: string } = {}, machine: MachineOptions = {}) {
     super();
+    for (let id = 1; id <= nodes; id++) this.sim.machine(`n${id}`, machine);
     const onZooKeeper = settings["kontiki.coordination"] === "zookeeper";
     this.cluster = new SimCluster(this.sim, { nodes, settings, ...(onZooKeeper && { coordination: "zookeeper" }) });
   }

@@ -181,6 +181,14 @@ export class ReplicaManager {
     return this.#appender.append(items, options);
   }
 
+  /** The usual time of an fsync on this broker's slowest disk. */
+  get syncMs(): number {
+    let syncMs = 0;
+    for (const { online } of this.parts.directories.slots)
+      syncMs = Math.max(syncMs, online?.services.pacer.quietMs ?? 0);
+    return syncMs;
+  }
+
   /** AppendCopied of one partition. */
   appendCopied(item: ProduceItem, timeoutMs: number): Promise<CopyOutcome> {
     const refused = (message: string | null) =>

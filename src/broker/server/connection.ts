@@ -9,15 +9,18 @@ import { assert } from "../../platform/base/assert.js";
 import { Later } from "../../platform/base/later.js";
 import { FrameSplitter, ProtocolError } from "../../protocol/wire/frame.js";
 import { decodeReport } from "../../protocol/wire/internal/tail.js";
+import { ProduceRequest } from "../../protocol/wire/messages/00-produce.js";
 import type { TailFeed } from "../replication/leader/tail-feed.js";
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
+import type { Timer } from "../../platform/world/clock.js";
 import type { Lease } from "../../platform/world/memory-pool.js";
 import type { Connection } from "../../platform/world/network.js";
 import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
+import { GroupCommit } from "./group-commit.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
 import type { HeldRequest } from "./memory/held-request.js";
 import type { Reply } from "./reply.js";
@@ -50,6 +53,9 @@ export class ClientConnection {
   readonly #closers = new Set<() => void>();
   /** Callbacks that end a delayed request early when another request arrives or the client half-closes. */
   readonly #onNext = new Set<() => void>();
+  readonly #groupCommit = new GroupCommit();
+  /** The timer for the next round of small Produce requests. */
+  #roundTimer: Timer | null = null;
   /** The first bytes, until there are enough to recognise the protocol. */
   #opening: Uint8Array | null = new Uint8Array(0);
   /** The tail replication feed, which is created when a follower sends its first report. */
@@ -263,7 +269,7 @@ export class ClientConnection {
       if (requests.shouldRetry) this.#splitFrames(NO_BYTES);
       const first = this.#queue.waiting[0];
       if (first === undefined || !this.#mayBegin || this.#isThrottled) break;
-      const next = this.#memory.mayBegin(first) ? this.#queue.take() : null;
+      const next = this.#memory.mayBegin(first) && !this.#waitsForRound() ? this.#queue.take() : null;
       if (next === null) break;
       this.#isBeginning = true;
       this.#begin(next.frame, next.slot);
@@ -280,6 +286,27 @@ export class ClientConnection {
     this.connection.resume();
   };
 
+  #waitsForRound(): boolean {
+    if (!this.#groupCommit.isActive) return false;
+    const { clock } = this.services.world;
+    const { waiting, waitingBytes: bytes, hasInFlight: isPipelined } = this.#queue;
+    const facts = { requests: waiting.length, bytes, areWrites: waiting.every(isProduce), isPipelined };
+    const delayMs = this.#groupCommit.delayMs(clock.nowMs(), facts);
+    if (delayMs > 0) this.#roundTimer ??= clock.after(delayMs, this.#onRoundTimer);
+    else this.#cancelRoundTimer();
+    return delayMs > 0;
+  }
+
+  readonly #onRoundTimer = (): void => {
+    this.#roundTimer = null;
+    this.#run();
+  };
+
+  #cancelRoundTimer(): void {
+    this.#roundTimer?.cancel();
+    this.#roundTimer = null;
+  }
+
   get #hasNext(): boolean {
     return this.#queue.hasNext || this.#memory.requests.isDeferring;
   }
@@ -293,7 +320,7 @@ export class ClientConnection {
   }
 
   #begin(held: HeldRequest, slot: Slot<Reply>, granted: Lease | null = null): void {
-    const { world } = this.services;
+    const { world, replicas } = this.services;
     const begun = dispatch(this.services, held.frame, {
       held,
       connection: this.#context,
@@ -304,7 +331,9 @@ export class ClientConnection {
       logRefusal: this.#logRefusal,
     });
     if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);
+    const beganMs = isProduce(held) ? world.clock.nowMs() : null;
     const complete = (reply: Reply) => {
+      if (beganMs !== null) this.#groupCommit.onCommit(world.clock.nowMs() - beganMs, replicas.syncMs);
       this.#complete(held, slot, reply, granted);
       if (!this.#isBeginning) this.#run();
     };
@@ -385,6 +414,7 @@ export class ClientConnection {
     assert(!this.#ended, "a connection ends once");
     this.#ended = true;
     this.#context.isFinished = true;
+    this.#cancelRoundTimer();
     this.#memory.close(this.#queue.waiting);
     for (const closer of [...this.#closers]) closer();
     this.#closers.clear();
@@ -392,6 +422,8 @@ export class ClientConnection {
     this.onEnd();
   }
 }
+
+const isProduce = ({ apiKey }: HeldRequest) => apiKey === ProduceRequest.key;
 
 /** Without SASL, the client's certificate is its identity. */
 function principalOf(tls: TlsPeer | null, security: ListenerSecurity): Principal {

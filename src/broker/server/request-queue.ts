@@ -33,6 +33,15 @@ export class RequestQueue<Frame, Response> {
     return this.#waiting;
   }
 
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  /** Whether a request has begun whose response has not been sent. */
+  get hasInFlight(): boolean {
+    return this.#slots.length > 0;
+  }
+
   /** The next request, if it may begin. */
   take(): { readonly frame: Frame; readonly slot: Slot<Response> } | null {
     if (!this.hasFreeSlot) return null;

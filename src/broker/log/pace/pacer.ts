@@ -33,6 +33,11 @@ export class Pacer {
     readonly room: Pick<Room, "level" | "freeBytes" | "totalBytes">,
   ) {}
 
+  /** The upper quartile of the fsyncs that no background I/O has disturbed. */
+  get quietMs(): number {
+    return this.#quietMs;
+  }
+
   get isPacing(): boolean {
     const { level, freeBytes, totalBytes } = this.room;
     if (this.#isStopped || level !== "ample" || freeBytes < totalBytes * FREE_MIN_SHARE) return false;
