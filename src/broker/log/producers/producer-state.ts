@@ -248,46 +248,40 @@ export class Producers {
     history: Pick<LogSettings, "producerExpirationMs"> | null = null,
   ): AbortedTransaction | null {
     if (header.producerId < 0n || (header.control && marker === null)) return null;
-    const stored = this.get(header.producerId);
-    if (stored === undefined && history !== null) this.#expireHistory(nowMs, history.producerExpirationMs);
-    const known = stored ?? newProducer();
-    this.#advanceLogTime(header.maxTimestamp, nowMs);
+    const row = this.table.rows.get(producerKey(header.producerId)) ?? this.#add(header.producerId, nowMs, history);
+    const { producerEpoch: epoch, maxTimestamp: timestampMs, lastOffsetDelta: offsetDelta, lastOffset } = header;
+    this.#advanceLogTime(timestampMs, nowMs);
     // The log time ignores future timestamps, so it is arbitrarily old if this broker's clock is behind the producers'.
-    known.historyMs = history === null ? -1 : Math.max(this.#logTimeMs, Math.min(header.maxTimestamp, nowMs));
-    const aborted = this.#update(known, header, marker, nowMs);
-    this.set(header.producerId, known);
-    return aborted;
+    const historyMs = history === null ? -1 : Math.max(this.#logTimeMs, Math.min(timestampMs, nowMs));
+    this.table.touch(row, { epoch, lastTimestampMs: timestampMs, usedMs: nowMs, historyMs });
+    if (marker !== null) return this.#endTransaction(row, header, marker);
+    const lastSequence = header.baseSequence < 0 ? -1 : addSequence(header.baseSequence, offsetDelta);
+    this.table.addBatch(row, { lastSequence, offsetDelta, lastOffset, timestampMs });
+    if (header.transactional) this.#ensureTransaction(row, header);
+    return null;
   }
 
-  #update(known: Producer, header: BatchHeader, marker: Marker | null, nowMs: number): AbortedTransaction | null {
-    if (header.producerEpoch !== known.epoch) {
-      known.epoch = header.producerEpoch;
-      known.batches = [];
-    }
-    known.lastTimestampMs = header.maxTimestamp;
-    known.usedMs = nowMs;
-    if (marker !== null) {
-      this.guards.onMarker(header, marker.epochRises === true);
-      known.coordinatorEpoch = marker.coordinatorEpoch;
-      const since = known.openSince;
-      known.openSince = null;
-      return this.transactions.close(header.producerId, since, { marker: header.lastOffset, commit: marker.commit });
-    }
+  /** @returns the new producer's row, which is the last */
+  #add(id: bigint, nowMs: number, history: Pick<LogSettings, "producerExpirationMs"> | null): number {
+    if (history !== null) this.#expireHistory(nowMs, history.producerExpirationMs);
+    this.set(id, newProducer());
+    return this.size - 1;
+  }
 
-    const lastSequence = header.baseSequence < 0 ? -1 : addSequence(header.baseSequence, header.lastOffsetDelta);
-    known.batches.push({
-      lastSequence,
-      offsetDelta: header.lastOffsetDelta,
-      lastOffset: header.lastOffset,
-      timestampMs: header.maxTimestamp,
-    });
-    if (known.batches.length > CACHED_BATCHES) known.batches.shift();
-    if (header.transactional && known.openSince === null) {
-      known.openSince = header.baseOffset;
-      this.guards.end(header.producerId);
-      this.transactions.open(header.producerId, header.baseOffset);
-    }
-    return null;
+  #ensureTransaction(row: number, { producerId, baseOffset }: BatchHeader): void {
+    const known = this.table.read(row);
+    if (known.openSince !== null) return;
+    this.set(producerId, { ...known, openSince: baseOffset });
+    this.guards.end(producerId);
+    this.transactions.open(producerId, baseOffset);
+  }
+
+  #endTransaction(row: number, header: BatchHeader, marker: Marker): AbortedTransaction | null {
+    const known = this.table.read(row);
+    this.set(header.producerId, { ...known, coordinatorEpoch: marker.coordinatorEpoch, openSince: null });
+    this.guards.onMarker(header, marker.epochRises === true);
+    const end = { marker: header.lastOffset, commit: marker.commit };
+    return this.transactions.close(header.producerId, known.openSince, end);
   }
 
   /** Drops producers that sent nothing for `expirationMs` and have no open transaction. Those that had one stay until no marker of it can be under way. */

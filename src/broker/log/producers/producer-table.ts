@@ -103,7 +103,7 @@ export class ProducerTable {
   set(key: ProducerKey, producer: Producer): void {
     const row = this.rows.get(key) ?? this.#add(key);
     const page = this.page(row);
-    let at = this.position(row);
+    const at = this.position(row);
     page.setInt16(at + ROW.epoch, producer.epoch);
     page.setUint8(at + ROW.batchCount, producer.batches.length);
     page.setInt32(at + ROW.coordinatorEpoch, producer.coordinatorEpoch);
@@ -111,14 +111,30 @@ export class ProducerTable {
     setLong(page, at + ROW.openSince, producer.openSince ?? -1);
     setLong(page, at + ROW.used, Math.ceil(producer.usedMs));
     setLong(page, at + ROW.history, producer.historyMs ?? -1);
-    at += ROW.batches;
-    for (const batch of producer.batches) {
-      page.setInt32(at + BATCH.sequence, batch.lastSequence);
-      page.setInt32(at + BATCH.delta, batch.offsetDelta);
-      setLong(page, at + BATCH.offset, batch.lastOffset);
-      setLong(page, at + BATCH.timestamp, batch.timestampMs);
-      at += BATCH_BYTES;
-    }
+    producer.batches.forEach((batch, i) => writeBatch(page, at + ROW.batches + i * BATCH_BYTES, batch));
+  }
+
+  /** Records that the producer has written a batch or a marker. A new epoch starts without cached batches. */
+  touch(row: number, write: Required<Pick<Producer, "epoch" | "lastTimestampMs" | "usedMs" | "historyMs">>): void {
+    const page = this.page(row);
+    const at = this.position(row);
+    if (page.getInt16(at + ROW.epoch) !== write.epoch) page.setUint8(at + ROW.batchCount, 0);
+    page.setInt16(at + ROW.epoch, write.epoch);
+    setLong(page, at + ROW.timestamp, write.lastTimestampMs);
+    setLong(page, at + ROW.used, Math.ceil(write.usedMs));
+    setLong(page, at + ROW.history, write.historyMs);
+  }
+
+  /** Caches a batch, and drops the oldest one if the row is full. */
+  addBatch(row: number, batch: CachedBatch): void {
+    const page = this.page(row);
+    const at = this.position(row);
+    const first = at + ROW.batches;
+    const count = page.getUint8(at + ROW.batchCount);
+    const kept = Math.min(count, CACHED_BATCHES - 1);
+    if (kept < count) copyWords(page, first + BATCH_BYTES, page, first, kept * BATCH_BYTES);
+    writeBatch(page, first + kept * BATCH_BYTES, batch);
+    page.setUint8(at + ROW.batchCount, kept + 1);
   }
 
   /** The last row moves into the gap, so that pages are freed. */
@@ -163,6 +179,13 @@ function readBatches(view: DataView, position: number, count: number): CachedBat
       timestampMs: getLong(view, at + BATCH.timestamp),
     });
   return batches;
+}
+
+function writeBatch(view: DataView, at: number, batch: CachedBatch): void {
+  view.setInt32(at + BATCH.sequence, batch.lastSequence);
+  view.setInt32(at + BATCH.delta, batch.offsetDelta);
+  setLong(view, at + BATCH.offset, batch.lastOffset);
+  setLong(view, at + BATCH.timestamp, batch.timestampMs);
 }
 
 export function getLong(view: DataView, at: number): number {
