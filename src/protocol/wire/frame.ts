@@ -165,12 +165,13 @@ export class FrameSplitter {
       }
       const count = Math.min(this.#size - this.#filled, chunk.length - at);
       if (count === 0) return;
-      const body = this.#bodyFor(this.#filled + count, chunk.subarray(at));
+      const rest = at === 0 ? chunk : chunk.subarray(at);
+      const body = this.#bodyFor(this.#filled + count, rest);
       if (body === null) {
-        this.#deferred = chunk === kept ? chunk.subarray(at) : Buffer.from(chunk.subarray(at));
+        this.#deferred = chunk === kept ? rest : Buffer.from(rest);
         return;
       }
-      body.set(chunk.subarray(at, at + count), this.#filled);
+      body.set(count === rest.length ? rest : rest.subarray(0, count), this.#filled);
       this.#filled += count;
       at += count;
       const frame = this.#finished();
