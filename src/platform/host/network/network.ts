@@ -239,8 +239,8 @@ export class HostNetwork implements Network {
     const connection = new HostConnection(this.life, socket, tls === undefined ? {} : { tls });
     const deliver = (chunk: Uint8Array) => connection.deliver(chunk);
     socket.on("data", deliver);
-    if (tls === undefined) socket.resume(); // it was accepted paused
-    else shareTlsReads(socket, deliver);
+    if (tls !== undefined) shareTlsReads(socket, deliver);
+    else socket.resume(); // it was accepted paused
     return connection;
   }
 }
