@@ -72,8 +72,16 @@ test("connections that pause receive nothing meanwhile, and all their bytes in o
   expect(chunksWhilePaused).toBe(0);
 });
 
-test("a paused connection holds its sender back", async () => {
-  const connect = await listen((connection) => connection.onData(() => connection.pause()));
+test("a paused connection holds its sender back, even if it is often resumed and paused again", async () => {
+  const connect = await listen((connection) => {
+    connection.pause();
+    const flicker = (left: number) => {
+      connection.resume();
+      connection.pause();
+      if (left > 0) world.clock.soon(() => flicker(left - 1));
+    };
+    flicker(20_000);
+  });
   const client = connect();
   const piece = Buffer.alloc(1 << 20);
   const isAccepted = () =>

@@ -4,6 +4,7 @@
  * Node ignores that option for a TLS socket that wraps a TCP socket, so this module sets the same internal fields.
  */
 import type * as net from "node:net";
+import { Readable } from "node:stream";
 
 /** The parts of a socket that `onread` configures in Node 20 to 26. They are not in Node's types. */
 interface Internals {
@@ -26,10 +27,13 @@ export function shareTlsReads(socket: net.Socket, onChunk: (chunk: Uint8Array) =
   internals[buffer] = plaintext;
   internals[callback] = (bytes: number): boolean => {
     const chunk = plaintext.subarray(0, bytes);
-    // OpenSSL decrypts the records that it already has even after a pause. The stream keeps those, in order.
+    // During a pause, the stream keeps the bytes in order, and stops the socket when it is full.
     if (socket.isPaused() || socket.readableLength > 0) return socket.push(Buffer.from(chunk));
     onChunk(chunk);
     return true;
   };
+  // With a buffer of its own, a socket would restart reading in these methods, however much the stream holds.
+  for (const method of ["read", "pause", "resume"])
+    Reflect.set(socket, method, Reflect.get(Readable.prototype, method));
   internals._handle.useUserBuffer(plaintext);
 }
