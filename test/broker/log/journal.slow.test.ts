@@ -300,9 +300,13 @@ describe("a checkpoint", () => {
     expect(decodeJournal(Buffer.from(machine.disk.durable(JOURNAL) ?? [])).redos).toEqual([]);
   });
 
-  test("ends in time under a light load", async () => {
+  test("follows the time under a light load, and ends when writes stop", async () => {
     const { writer, synced } = await begun();
-    for (let i = 0; i < 5; i++) await Promise.all([round(writer, 1), sim.sleep(SPREAD.ms / 4)]);
+    await sim.sleep(SPREAD.ms / 2);
+    await round(writer, 1);
+    await sim.sleep(100);
+    expect(Math.abs(synced() - LOGS / 2)).toBeLessThanOrEqual(1);
+    await sim.sleep(SPREAD.ms / 2);
     expect(synced()).toBe(LOGS);
   });
 

@@ -25,18 +25,20 @@ export class Checkpoint {
   /** Never decreases. */
   #dueShare = 0;
 
-  constructor(private readonly clock: Pick<Clock, "nowMs">) {
+  constructor(private readonly clock: Pick<Clock, "nowMs" | "after">) {
     this.#beganMs = clock.nowMs();
   }
 
-  /** Resolves when all syncs have finished, which takes calls of `advance`. */
+  /** Resolves when all syncs have finished. */
   async run(syncs: readonly (() => Promise<void>)[], concurrency: number): Promise<void> {
     const turns = new Semaphore(concurrency);
     const syncWhenDue = async (sync: () => Promise<void>, share: number) => {
       if (share > this.#dueShare) await new Promise<void>((start) => this.#waiting.push({ share, start }));
       await sync();
     };
+    const deadline = this.clock.after(SPREAD.ms, () => this.advance(1)); // writes may stop
     await Promise.all(syncs.map((sync, i) => turns.run(() => syncWhenDue(sync, i / syncs.length))));
+    deadline.cancel();
   }
 
   /** @param filledShare the fill level of the other half. 1 starts all remaining syncs. */
