@@ -103,6 +103,7 @@ export class BrokerConnection {
     readonly options: ConnectionOptions,
   ) {
     this.#splitter = new FrameSplitter(options.responseMaxBytes, options.memory ?? null);
+    this.#splitter.willRecycle = () => this.onFrame !== null; // a follower's deliveries
     connection.onData((chunk) => this.#receive(chunk));
     connection.onDrain(() => undefined);
     connection.onFinish(() => connection.destroy());

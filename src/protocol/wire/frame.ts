@@ -11,8 +11,11 @@ export { ProtocolError } from "./reader.js";
 const API_VERSIONS = 18;
 /** A frame's buffer grows with the bytes received, so that a large size field alone allocates nothing. */
 const GROW_FIRST_BYTES = 64 * 1024;
-/** Smaller frames share Node's slabs. A larger one would get its own ArrayBuffer, and those trigger full collections. */
-const POOLED_MIN_BYTES = 2 * 1024;
+/**
+ * Smaller frames share Node's slabs. A frame that is certain to be recycled is pooled from a lower size, because a high
+ * rate of new slabs triggers full collections. Other frames would drain the pool, and then need an allocation each.
+ */
+const POOLED_MIN_BYTES = { recycled: 2 * 1024, other: 16 * 1024 } as const;
 
 export interface RequestHeader {
   readonly apiKey: number;
@@ -125,6 +128,8 @@ export class FrameSplitter {
    * keeps the `received` bytes, and asks again at the next `push`, whose chunk may be empty.
    */
   reserve: ((size: number, neededBytes: number, received: Uint8Array) => number) | null = null;
+  /** Whether the frame that begins with these bytes will be passed to `recycle`. */
+  willRecycle: (received: Uint8Array) => boolean = () => false;
   #deferred: Uint8Array | null = null;
   #headBytes = 0;
   #body: Buffer | null = null;
@@ -204,7 +209,11 @@ export class FrameSplitter {
       this.reserve?.(size, neededBytes, received) ??
       Math.min(size, Math.max(GROW_FIRST_BYTES, neededBytes, 4 * (old?.length ?? 0)));
     if (bytes === 0) return null;
-    const body = (this.reserve === null ? this.#poolFor(size)?.takeKept(size) : null) ?? this.#make(bytes);
+    const minBytes = POOLED_MIN_BYTES[this.willRecycle(old ?? received) ? "recycled" : "other"];
+    const body =
+      (this.reserve === null ? this.#poolFor(size, minBytes)?.takeKept(size) : null) ??
+      this.#poolFor(bytes, minBytes)?.take(bytes) ??
+      Buffer.allocUnsafe(bytes);
     if (old !== null) {
       old.copy(body, 0, 0, this.#filled);
       this.recycle(old);
@@ -212,12 +221,8 @@ export class FrameSplitter {
     return (this.#body = body);
   }
 
-  #make(bytes: number): Buffer {
-    return this.#poolFor(bytes)?.take(bytes) ?? Buffer.allocUnsafe(bytes); // small buffers share Node's slabs, which is cheaper
-  }
-
-  #poolFor(bytes: number): BufferPool | null {
-    return this.pool !== null && bytes >= POOLED_MIN_BYTES && this.pool.takes(bytes) ? this.pool : null;
+  #poolFor(bytes: number, minBytes: number): BufferPool | null {
+    return bytes >= minBytes && this.pool?.takes(bytes) === true ? this.pool : null;
   }
 
   #finished(): Uint8Array | null {

@@ -233,6 +233,20 @@ describe("the splitter", () => {
   });
 });
 
+test.each([
+  [2_047, true, false],
+  [2_048, true, true],
+  [16_383, false, false],
+  [16_384, false, true],
+])("a frame of %i bytes that will be recycled (%s) is pooled: %s", (bytes, willRecycle, isPooled) => {
+  const pool = new BufferPool({ keepMaxBytes: 1 << 20, largestBytes: 1 << 18 });
+  const splitter = new FrameSplitter(1 << 20, pool);
+  splitter.willRecycle = () => willRecycle;
+  const sent = Buffer.alloc(4 + bytes);
+  sent.writeInt32BE(bytes);
+  expect([...splitter.push(sent)].map((frame) => pool.lent(frame))).toEqual([isPooled]);
+});
+
 test("frames in pooled memory hold what was sent, until they are given back and whatever was given back before", () => {
   const sizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 16_000, max: 300_000 })), {
     minLength: 1,
