@@ -20,7 +20,8 @@ import type { TlsPeer } from "../../platform/world/tls.js";
 import { ANONYMOUS, type Principal } from "./authorizer.js";
 import { dispatch, type RefusalFacts } from "./dispatch.js";
 import { requirementsOf, OPENING_BYTES, foreignProtocolOf } from "./foreign-protocols.js";
-import { GroupCommit } from "./group-commit.js";
+import { GroupCommit, ROUND_REQUESTS } from "./group-commit.js";
+import { apiKeyOf } from "./memory/api-classes.js";
 import { ConnectionMemory } from "./memory/connection-memory.js";
 import type { HeldRequest } from "./memory/held-request.js";
 import type { Reply } from "./reply.js";
@@ -107,6 +108,7 @@ export class ClientConnection {
       logClose: (message, detail) => this.#logRefusal({ api: undefined, version: undefined, detail }, message),
     });
     this.#splitter.reserve = this.#memory.requests.reserve;
+    this.#splitter.willRecycle = (received) => apiKeyOf(received) === ProduceRequest.key;
     this.#context = {
       memory: this.#memory.responses,
       clientId: null,
@@ -216,6 +218,7 @@ export class ClientConnection {
           continue;
         }
         this.services.tracing.recorder?.came(frame);
+        this.#groupCommit.onArrival(this.lastActiveMs);
         this.#queue.push(this.#memory.requests.onFrame(frame));
       }
     } catch (error) {
@@ -289,9 +292,9 @@ export class ClientConnection {
   #waitsForRound(): boolean {
     if (!this.#groupCommit.isActive) return false;
     const { clock } = this.services.world;
-    const { waiting, waitingBytes: bytes, hasInFlight: isPipelined } = this.#queue;
-    const facts = { requests: waiting.length, bytes, areWrites: waiting.every(isProduce), isPipelined };
-    const delayMs = this.#groupCommit.delayMs(clock.nowMs(), facts);
+    const { waiting, waitingBytes: bytes, inFlight } = this.#queue;
+    const canGrow = !this.#memory.requests.isDeferring && waiting.slice(0, ROUND_REQUESTS).every(isProduce);
+    const delayMs = this.#groupCommit.delayMs(clock.nowMs(), { requests: waiting.length, bytes, canGrow, inFlight });
     if (delayMs > 0) this.#roundTimer ??= clock.after(delayMs, this.#onRoundTimer);
     else this.#cancelRoundTimer();
     return delayMs > 0;

@@ -6,8 +6,9 @@
  *   requests   a   b   c   d   e   f   g   h   i
  *   rounds     a               bcde            fghi
  *
- * A request waits only while an earlier one of its connection is unanswered when it arrives. A client that sends after
- * a pause, or awaits each response, is therefore never delayed, and no client is delayed by another.
+ * Waiting helps only a client that sends at its own pace. One that needs a response before it sends more would lose
+ * throughput. So a request does not wait after a pause or within a burst, and a connection has to show that it keeps
+ * sending while a whole round is unanswered.
  */
 
 /** A round starts with this many requests. Idempotent producers send at most five, so a fifth may be in flight. */
@@ -17,8 +18,10 @@ export const ROUND_BYTES = 8 * 1024;
 /** Faster commits show that the replicas are close, and any wait would multiply the latency. */
 export const COMMIT_MIN_MS = 2.5;
 export const INTERVAL_MAX_MS = 8;
-/** The resolution of timers. */
+/** The resolution of timers. Requests with shorter gaps are a burst, which a client usually ends by waiting. */
 const DELAY_MIN_MS = 1;
+/** A connection may wait for this many rounds after it had more than a round outstanding, and tries once in a while. */
+export const CREDIT = { rounds: 8, requestsPerTrial: 128 } as const;
 /** The estimate of the commit time falls immediately, but closes only this share of the gap to a slower commit. */
 const RISE = 1 / 64;
 
@@ -26,10 +29,10 @@ const RISE = 1 / 64;
 export interface Waiting {
   readonly requests: number;
   readonly bytes: number;
-  /** False if any of them is not a Produce request. */
-  readonly areWrites: boolean;
-  /** Whether the connection has an earlier request that is unanswered. */
-  readonly isPipelined: boolean;
+  /** False if one of them is not a Produce request, or the next request cannot be received before they begin. */
+  readonly canGrow: boolean;
+  /** The connection's earlier requests that are unanswered. */
+  readonly inFlight: number;
 }
 
 /**
@@ -48,10 +51,20 @@ export class GroupCommit {
   /** The requests of the current round that have not begun. */
   #roundLeft = 0;
   #isGathering = false;
+  /** For how many more rounds requests may wait. */
+  #credit = 0;
+  #arrivedMs = -Infinity;
+  /** The time between the last two requests. */
+  #gapMs = Infinity;
 
   /** Whether requests may have to wait at all. */
   get isActive(): boolean {
     return this.#intervalMs > 0 || this.#isGathering || this.#roundLeft > 0;
+  }
+
+  onArrival(nowMs: number): void {
+    this.#gapMs = nowMs - this.#arrivedMs;
+    this.#arrivedMs = nowMs;
   }
 
   /**
@@ -65,16 +78,24 @@ export class GroupCommit {
   }
 
   /** How long the first waiting request has to wait unless more arrive. After 0, the caller must begin it. */
-  delayMs(nowMs: number, { requests, bytes, areWrites, isPipelined }: Waiting): number {
+  delayMs(nowMs: number, { requests, bytes, canGrow, inFlight }: Waiting): number {
     if (this.#roundLeft === 0) {
-      const isSmall = areWrites && requests < ROUND_REQUESTS && bytes < ROUND_BYTES;
+      if (requests + inFlight > ROUND_REQUESTS) this.#credit = CREDIT.rounds;
+      const isSmall = canGrow && requests < ROUND_REQUESTS && bytes < ROUND_BYTES;
       const leftMs = this.#roundMs + this.#intervalMs - nowMs;
-      this.#isGathering = isSmall && (isPipelined || this.#isGathering) && leftMs >= DELAY_MIN_MS;
+      this.#isGathering = isSmall && leftMs >= DELAY_MIN_MS && (this.#isGathering || this.#startsGathering(inFlight));
       if (this.#isGathering) return leftMs;
       this.#roundMs = nowMs;
       this.#roundLeft = requests;
     }
     this.#roundLeft--;
     return 0;
+  }
+
+  #startsGathering(inFlight: number): boolean {
+    if (inFlight === 0 || this.#gapMs < DELAY_MIN_MS) return false;
+    const hasCredit = this.#credit >= 1;
+    this.#credit += hasCredit ? -1 : 1 / CREDIT.requestsPerTrial;
+    return hasCredit;
   }
 }

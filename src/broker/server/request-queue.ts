@@ -37,9 +37,9 @@ export class RequestQueue<Frame, Response> {
     return this.#waitingBytes;
   }
 
-  /** Whether a request has begun whose response has not been sent. */
-  get hasInFlight(): boolean {
-    return this.#slots.length > 0;
+  /** The number of requests that have begun, and whose responses have not been sent. */
+  get inFlight(): number {
+    return this.#slots.length;
   }
 
   /** The next request, if it may begin. */

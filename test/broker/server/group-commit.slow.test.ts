@@ -1,6 +1,6 @@
 /** Small writes to three replicas in virtual time: what group commit saves, and whom it must not delay. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { GroupCommit, INTERVAL_MAX_MS } from "../../../src/broker/server/group-commit.js";
+import { GroupCommit, INTERVAL_MAX_MS, ROUND_REQUESTS } from "../../../src/broker/server/group-commit.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import LIMITS from "../../bench/data-path/cost-limits.json";
 import { LiveCluster } from "../../node/live-cluster.js";
@@ -36,14 +36,23 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
     for (; latencies.length < count; await sim.sleep(2)) latencies.push(latencyMs(client));
     return (await Promise.all(latencies)).sort((a, b) => a - b)[count >> 1] ?? NaN;
   };
-  /** Keeps this many requests in flight. @returns the time for all */
-  const windowed = async (client: Client, inFlight: number) => {
+  /** Threads that share a connection, await each response, and then work for up to `thinkMs`. @returns their time */
+  const windowed = async (client: Client, threads: number, thinkMs = 0.3) => {
     const beganMs = sim.nowMs;
-    await Promise.all(
-      range(inFlight).map(async () => {
-        for (let i = 0; i < 100; i++) await latencyMs(client);
-      }),
-    );
+    const work = async () => {
+      for (let i = 0; i < 150; i++) {
+        await latencyMs(client);
+        await sim.sleep(thinkMs * world.random.fraction());
+      }
+    };
+    await Promise.all(range(threads).map(work));
+    return sim.nowMs - beganMs;
+  };
+  /** Sends requests 0.2 ms apart and awaits all, as a flush or a transaction does. @returns the time for 100 times */
+  const flushed = async (client: Client, requests: number) => {
+    const beganMs = sim.nowMs;
+    for (let i = 0; i < 100; i++)
+      await Promise.all(range(requests).map((at) => sim.sleep(0.2 * at).then(() => latencyMs(client))));
     return sim.nowMs - beganMs;
   };
   /** A connection that has learned its commit time. */
@@ -52,7 +61,7 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
     await paced(client, 300);
     return client;
   };
-  return { live, warmClient, paced, windowed };
+  return { live, warmClient, paced, windowed, flushed };
 }
 
 const disableGroupCommit = () => vi.spyOn(GroupCommit.prototype, "delayMs").mockReturnValue(0);
@@ -78,17 +87,33 @@ test.each([0.4, 3, 10])("on loopback with fsyncs of %d ms, no request waits", as
   expect(delays.mock.results.filter(({ value }) => value !== 0).length).toBe(0);
 });
 
-test.each([1, 2, 3, 5, 20])(
-  "between zones, a client with %i requests in flight keeps its throughput",
-  async (inFlight) => {
-    const { warmClient, windowed } = await stage(2);
+test.each([1, 2, 3, 4, 5, 6, 20])(
+  "between zones, %i threads or flushed requests lose little throughput",
+  async (count) => {
+    const { warmClient, windowed, flushed } = await stage(2);
     const client = await warmClient();
-    const groupedMs = await windowed(client, inFlight);
+    const times = async () => [
+      await windowed(client, count),
+      await windowed(client, count, 3),
+      await flushed(client, count),
+    ];
+    const grouped = await times();
     disableGroupCommit();
-    const ratio = groupedMs / (await windowed(client, inFlight));
-    expect(ratio).toBeLessThan(1.15);
+    const ratios = (await times()).map((ms, i) => (grouped[i] ?? NaN) / ms);
+    // A connection with more than a round outstanding cannot be told from one that sends at its own pace.
+    expect(Math.max(...ratios), ratios.join(", ")).toBeLessThan(count <= ROUND_REQUESTS ? 1.1 : 1.15);
   },
 );
+
+test("scarce request memory does not make each request wait for a round of its own", async () => {
+  const { live, warmClient, paced } = await stage(2);
+  const client = await warmClient();
+  const plentifulMs = await paced(client);
+  const pool = live.cluster.node(1).current?.broker?.services.memory.requests;
+  const lease = pool?.lease({ bytes: 0 }).resize(Math.ceil(0.5 * pool.limitBytes));
+  expect(lease?.bytes).toBeGreaterThan(0);
+  expect(await paced(client)).toBeLessThan(1.1 * plentifulMs);
+});
 
 test("a client that awaits each response is not delayed next to one whose writes wait", async () => {
   const { warmClient, paced, windowed } = await stage(2);
@@ -98,12 +123,15 @@ test("a client that awaits each response is not delayed next to one whose writes
   expect(nextToMs / aloneMs).toBeLessThan(1.15);
 });
 
-test("writes that wait for their round are appended after their client half-closes", async () => {
-  const { warmClient } = await stage(20);
+test("a write that waits for its round is appended after its client half-closes", async () => {
+  const { live, warmClient } = await stage(20);
   const client = await warmClient();
+  const delays = vi.spyOn(GroupCommit.prototype, "delayMs");
   const errors = [client.produce("t", 100)];
-  await client.produce("t", 100);
-  errors.push(client.produce("t", 100), client.produce("t", 100));
+  await live.sim.sleep(2);
+  errors.push(client.produce("t", 100));
   client.connection.finish();
-  expect(await Promise.all(errors)).toEqual([0, 0, 0]);
+  await live.sim.sleep(100);
+  expect(delays.mock.results.some(({ value }) => value !== 0)).toBe(true);
+  expect(await Promise.race([Promise.all(errors), live.sim.sleep(1)])).toEqual([0, 0]);
 });
