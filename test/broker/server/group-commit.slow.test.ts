@@ -1,6 +1,7 @@
 /** Small writes to three replicas in virtual time: what group commit saves, and whom it must not delay. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { GroupCommit, INTERVAL_MAX_MS, ROUND_REQUESTS } from "../../../src/broker/server/group-commit.js";
+import { nodeId } from "../../../src/platform/base/ids.js";
 import { BROKER_PORT } from "../../../src/testing/simulator/cluster/node.js";
 import LIMITS from "../../bench/data-path/cost-limits.json";
 import { LiveCluster } from "../../node/live-cluster.js";
@@ -19,7 +20,7 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
   sim.network.shape(["n1"], ["n2", "n3"], { roundTripMs });
   sim.network.shape(["client"], ["n1"], { roundTripMs: 0.1 });
   const topic = { name: "t", partitions: -1, replicationFactor: -1, configs: [] };
-  const topics = [{ ...topic, assignments: [{ partition: 0, brokers: cluster.nodes.map(({ id }) => id) }] }];
+  const topics = [{ ...topic, assignments: [{ partition: 0, brokers: [1, 2, 3].map(nodeId) }] }];
   const coordination = cluster.node(1).current?.broker?.coordination;
   await coordination?.admin({ kind: "create-topics", topics, validateOnly: false }, 60_000);
   await sim.sleep(3_000);

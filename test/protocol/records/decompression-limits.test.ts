@@ -129,7 +129,7 @@ describe.each(["gzip", "snappy", "lz4", "zstd"] as const)("with %s", (codec) => 
 test("a request's small batches are validated in slices", async () => {
   const [world, batch] = [countingWorld(), zeros("lz4", 40)];
   const validate = requestValidator(world);
-  await Promise.all(Array.from({ length: 1100 }, () => validate(batch, RULES)));
+  await Promise.all(Array.from({ length: 1100 }, async () => validate(batch, RULES)));
   expect(world.counts).toMatchObject({ turns: 4, jobs: 0 }); // the first 200 need no slice
 });
 
@@ -152,7 +152,7 @@ test.each([
 test("a request's small batches wait for the worker threads one at a time", async () => {
   const [world, batch] = [countingWorld(), zeros("zstd", 2 * MIB)];
   const validate = requestValidator(world);
-  await Promise.all(Array.from({ length: 5 }, () => validate(batch, RULES)));
+  await Promise.all(Array.from({ length: 5 }, async () => validate(batch, RULES)));
   expect(world.counts).toMatchObject({ jobs: 5, queuedMax: 1 });
 });
 
@@ -176,7 +176,7 @@ test("a full queue of the worker threads is a retriable error", async () => {
 
 test("re-encoding grows a request by a sixteenth of the node's memory, and one batch", async () => {
   const [validate, batch] = [requestValidator(countingWorld(16 * MIB)), zeros("zstd", 400_000)];
-  const results = await Promise.all([1, 2, 3, 4].map(() => validate(batch, { ...RULES, compression: "none" })));
+  const results = await Promise.all([1, 2, 3, 4].map(async () => validate(batch, { ...RULES, compression: "none" })));
   expect(results.map((result) => result.ok || result.error)).toEqual([true, true, true, "REQUEST_TIMED_OUT"]);
 });
 

@@ -1,9 +1,9 @@
 /**
  * Syncs the segments of a journal generation. A burst of these syncs would delay the journal's own fsyncs, for which
- * producers wait. So they are spread over the time in which the other half fills, as PostgreSQL spreads its checkpoints.
+ * producers wait. So they are spread over the time in which the other half fills, as in PostgreSQL's checkpoints.
  *
- *   other half   ░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░·········
- *   syncs        A      B      C      D        │ the rest is a margin for slow syncs
+ *   other half   ░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░·········
+ *   syncs        A      B      C      D       │ the rest is a margin for slow syncs
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Clock } from "../../../platform/world/clock.js";

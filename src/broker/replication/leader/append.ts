@@ -26,9 +26,12 @@ import type { ReplicaSignal } from "../replica-signal.js";
 import { isHandingOver } from "./successor.js";
 import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
+import { failed, type Pending, rejected } from "./produce-outcome.js";
 import { ProducerAdmission } from "./producer-admission.js";
 import { idempotentHeader, mayOvertake, RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
+
+export { failed };
 
 /** The minimum request timeout. Kafka accepts zero and negative timeouts, but even a local write takes time. */
 const WRITE_MIN_MS = 100;
@@ -56,14 +59,6 @@ interface Batch {
   /** The replica's role when the request arrived. Null if this broker was not the leader. */
   readonly role: Role | null;
 }
-
-type Pending = {
-  readonly outcome: ProduceOutcome;
-  /** The end offset that must be written or replicated before the response. Null if the batch was rejected. */
-  readonly wait: { readonly replica: Replica; readonly epoch: number; readonly end: number } | null;
-  /** Set if the batch conflicts with its producer's state: the replica, and its role at the time of the check. */
-  readonly conflict?: { readonly replica: Replica; readonly role: Role };
-};
 
 type Admissions = readonly Admission[];
 /** Without a transactional id there is nothing to verify. */
@@ -439,25 +434,4 @@ export function acknowledgement(
   const { view } = role;
   if (view.highWatermark < wait.end) return "waits";
   return view.isr.length < view.minIsr ? "NOT_ENOUGH_REPLICAS_AFTER_APPEND" : "NONE";
-}
-
-export function failed(error: ErrorName): ProduceOutcome {
-  return {
-    error,
-    message: null,
-    recordErrors: [],
-    baseOffset: -1,
-    appendTimeMs: -1,
-    logStart: -1,
-    currentLeader: null,
-  };
-}
-
-function rejected(
-  error: ErrorName,
-  message: string | null,
-  recordErrors: ProduceOutcome["recordErrors"] = [],
-  currentLeader: ProduceOutcome["currentLeader"] = null,
-): Pending {
-  return { outcome: { ...failed(error), message, recordErrors, currentLeader }, wait: null };
 }
