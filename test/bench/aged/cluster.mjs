@@ -124,7 +124,10 @@ export class Cluster extends Nodes {
     });
     if (!this.isKafka) {
       const preload = this.reportsStretches ? ["--require", join(import.meta.dirname, "stretches.cjs")] : [];
-      const flags = [...preload, ...this.nodeOptions];
+      // A node with a preloaded module does not restart, so it is given the flags of that restart.
+      const { collectorFlags } = built("platform/host/process/heap-size.js");
+      const collector = this.reportsStretches ? collectorFlags(this.memoryMib * MIB, this.nodeOptions.join(" ")) : [];
+      const flags = [...preload, ...collector, ...this.nodeOptions];
       return [process.execPath, ...flags, join(this.dist, "main.js"), "node", "--config", file];
     }
     const java = (...args) => javaCommand([`-Xmx${this.memoryMib >> 1}m`, "-XX:+ExitOnOutOfMemoryError"], ...args);
