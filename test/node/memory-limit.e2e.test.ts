@@ -97,6 +97,21 @@ describe("a node's heap", () => {
   });
 });
 
+test.each([
+  [[], ["--no-memory-reducer", "--initial-old-space-size=64"]],
+  [["--memory-reducer"], ["--memory-reducer"]],
+])("a node that has a heap size and the flags %j runs with %j", async (given, expected) => {
+  const env = { ...LIMIT, NODE_OPTIONS: "--max-old-space-size=300" };
+  const args = [...given, MAIN, "node", "--config", await configFile()];
+  const child = spawn(node, args, { env, stdio: ["ignore", "pipe", "inherit"] });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  await once(child.stdout, "data");
+  const command = execFileSync("ps", ["-ww", "-o", "args=", "-p", `${child.pid}`], { encoding: "utf8" });
+  expect(command.split(" ").filter((word) => word.startsWith("--"))).toEqual([...expected, "--config"]);
+  child.kill("SIGKILL");
+  await once(child, "exit");
+});
+
 test("a thread has the process's memory limit, and keeps its own heap limit despite a percentage", () => {
   const host = JSON.stringify(join(ROOT, "dist/platform/host/"));
   const report = `require("node:worker_threads").parentPort.postMessage(require(${host} + "process/memory-limits.js").memoryLimits())`;

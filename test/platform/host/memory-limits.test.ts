@@ -66,6 +66,8 @@ test.each([
   [0.5, "--max-old-space-size=256", "--no-memory-reducer --initial-old-space-size=32"],
   [12, "", "--no-memory-reducer --initial-old-space-size=64"],
   [12, "--no-memory-reducer --initial-old-space-size=64", ""],
+  [12, "--no-memory-reducer", "--initial-old-space-size=64"],
+  [12, "--initial-heap-size=100", "--no-memory-reducer"],
   [12, "--memory-reducer", ""],
 ])("with %d GiB and %j, the collector gets %j", (gib, flags, added) => {
   expect(collectorFlags(gib * GIB, flags).join(" ")).toBe(added);

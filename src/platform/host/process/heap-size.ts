@@ -36,12 +36,15 @@ export function heapFlags(limitBytes: number, viewBytes: number, flags: string):
  * When the load pauses, V8's memory reducer discards the hidden classes of short-lived objects, and with them the
  * optimized code of the request path. A small heap also gets so little headroom that full collections are frequent,
  * so none runs below the initial size.
- * @returns nothing if the operator has decided about the memory reducer, or the process has restarted already
+ * @returns the flags that the process lacks; none if the operator has asked for the memory reducer
  */
 export function collectorFlags(limitBytes: number, flags: string): readonly string[] {
-  if (/--(no[-_]?)?memory[-_]reducer(\s|$)/.test(flags)) return [];
+  if (/--memory[-_]reducer(\s|$)/.test(flags)) return [];
   const initialMib = Math.min(INITIAL_OLD_SPACE.maxMib, Math.floor((limitBytes * INITIAL_OLD_SPACE.ofLimit) / MIB));
-  return ["--no-memory-reducer", `--initial-old-space-size=${initialMib}`];
+  return [
+    ...(/--no[-_]?memory[-_]reducer(\s|$)/.test(flags) ? [] : ["--no-memory-reducer"]),
+    ...(/--initial[-_](old[-_]space|heap)[-_]size/.test(flags) ? [] : [`--initial-old-space-size=${initialMib}`]),
+  ];
 }
 
 /** Returns only if the process keeps its heap. Call it before the process has changed or opened anything. */
