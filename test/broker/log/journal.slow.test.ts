@@ -317,6 +317,7 @@ describe("a checkpoint", () => {
     ["a shutdown", ({ journal }) => journal.close()],
   ])("does not delay %s", async (_, act) => {
     const opened = await begun();
+    await sim.sleep(100);
     const beganMs = sim.nowMs;
     expect(opened.synced()).toBeLessThan(3);
     await act(opened, opened.members.at(-1) as PartitionLog);

@@ -125,7 +125,7 @@ test("a client that awaits each response is not delayed next to one whose writes
 });
 
 test("a write that waits for its round is appended after its client half-closes", async () => {
-  const { live, warmClient } = await stage(20);
+  const { live, warmClient } = await stage(2);
   const client = await warmClient();
   const delays = vi.spyOn(GroupCommit.prototype, "delayMs");
   const errors = [client.produce("t", 100)];
