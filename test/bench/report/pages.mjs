@@ -37,7 +37,7 @@ const PLOTTED = [
 const HEADLINE = [
   ["Throughput with TLS and zstd", "production", "zstd, full speed, 12 partitions", "throughput"],
   ["Broker CPU at that throughput", "production", "zstd, full speed, 12 partitions", "CPU of the nodes"],
-  ["p50 latency, plaintext, 10,000 records/s", "steady", "10,000 records/s", "end-to-end p50"],
+  ["p50 latency, plaintext, 500 records/s", "steady", "500 records/s", "end-to-end p50"],
   ["p99 latency, plaintext, 10,000 records/s", "steady", "10,000 records/s", "end-to-end p99"],
   ["p50 latency if Kafka also syncs to disk, 500 records/s", "steady", SYNCED, "end-to-end p50"],
   ["Failover after `kill -9` of a leader", "failover-kill", "kill -9 of the leader", "gap, median"],
