@@ -1,8 +1,11 @@
 /** TLS connections read into one shared buffer, which must not show in what their owners receive. */
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
+import * as net from "node:net";
+import { setImmediate } from "node:timers/promises";
 import * as tls from "node:tls";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { shareTlsReads } from "../../../src/platform/host/network/tls-reads.js";
 import type { HostWorld } from "../../../src/platform/host/world.js";
 import type { Connection } from "../../../src/platform/world/network.js";
 import type { TlsServerOptions } from "../../../src/platform/world/tls.js";
@@ -72,22 +75,23 @@ test("connections that pause receive nothing meanwhile, and all their bytes in o
   expect(chunksWhilePaused).toBe(0);
 });
 
-test("a paused connection holds its sender back, even if it is often resumed and paused again", async () => {
-  const connect = await listen((connection) => {
-    connection.pause();
-    const flicker = (left: number) => {
-      connection.resume();
-      connection.pause();
-      if (left > 0) world.clock.soon(() => flicker(left - 1));
-    };
-    flicker(20_000);
-  });
-  const client = connect();
-  const piece = Buffer.alloc(1 << 20);
-  const isAccepted = () =>
-    Promise.race([new Promise((written) => client.write(piece, () => written(true))), world.clock.sleep(300)]);
-  let pieces = 0;
-  while (pieces < 100 && (await isAccepted()) === true) pieces++;
-  client.destroy();
-  expect(pieces).toBeLessThan(100);
+test("a paused socket stops reading, even if it is often resumed and paused again", async () => {
+  const server = net.createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as net.AddressInfo;
+  const client = tls.connect({ host: "127.0.0.1", port, ca: authority.certificate }).on("error", () => {});
+  const [tcp] = (await once(server, "connection")) as [net.Socket];
+  const socket = new tls.TLSSocket(tcp, { isServer: true, cert: material.own.chain, key: material.own.key });
+  onTestFinished(() => void [client.destroy(), socket.destroy(), server.close()]);
+  await once(socket, "secure");
+  const pause = () => void socket.pause();
+  shareTlsReads(socket.on("data", pause), pause);
+
+  client.write(Buffer.alloc(16 << 20));
+  await vi.waitUntil(() => socket.readableLength > 0, { timeout: 10_000 });
+  for (let i = 0; i < 200; i++) {
+    socket.resume().pause();
+    await setImmediate();
+  }
+  expect(socket.readableLength).toBeLessThan(512 << 10);
 });
