@@ -2,17 +2,18 @@
  * Syncs the segments of a journal generation. A burst of these syncs would delay the journal's own fsyncs, for which
  * producers wait. So they are spread over the time in which the other half fills, as in PostgreSQL's checkpoints.
  *
- *   other half   ░░░░░░░░░░░░░░░░░░░░░░░░░░░░░░·········
- *   syncs        A      B      C      D       │ the rest is a margin for slow syncs
+ *   other half   ░░░░░░░░░░░░░░░░························
+ *   syncs        A   B   C   D  │ the rest is a margin for slow syncs
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Clock } from "../../../platform/world/clock.js";
 
 /**
- * All syncs have started when the other half has this fill level, or after this time. The time limit matters under a
- * light load, because a generation's members keep their files open and count against the journal's limit on logs.
+ * All syncs have started when the other half has this fill level, or after this time. A later end costs throughput on a
+ * saturated disk, where the syncs need most of the time. The time limit matters under a light load, because a
+ * generation's members keep their files open and count against the journal's limit on logs.
  */
-export const SPREAD = { filledShare: 0.75, ms: 2_000 } as const;
+export const SPREAD = { filledShare: 0.4, ms: 2_000 } as const;
 
 /** The share of a checkpoint's syncs that should have started. Values above 1 mean all. */
 export const dueShare = (filledShare: number, elapsedMs: number): number =>
