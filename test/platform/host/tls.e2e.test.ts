@@ -148,6 +148,20 @@ describe("TLS", () => {
     }
   });
 
+  test.each([
+    ["key too weak", Authority.create("Weak", { key: "weak-rsa" }), true],
+    ["that of its CA, has expired", Authority.create("Old", { fromHours: -2, untilHours: -1 }), true],
+    ["the name of a trusted one", Authority.create("Ours"), false],
+  ])("a client that its CA disqualifies gets the true reason: %s", async (reason, ca, isTrusted) => {
+    const trusted = material(server, isTrusted ? ca.certificate : authority.certificate);
+    const { port, refused } = await listen(serving({ clients: "required", material: trusted }));
+    const { key, chain: cert } = ca.issue();
+    const client = tls.connect({ host: "127.0.0.1", port, rejectUnauthorized: false, key, cert });
+    const [error] = (await once(client.resume(), "error")) as [NodeJS.ErrnoException];
+    expect(error.code).toMatch(/ALERT_CERTIFICATE_(UNKNOWN|EXPIRED)/);
+    expect(refused[0]?.detail).toContain(reason);
+  });
+
   test("a client without a certificate is let in where one is only asked for", async () => {
     const { port, connections } = await listen(serving({ clients: "requested" }));
     expect(await echo(await dial(port, dialling()))).toBe("hello");

@@ -11,7 +11,7 @@ export interface Wanted {
   readonly fromHours?: number;
   readonly untilHours?: number;
   readonly purpose?: "server" | "client" | "both";
-  readonly key?: "ec" | "rsa";
+  readonly key?: "ec" | "rsa" | "weak-rsa";
 }
 
 /** All PEM. */
@@ -36,11 +36,14 @@ export class Authority {
     private readonly between: string,
   ) {}
 
-  static create(name = "Test authority", { key = "ec" }: Pick<Wanted, "key"> = {}): Authority {
+  static create(
+    name = "Test authority",
+    { key = "ec", ...validity }: Pick<Wanted, "key" | "fromHours" | "untilHours"> = {},
+  ): Authority {
     const pair = keyPair(key);
     const subject: Attributes = [["CN", name]];
     const certificate = sign(
-      { subject, publicKey: pair.publicKey, authority: true },
+      { ...validity, subject, publicKey: pair.publicKey, authority: true },
       { subject, key: pair.privateKey },
     );
     return new Authority(pair.privateKey, subject, certificate, "");
@@ -85,10 +88,10 @@ export function pkcs12(
 
 type Attributes = readonly (readonly [type: string, value: string])[];
 
-function keyPair(type: "ec" | "rsa"): crypto.KeyPairKeyObjectResult {
+function keyPair(type: Wanted["key"]): crypto.KeyPairKeyObjectResult {
   return type === "ec"
     ? crypto.generateKeyPairSync("ec", { namedCurve: "P-256" })
-    : crypto.generateKeyPairSync("rsa", { modulusLength: 2048 });
+    : crypto.generateKeyPairSync("rsa", { modulusLength: type === "rsa" ? 2048 : 512 });
 }
 
 function pem(key: crypto.KeyObject): string {

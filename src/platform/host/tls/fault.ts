@@ -16,30 +16,38 @@ export class NotTls extends NetworkFault {
 
 /** Faults of the other side's certificate. */
 const ABOUT_ITS_CERTIFICATE: readonly (readonly [RegExp, string])[] = [
-  [/^CERT_HAS_EXPIRED$/, "its certificate has expired: renew it"],
+  [/^CERT_HAS_EXPIRED$/, "its certificate, or that of its CA, has expired: renew the expired one"],
   [/^CERT_NOT_YET_VALID$/, "its certificate is not valid yet: check the clocks of both machines"],
   [/^ERR_TLS_CERT_ALTNAME_INVALID$/, "its certificate does not match the host name"],
   [/^CERT_REVOKED$/, "its certificate was revoked"],
   [/^INVALID_PURPOSE$/, "its certificate is not valid for this purpose: check its extended key usage"],
-  [/^(UNSPECIFIED|UNABLE_TO_GET_CERT)$/, "the peer presented no certificate"],
+  [/^UNABLE_TO_GET_CERT$/, "the peer presented no certificate"],
+  [
+    /^CERT_SIGNATURE_FAILURE$/,
+    "its certificate is from an untrusted authority that has the name of a trusted one, or ssl.truststore has several CAs of that name and the certificate lacks an authority key identifier",
+  ],
   [
     /^UNABLE_TO_GET_ISSUER_CERT$/,
     "its certificate is from an untrusted authority: the trust store has an intermediate CA without its root",
   ],
   [
-    /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_\w+|CERT_UNTRUSTED|CERT_SIGNATURE_FAILURE)$/,
+    /^(DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|UNABLE_TO_\w+|CERT_UNTRUSTED)$/,
     "its certificate is from an untrusted authority: add that authority to ssl.truststore",
   ],
 ];
 
+/** Verification errors that OpenSSL's message explains. Node reports all that it has no name for as UNSPECIFIED. */
+const OTHER_VERIFY_ERRORS = /^(UNSPECIFIED|INVALID_CA|PATH_LENGTH_EXCEEDED|CERT_\w+|ERROR_IN_CERT_\w+)$/;
+const STRONGER = ": reissue it, and its CA if necessary, with SHA-256 and an EC key or at least 2048 bits of RSA";
+
 /** Alerts from the other side, and failed negotiation. */
 const ABOUT_US: readonly (readonly [RegExp, string])[] = [
   [/CERTIFICATE_REQUIRED|PEER_DID_NOT_RETURN/, "the client must present a certificate: set ssl.keystore on the client"],
-  [/ALERT_CERTIFICATE_EXPIRED/, "the peer rejected the local certificate, which has expired"],
+  [/ALERT_CERTIFICATE_EXPIRED/, "the peer rejected the local certificate, because it or its CA has expired"],
   [/ALERT_UNKNOWN_CA/, "the peer does not trust the CA that signed the local certificate"],
   [
     /ALERT_(BAD_CERTIFICATE|CERTIFICATE_UNKNOWN|UNSUPPORTED_CERTIFICATE|ACCESS_DENIED)/,
-    "the peer does not trust the local certificate",
+    "the peer does not trust the local certificate: its log has the reason",
   ],
   [/ALERT_PROTOCOL_VERSION|UNSUPPORTED_PROTOCOL|VERSION_TOO_LOW/, "no common TLS version: check ssl.enabled.protocols"],
   [
@@ -62,5 +70,7 @@ function reasonOf(code: string, error: unknown): string | null {
   const its = ABOUT_ITS_CERTIFICATE.find(([pattern]) => pattern.test(code))?.[1];
   if (its !== undefined && code === "ERR_TLS_CERT_ALTNAME_INVALID")
     return `${its}: ${isError(error) && "reason" in error ? String(error.reason) : code}`;
+  if (its === undefined && OTHER_VERIFY_ERRORS.test(code) && isError(error))
+    return `its certificate was rejected (${error.message})${error.message.includes("weak") ? STRONGER : ""}`;
   return its ?? ABOUT_US.find(([pattern]) => pattern.test(code))?.[1] ?? null;
 }
