@@ -27,6 +27,7 @@ export const MOVES = {
   "host/prepared-names": "platform/host/network/prepared-names",
   "host/query-name": "platform/host/network/query-name",
   "host/reserved-port": "platform/host/network/reserved-port",
+  "app/security/pkcs12": "platform/host/tls/pkcs12",
   "host/tls-": "platform/host/tls/",
   "host/rpc-": "platform/host/rpc/",
   "host/http-": "platform/host/http/",

@@ -52,7 +52,6 @@ import { usableHeapBytes } from "../platform/world/memory-shares.js";
 import type { World } from "../platform/world/world.js";
 import type { BrokerConfig } from "./config.js";
 import { watchMemory } from "./memory-watch.js";
-import { watchCertificates } from "./security/certificate-watch.js";
 
 /** How many of the logs that were found on the disk are open. */
 export interface Recovery {
@@ -260,10 +259,6 @@ export async function startBroker(
     port: one.advertised.port === 0 ? (listeners[i]?.port ?? 0) : one.advertised.port,
     host: one.advertised.host === "" ? config.machineName : one.advertised.host,
   }));
-  watchCertificates(
-    world,
-    config.listeners.map(({ name, security }, i) => ({ name, tls: security.tls, host: advertised[i]?.host })),
-  );
   const inner = advertised.find((one) => one.name === config.interBrokerListener) ?? advertised[0];
   observeBroker({
     services,

@@ -19,6 +19,7 @@ import { processConfig, type ProcessConfig } from "./process-config.js";
 import { quorumCoordination } from "./quorum-coordination.js";
 import type { NodeRegistry } from "./schemas/node-registry.js";
 import { hasRegistry, SCHEMAS_LISTENER } from "./schemas/setting.js";
+import { watchBrokerCertificates, withControllerCertificates } from "./security/node-certificates.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { readSettings, SettingsError } from "./settings.js";
 
@@ -233,13 +234,18 @@ async function startNode(config: ProcessConfig, hub: RpcHub, shared: Surrounding
     return made;
   };
   const brokerWorld = world("broker"); // before any await, so that a failed start finds it
-  const controller = config.coordinator === "raft" ? await startController(world("controller"), config) : null;
+  const controller =
+    config.coordinator === "raft"
+      ? await withControllerCertificates(world("controller"), config, startController)
+      : null;
   // After jest.resetModules(), what is loaded on demand gets other classes than the rest: the usual case does without.
   const coordination =
     config.coordinator === "raft"
       ? quorumCoordination(brokerWorld, config)
       : await brokerCoordination(brokerWorld, config, hub.self);
+  const certificates = await watchBrokerCertificates(brokerWorld, config, coordination);
   const broker = await startBroker(brokerWorld, config, coordination);
+  broker.services.reporting.certificates = certificates;
   broker.services.reporting.reports = nodeReports({
     world: brokerWorld,
     coordination,

@@ -6,6 +6,7 @@ import { VALIDATE_COPIED_JOB, validateCopiedJob } from "../protocol/records/vali
 import { VALIDATE_GROUP_JOB, validateGroupJob } from "../protocol/records/validate-group.js";
 import { VALIDATE_JOB, validateJob } from "../protocol/records/validate-job.js";
 import type { JobTable } from "../platform/world/world.js";
+import { PKCS12_JOB, pkcs12Job } from "../platform/host/tls/pkcs12.js";
 
 export const commonJobs: JobTable = {
   [VALIDATE_JOB]: validateJob,
@@ -14,4 +15,5 @@ export const commonJobs: JobTable = {
   [FIND_TIMESTAMP_JOB]: findTimestampJob,
   [COMPACT_JOB]: compactJob,
   [PASSWORD_JOB]: passwordJob,
+  [PKCS12_JOB]: pkcs12Job,
 };

@@ -14,6 +14,7 @@ import type { NodeConfig } from "./config.js";
 
 export interface ControllerRole {
   readonly quorum: Quorum;
+  image(): MetadataImage;
   /** Plain data, no effects: the quorum, and the metadata as committed and applied here. */
   inspect(): {
     readonly quorum: QuorumInspection;
@@ -60,6 +61,7 @@ export async function startController(
   };
   return {
     quorum,
+    image: () => service.machine.image,
     shutdown: member.shutdown,
     inspect: () => ({ quorum: quorum.inspect(), service: service.inspect(), image: service.machine.image }),
     close,

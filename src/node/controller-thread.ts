@@ -6,10 +6,12 @@ import { observeThread } from "../platform/host/metrics/process-metrics.js";
 import { RpcHub } from "../platform/host/rpc/hub.js";
 import { threadSide, type ThreadSide } from "../platform/host/threads/thread.js";
 import { makeWorld } from "../platform/host/world.js";
+import { pathBeside } from "../platform/host/process/process.js";
 import { watchStalls } from "../platform/host/process/stall-watch.js";
 import { keepYoungHeapSmall } from "../platform/host/process/young-heap.js";
 import { nodeConfig } from "./config.js";
 import { startController } from "./controller-role.js";
+import { withControllerCertificates } from "./security/node-certificates.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { LoneVoter } from "./lone-voter.js";
 import { serveReport } from "./node-reports.js";
@@ -56,13 +58,14 @@ async function run(side: ThreadSide): Promise<void> {
     log,
     logFields: { node: config.nodeId, role: "controller" },
     meterLabels: { role: "controller" },
+    jobs: { module: pathBeside(__dirname, "thread-jobs.js") },
     onHalt: (halt) => {
       log.flush();
       side.send({ halted: halt.reason, fault: halt.cause !== undefined });
     },
   });
-  if (config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
-  const role = await startController(world, config);
+  if (config.nodeSecurity !== null) untrusted.logTo(world);
+  const role = await withControllerCertificates(world, config, startController);
   wrongPort = new WrongPort(world.clock, world.logger, "the controller port", () =>
     whereClientsConnect(role.inspect().image, config),
   );

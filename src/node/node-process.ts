@@ -38,7 +38,8 @@ import { logMemoryLimit } from "./memory-limit.js";
 import { nodeReports, processMeter } from "./node-reports.js";
 import type { ProcessConfig } from "./process-config.js";
 import type { RegistryConfig } from "./schemas/config.js";
-import { watchCertificates } from "./security/certificate-watch.js";
+import { httpsUses } from "./security/certificate-roles.js";
+import { watchBrokerCertificates } from "./security/node-certificates.js";
 import { UntrustedNodes } from "./security/untrusted-nodes.js";
 import { StopRequests, shutdownOf } from "./stopping.js";
 import { findTakenOver } from "./taken-over.js";
@@ -175,18 +176,17 @@ export async function joinRoles(roles: Roles): Promise<void> {
               if (!stopping) fail(halt.reason, halt.cause);
             },
           }));
-    if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world, config.nodeSecurity);
-    if (world !== null && web !== null && web.tls !== web.listener.security.tls)
-      watchCertificates(world, [{ name: "console", tls: web.tls }]);
-    if (world !== null && registry !== null && registry.tls !== registry.listener.security.tls)
-      watchCertificates(world, [{ name: "schemas", tls: registry.tls }]);
+    if (world !== null && hub !== null && config.nodeSecurity !== null) untrusted.logTo(world);
     const load = async (its: HostWorld) => {
       const { startBroker } = await import("./broker-role.js");
       const { brokerCoordination } = await import("./coordination.js");
       const settled = await named;
       const coordination = await brokerCoordination(its, settled, hub?.self ?? null);
+      const https = [...httpsUses("console", web), ...httpsUses("schemas", registry)];
+      const certificates = await watchBrokerCertificates(its, settled, coordination, https);
       const started = await startBroker(its, settled, coordination, (progress) => (running.recovery = progress));
       started.services.reporting.reports = nodeReports({ world: its, coordination, thread, meter });
+      started.services.reporting.certificates = certificates;
       started.services.reporting.keepsKafkaFiles = keptKafkaFiles(its.disk, findTakenOver(config.dataDirectories));
       if (onBroker !== undefined) its.own(onBroker(started), "preparing the broker");
       return started;

@@ -38,7 +38,7 @@ const HOMES: { readonly [name: string]: readonly string[] } = {
     "src/controller/metadata/snapshot.ts",
     "src/controller/coordination/calls/envelope.ts",
   ],
-  "node-forge": ["src/node/security/pkcs12.ts"],
+  "node-forge": ["src/platform/host/tls/pkcs12.ts"],
   preact: ["src/console/page/"], // every component is written in it
   protobufjs: [
     "src/controller/raft/wire.ts",

@@ -15,10 +15,10 @@ const SILENT_DISK_MS = 3_000;
  * This broker's own state, for `kontiki status` and other commands of ours. It is served before the broker has joined
  * the cluster, when nothing else is.
  *
- * `troubles` and `memory` may name addresses, so they are only sent to clients that may describe the cluster.
+ * Problems may name addresses and paths, so they are only sent to clients that may describe the cluster.
  */
 export function brokerStateOf(
-  { admission, authorizer, coordination, nodeId, replicas, settings, world }: BrokerServices,
+  { admission, authorizer, coordination, nodeId, replicas, reporting, settings, world }: BrokerServices,
   { connection }: Pick<RequestContext, "connection">,
 ) {
   const { silentMs } = world.disk;
@@ -38,6 +38,7 @@ export function brokerStateOf(
     hasReplicationReport: replicas.progress.hasReport,
     hasSlowDisk: mayDescribe && replicas.directories.online.some((one) => replicas.diskSpeeds.slow(one) !== null),
     memory: mayDescribe ? memoryPressure(world) : [],
+    certificates: mayDescribe ? (reporting.certificates?.() ?? []) : [],
   };
 }
 

@@ -1,69 +1,132 @@
-/** Logs and metrics for the certificates of listeners: whether they match the advertised host, when they expire, and whether new files were loaded. */
-import { otherNamesOf } from "../../platform/host/tls/subject.js";
-import type { CertificateState, ListenerTls } from "../../protocol/security/listener-security.js";
+/** Tests the certificates of listeners at startup and before each renewal, and reports their state. */
+import type { CertificateFinding } from "../../broker/server/metrics/node-report.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
 import type { World } from "../../platform/world/world.js";
+import { SettingsError } from "../settings.js";
+import { defectsOf, inspect, type Inspection, renewalObstacle, trustStoreWarnings } from "./certificate-defects.js";
+import type { CertificateUse } from "./certificate-roles.js";
+import { POLL_MS } from "./key-stores.js";
 
-const CHECK_MS = 10_000;
-/** Warn so long before a certificate expires. */
-const SOON_MS = 7 * 24 * 3_600_000;
-const WARN_AGAIN_MS = 24 * 3_600_000;
+const LOG_AGAIN_MS = 24 * 3_600_000;
+/** How often a certificate that failed its self-test is tested again, since the result can depend on the time. */
+const RETEST_MS = 30_000;
 
-export interface WatchedListener {
-  readonly name: string;
-  readonly tls: ListenerTls | null;
-  /** The advertised host; left out if there is none. */
-  readonly host?: string | undefined;
-}
+export type ListenerFinding = Omit<CertificateFinding, "nodeId">;
 
-export function watchCertificates(world: World, listeners: readonly WatchedListener[]): void {
-  for (const { name, tls, host } of listeners) if (tls !== null) watch(world, name, tls, host);
-}
-
-function watch({ clock, logger, meter }: World, listener: string, tls: ListenerTls, host: string | undefined): void {
-  let known = tls.state();
-  const checkName = ({ material: { own } }: CertificateState) => {
-    if (own === null || host === undefined || !tls.checksNames) return;
-    const names = otherNamesOf(own.chain, host);
-    if (names !== null)
-      logger.warn(
-        { listener, advertised: host, certificate: names },
-        "certificate does not match the advertised host, so clients reject it: add the host to its subjectAltName, or correct advertised.listeners",
-      );
+/**
+ * @returns a function that returns the current findings
+ * @throws SettingsError if a certificate cannot work in one of its roles
+ */
+export async function watchCertificates(
+  world: World,
+  uses: readonly CertificateUse[],
+): Promise<() => readonly ListenerFinding[]> {
+  const watches: ListenerWatch[] = [];
+  for (const use of uses) watches.push(await ListenerWatch.start(world, use));
+  // Listeners take turns, so that a file that they share is decrypted once.
+  const poll = async () => {
+    for (const watch of watches) await watch.poll();
+    world.clock.after(POLL_MS, () => world.own(poll(), "checking certificates"));
   };
-  checkName(known);
-  let warnedMs = -Infinity;
-  const labels = { listener };
+  if (watches.length > 0) await poll();
+  return () => watches.flatMap(({ findings }) => findings);
+}
+
+export function observeCertificate({ meter }: World, { tls, name: listener }: CertificateUse): void {
   meter.observe(
     "kontiki_tls_certificate_expires_seconds",
     "Expiry time of the certificate in use, in seconds since the Unix epoch.",
     () => (tls.state().untilMs ?? 0) / 1000,
-    labels,
+    { listener },
   );
   meter.observe(
     "kontiki_tls_certificate_refused",
     "1 while the key or certificate files are invalid and the previous certificates remain in use.",
     () => (tls.state().wrong === null ? 0 : 1),
-    labels,
+    { listener },
   );
-  const look = () => {
-    const now = tls.state();
-    const expires = now.untilMs === null ? null : new Date(now.untilMs).toISOString();
-    if (now.material !== known.material) {
-      logger.info(
-        { event: "certificates-renewed", listener, expires },
+}
+
+class ListenerWatch {
+  findings: readonly ListenerFinding[] = [];
+  #inspectedMs: number;
+  #loggedAllMs = -Infinity;
+
+  static async start(world: World, use: CertificateUse): Promise<ListenerWatch> {
+    const material = use.tls.current();
+    const inspection = await inspect(use, material);
+    const fatal = defectsOf(use, inspection, world.clock.wallMs()).find(({ severity }) => severity === "fatal");
+    if (fatal !== undefined) throw new SettingsError(`listener ${use.name}: ${fatal.text}`);
+    return new ListenerWatch(world, use, material, inspection);
+  }
+
+  private constructor(
+    private readonly world: World,
+    private readonly use: CertificateUse,
+    /** The material that `inspection` describes. */
+    private material: TlsMaterial,
+    private inspection: Inspection,
+  ) {
+    this.#inspectedMs = world.clock.nowMs();
+    observeCertificate(world, use);
+    this.#checkTrustStore();
+  }
+
+  async poll(): Promise<void> {
+    const { world, use } = this;
+    await use.tls.renew(world, async (next) =>
+      renewalObstacle(this.#defects(), this.#defects(await inspect(use, next))),
+    );
+    const { material, untilMs } = use.tls.state();
+    const isRenewed = material !== this.material;
+    const isDistrusted = this.#defects().some(({ kind }) => kind === "trust");
+    if (isRenewed || (isDistrusted && world.clock.nowMs() - this.#inspectedMs >= RETEST_MS)) {
+      this.inspection = await inspect(use, material);
+      this.material = material;
+      this.#inspectedMs = world.clock.nowMs();
+    }
+    const fields = { listener: use.name, expires: untilMs === null ? null : new Date(untilMs).toISOString() };
+    if (isRenewed) {
+      world.logger.info(
+        { event: "certificates-renewed", ...fields },
         "new certificates loaded: new connections use them",
       );
-      checkName(now);
+      this.#checkTrustStore();
     }
-    if (now.wrong !== null && now.wrong !== known.wrong)
-      logger.error({ listener, detail: now.wrong, expires }, "new certificates are invalid: still using the old ones");
-    known = now;
-    const leftMs = now.untilMs === null ? Infinity : now.untilMs - clock.wallMs();
-    if (leftMs < SOON_MS && clock.nowMs() - warnedMs > WARN_AGAIN_MS) {
-      warnedMs = clock.nowMs();
-      logger.warn({ listener, expires }, leftMs < 0 ? "certificate has expired" : "certificate expires soon");
-    }
-    clock.after(CHECK_MS, look);
-  };
-  look();
+    this.#report(fields);
+  }
+
+  #defects(inspection = this.inspection) {
+    return defectsOf(this.use, inspection, this.world.clock.wallMs());
+  }
+
+  #report(fields: { readonly listener: string; readonly expires: string | null }): void {
+    const { clock, logger } = this.world;
+    const { wrong } = this.use.tls.state();
+    const rejection = `the new certificate files were rejected, and the previous ones remain in use until the node restarts: ${wrong}`;
+    const findings = [
+      ...(wrong === null ? [] : [{ code: "rejected", isProblem: true, detail: rejection }]),
+      ...this.#defects().map((one) => ({ code: one.kind, isProblem: one.severity !== "warning", detail: one.text })),
+    ];
+    const logsAll = clock.nowMs() - this.#loggedAllMs >= LOG_AGAIN_MS;
+    if (logsAll) this.#loggedAllMs = clock.nowMs();
+    for (const { code, isProblem, detail } of findings)
+      if (logsAll || !this.findings.some((known) => known.detail === detail))
+        logger[isProblem ? "error" : "warn"]({ ...fields, detail }, MESSAGES[code] ?? "certificate may be rejected");
+    this.findings = findings.map((finding) => ({ listener: fields.listener, ...finding }));
+  }
+
+  #checkTrustStore(): void {
+    const { world, use } = this;
+    if (use.tls.clients === "none" && !use.nodeRoles().isServer) return;
+    for (const detail of trustStoreWarnings(this.material, world.clock.wallMs()))
+      world.logger.warn({ listener: use.name, detail }, "certificates from a trusted CA may be rejected");
+  }
 }
+
+const MESSAGES: { readonly [code: string]: string } = {
+  rejected: "new certificates are invalid: still using the old ones",
+  "expires-soon": "certificate expires soon",
+  validity: "certificate has expired or is not valid yet",
+  host: "certificate does not match the advertised host",
+};

@@ -3,13 +3,15 @@
  * themselves. Error messages name the setting and how to fix it, and never contain a part of a key or password.
  */
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
+import { errorMessage } from "../../platform/base/realm.js";
 import { decodeText } from "../../platform/base/text-file.js";
 import { readStoreFile } from "../../platform/host/disk/input-file.js";
 import { subjectOf } from "../../platform/host/tls/subject.js";
 import type { TlsMaterial } from "../../platform/world/tls.js";
+import type { World } from "../../platform/world/world.js";
 import { SettingsError } from "../settings.js";
 import { decryptJksKey, readJks } from "./jks.js";
-import { type Pkcs12, readPkcs12 } from "./pkcs12.js";
+import { type Pkcs12, preloadPkcs12, readPkcs12 } from "../../platform/host/tls/pkcs12.js";
 
 /** The value or the default; null if there is neither. */
 export type SettingText = (name: string) => string | null;
@@ -76,14 +78,29 @@ export function materialOf({ own, trusted, allowsPartialChains = false }: TlsSou
   };
 }
 
+/** Decrypts PKCS#12 files in a worker thread, so that `materialOf` finds them cached. @throws SettingsError */
+export async function decryptStores(world: Pick<World, "worker">, { own, trusted }: TlsSource): Promise<void> {
+  for (const source of [own, trusted])
+    if (source?.bytes[0] === DER_SEQUENCE)
+      await preloadPkcs12(world, source.bytes, source.password ?? "").catch((cause: unknown) => {
+        throw new SettingsError(`${source.at} could not be decrypted: ${errorMessage(cause)}`, { cause });
+      });
+}
+
+/** @param pem a chain or the authorities of a `TlsMaterial` */
+export const parseCertificates = (pem: string | null): readonly X509Certificate[] =>
+  pemBlocks(pem ?? "").map(({ text }) => new X509Certificate(text));
+
 /** The subjects of trusted certificates that have no effect, because their issuer is not in the trust store. */
 export function withoutIssuer({ authorities, allowsPartialChains }: TlsMaterial): readonly string[] {
   if (authorities === null || allowsPartialChains === true) return [];
-  const all = certificatesIn(pemBlocks(authorities), "the trust store");
+  const all = parseCertificates(authorities);
   const subjects = new Set(all.map(({ subject }) => subject));
   return all.filter(({ issuer }) => !subjects.has(issuer)).map(subjectOf);
 }
 
+/** The first byte of a PKCS#12 file or a binary certificate. */
+const DER_SEQUENCE = 0x30;
 const JKS_MAGIC = "feedfeed";
 const magicOf = ({ bytes }: Source) => Buffer.from(bytes.subarray(0, 4)).toString("hex");
 
@@ -123,7 +140,7 @@ function blocksIn(source: Source, use: StoreUse): readonly PemBlock[] {
       `${at} is a JCEKS key store, which is not supported. Convert it: keytool -importkeystore -srcstoretype JCEKS -srckeystore OLD.jceks -destkeystore NEW.p12 -deststoretype PKCS12`,
     );
   const text = pemBlocks(decodeText(bytes).text);
-  if (text.length > 0 || bytes[0] !== 0x30) return text;
+  if (text.length > 0 || bytes[0] !== DER_SEQUENCE) return text;
   const der = readCertificate(bytes);
   if (der !== null) return [{ label: "CERTIFICATE", text: der.toString() }];
   const found = readPkcs12(bytes, password ?? "");

@@ -1,14 +1,13 @@
 /** The TLS settings of one listener. Certificates are reloaded when their files change. */
-import { X509Certificate } from "node:crypto";
 import { isErrorNamed } from "../../platform/base/realm.js";
 import { cipherList } from "../../platform/host/tls/context.js";
-import { wallMs } from "../../platform/host/disk/input-file.js";
-import type { CertificateState, ListenerTls, SecurityProtocol } from "../../protocol/security/listener-security.js";
+import type { ListenerTls, SecurityProtocol } from "../../protocol/security/listener-security.js";
 import { readPrincipalRules, type PrincipalRules } from "../../protocol/security/principal-mapping.js";
-import type { TlsIdentity, TlsMaterial, TlsServerOptions, TlsVersion } from "../../platform/world/tls.js";
+import type { TlsIdentity, TlsServerOptions, TlsVersion } from "../../platform/world/tls.js";
 import { listOf } from "../../controller/metadata/setting-value.js";
 import { SettingsError, type Settings } from "../settings.js";
-import { materialOf, readTlsSource, sameSource, type SettingText, type TlsSource } from "./tls-material.js";
+import { KeyStores } from "./key-stores.js";
+import type { SettingText } from "./tls-material.js";
 
 /**
  * @param settings of this listener
@@ -20,10 +19,11 @@ export function tlsSecurity(settings: Settings, listener: string, protocol: Secu
   // As in Kafka, a listener with SASL requests client certificates only if its own settings say so.
   const asks = protocol === "SSL" || settings.isOwn("ssl.client.auth");
   const clients = (asks ? settings.text("ssl.client.auth") : "none") as TlsServerOptions["clients"]; // the table allows no other value
-  const kept = prefixed(listener, () => new KeptMaterial(value));
+  const stores = prefixed(listener, () => new KeyStores(value));
   return {
-    current: () => kept.state().material,
-    state: () => kept.state(),
+    current: () => stores.state().material,
+    state: () => stores.state(),
+    renew: (world, test) => stores.renew(world, test),
     ...prefixed(listener, () => versionsAndCiphers(value, (name) => settings.has(name))),
     clients,
     checksNames: checksNames(value),
@@ -69,58 +69,12 @@ export function tlsIdentity(
   value: SettingText,
   has: (name: string) => boolean = (name) => value(name) !== null,
 ): TlsIdentity & { readonly checksNames: boolean } {
-  const kept = new KeptMaterial(value);
-  return { current: () => kept.state().material, ...versionsAndCiphers(value, has), checksNames: checksNames(value) };
+  const stores = new KeyStores(value);
+  return { current: () => stores.state().material, ...versionsAndCiphers(value, has), checksNames: checksNames(value) };
 }
 
 function checksNames(value: SettingText): boolean {
   return (value("ssl.endpoint.identification.algorithm") ?? "https").trim() !== "";
-}
-
-/** How often files are checked for changes. */
-const LOOK_MS = 5_000;
-
-/** The last valid certificates. It is read at each handshake, which also checks the files for changes. */
-class KeptMaterial {
-  #source: TlsSource;
-  #state: CertificateState;
-  #refused: TlsSource | null = null;
-  #lookedMs: number;
-
-  constructor(private readonly value: SettingText) {
-    this.#lookedMs = wallMs();
-    this.#source = readTlsSource(value);
-    this.#state = stateOf(materialOf(this.#source, this.#lookedMs));
-  }
-
-  state(): CertificateState {
-    const nowMs = wallMs();
-    if (Math.abs(nowMs - this.#lookedMs) >= LOOK_MS) {
-      this.#lookedMs = nowMs;
-      this.#look(nowMs);
-    }
-    return this.#state;
-  }
-
-  #look(nowMs: number): void {
-    let source: TlsSource | null = null;
-    try {
-      source = readTlsSource(this.value);
-      if (this.#refused !== null && sameSource(source, this.#refused)) return;
-      if (!sameSource(source, this.#source)) this.#state = stateOf(materialOf(source, nowMs));
-      else if (this.#state.wrong !== null) this.#state = { ...this.#state, wrong: null };
-      [this.#source, this.#refused] = [source, null];
-    } catch (error) {
-      if (!(error instanceof SettingsError)) throw error;
-      this.#refused = source;
-      if (this.#state.wrong !== error.message) this.#state = { ...this.#state, wrong: error.message };
-    }
-  }
-}
-
-function stateOf(material: TlsMaterial): CertificateState {
-  const { own } = material;
-  return { material, untilMs: own === null ? null : Date.parse(new X509Certificate(own.chain).validTo), wrong: null };
 }
 
 const VERSIONS: readonly TlsVersion[] = ["TLSv1.2", "TLSv1.3"];

@@ -3,7 +3,6 @@ import type { RpcSecurity, Untrusted } from "../../platform/host/rpc/security.js
 import { RefusalLog } from "../../broker/server/refusal-log.js";
 import { addressText } from "../../platform/world/address.js";
 import type { World } from "../../platform/world/world.js";
-import { watchCertificates } from "./certificate-watch.js";
 import type { NodeSecurity } from "./node-security.js";
 
 const METRIC = "kontiki_nodes_untrusted_total";
@@ -18,10 +17,7 @@ export class UntrustedNodes {
     return security === null ? null : { ...security, onUntrusted: (refusal) => this.#note(refusal) };
   }
 
-  /** Also watches the certificates of the listener itself. */
-  logTo(world: World, { listener }: NodeSecurity): void {
-    const { clock, logger, meter } = world;
-    watchCertificates(world, [listener]);
+  logTo({ clock, logger, meter }: World): void {
     const log = new RefusalLog(clock);
     for (const dial of ["ours", "theirs"] as const) meter.observe(METRIC, HELP, () => this.#count[dial], { dial });
     this.#log = ({ dial, peer, subject, why }) => {

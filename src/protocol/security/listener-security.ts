@@ -1,5 +1,6 @@
 /** How a listener authenticates its clients. Made from its settings in app/security. */
 import type { TlsClientOptions, TlsMaterial, TlsServerOptions } from "../../platform/world/tls.js";
+import type { World } from "../../platform/world/world.js";
 import { ANONYMOUS, type Principal } from "./principal.js";
 import type { SaslServerOptions } from "./sasl/server-options.js";
 
@@ -22,7 +23,12 @@ export interface ListenerTls extends TlsServerOptions {
   readonly checksNames: boolean;
   /** The state of its certificate files. */
   state(): CertificateState;
+  /** Switches to changed files if they pass the test. After the first call, nothing else reloads the files. */
+  renew(world: Pick<World, "worker">, test: MaterialTest): Promise<void>;
 }
+
+/** @returns the reason to reject the material, or null */
+export type MaterialTest = (material: TlsMaterial) => Promise<string | null>;
 
 export interface CertificateState {
   /** In use. */

@@ -112,6 +112,23 @@ describe("key stores in PKCS#12", () => {
     expect([own?.key, own?.chain]).toEqual([rsa.key, rsa.chain]);
   });
 
+  test("a trailing newline is ignored", () => {
+    const store = file(Buffer.concat([pkcs12(rsa, "secret"), Buffer.from("\n")]));
+    expect(read({ "ssl.keystore.location": store, "ssl.keystore.password": "secret" }).own?.key).toBe(rsa.key);
+  });
+
+  test.each([
+    ["rsa-pss", "secret"],
+    ["ed25519", "pässwörd€"],
+  ])("OpenSSL's file with an %s key and the password %s is read", (type, password) => {
+    const [key, certificate] = [file(""), file("")];
+    const openssl = (...words: string[]) => execFileSync("openssl", words, { stdio: "pipe" });
+    openssl("req", "-x509", "-newkey", type, "-nodes", "-subj", "/CN=a", "-keyout", key, "-out", certificate);
+    const store = file(openssl("pkcs12", "-export", "-inkey", key, "-in", certificate, "-passout", `pass:${password}`));
+    const { own } = read({ "ssl.keystore.location": store, "ssl.keystore.password": password });
+    expect(own).toEqual({ key: fs.readFileSync(key, "utf8"), chain: fs.readFileSync(certificate, "utf8") });
+  });
+
   const hasKeytool = spawnSync("keytool", ["-help"]).error === undefined;
   test.skipIf(!hasKeytool)("of Java's keytool: a key of an elliptic curve, and authorities without any key", () => {
     const [keys, trusted, jks] = ["keys.p12", "trust.p12", "old.jks"].map((name) => path.join(folder, name));
@@ -144,6 +161,8 @@ describe("key stores in PKCS#12", () => {
     keytool(jks ?? "", "-importcert", "-noprompt", "-alias", "a", "-file", file(root.certificate), "-storetype", "JKS");
     expect(read({ ...settings, "ssl.truststore.location": jks ?? "" }).authorities).toBe(root.certificate);
     expect(() => read({ ...settings, "ssl.truststore.password": "wrong" })).toThrow("the password is wrong");
+    keytool(keys ?? "", "-genseckey", "-alias", "b", "-keyalg", "AES", "-keysize", "128");
+    expect(() => read(settings)).toThrow("such as a secret key");
   });
 
   test.skipIf(!hasKeytool)("a key store with trusted entries does not trust the issuers of its key", () => {

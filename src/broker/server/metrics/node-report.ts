@@ -22,7 +22,18 @@ export interface NodeReports {
   ofController(id: NodeId): Promise<NodeReport | string>;
 }
 
+export interface CertificateFinding {
+  readonly nodeId: number;
+  readonly listener: string;
+  readonly code: string;
+  /** Whether it makes the cluster unhealthy. */
+  readonly isProblem: boolean;
+  readonly detail: string;
+}
+
 export interface Reporting {
+  /** Findings about the certificates of this broker and of the controllers. A simulated node has none. */
+  certificates?: () => readonly CertificateFinding[];
   /** Null in a simulation, and until the node has started. */
   reports: NodeReports | null;
   /** Whether this folder of `log.dirs` was taken over, and Kafka's files are not freed yet. Only a process has it. */

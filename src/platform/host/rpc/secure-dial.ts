@@ -51,6 +51,26 @@ export async function secureDialled(
   }
 }
 
+/**
+ * Opens a connection to a node, and closes it after the handshake.
+ * @returns why one side rejects the other's certificate; null if neither does, or if the node is unreachable
+ */
+export async function probeNode(
+  security: Omit<RpcSecurity, "onUntrusted">,
+  { host, port }: RpcAddress,
+  timeoutMs: number,
+): Promise<string | null> {
+  const [to, dialling] = [{ host, port }, security.dialling(host)];
+  if (dialling === null) return null;
+  let reason: string | null = null;
+  const observed: RpcSecurity = { ...security, onUntrusted: ({ why }) => (reason = why) };
+  await dialPlain(to, timeoutMs)
+    .then((plain) => secureDialled(plain, observed, { to, dialling, timeoutMs }))
+    .then(({ socket }) => socket.destroy())
+    .catch(() => undefined);
+  return reason;
+}
+
 /** Resolves when the first bytes of HTTP/2 have arrived. They stay in the socket. */
 function firstBytes(socket: net.Socket, timeoutMs: number): Promise<void> {
   return new Promise((resolve, reject) => {

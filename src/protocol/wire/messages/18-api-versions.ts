@@ -53,6 +53,13 @@ export const ApiVersionsResponse = response({ key: 18, versions: [0, 4], flexibl
       advice: string(),
     }))),
     hasSlowDisk: tagged(3, bool()), // its replicas may be outside the ISR for that reason
+    certificates: tagged(4, array(struct({ // findings about this broker's and the controllers' certificates
+      nodeId: int32(),
+      listener: string(),
+      code: string(),
+      isProblem: bool(),
+      detail: string(),
+    }))),
   }))))),
 });
 export type ApiVersionsResponse = Infer<typeof ApiVersionsResponse>;

@@ -1,13 +1,12 @@
 /** Finds certificates that Kafka could use and a node cannot, before Kafka is stopped. */
 import type { NodeConfig } from "../../../node/config.js";
+import { EXPIRES_SOON_MS, noHandshake, trustStoreWarnings } from "../../../node/security/certificate-defects.js";
 import { PARTIAL_CHAINS, withoutIssuer } from "../../../node/security/tls-material.js";
 import { testIdentity } from "../../../platform/host/tls/self-test.js";
 import type { ListenerTls } from "../../../protocol/security/listener-security.js";
 import { FindingsBuilder } from "../plan/findings.js";
 import type { Findings } from "../types.js";
 import { WARNING } from "../warnings.js";
-
-const EXPIRES_SOON_MS = 7 * 24 * 3_600_000;
 
 export interface CertificateCheck {
   /** A single node makes no TLS connection to itself. */
@@ -33,10 +32,7 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
     const refuse = (text: string) => findings.refuse("certificate", `listener ${name}: ${text}`);
     const result = await testIdentity(tls, check.checksNames && tls.checksNames && host !== "" ? host : null);
     const store = `listener.name.${name.toLowerCase()}.ssl.keystore.location`;
-    if ("failure" in result)
-      refuse(
-        `no TLS handshake is possible with its certificate (${result.failure}). Use an EC key or an RSA key of at least 2048 bits, signed with SHA-256, and ssl.cipher.suites that match the key`,
-      );
+    if ("failure" in result) refuse(noHandshake(result.failure));
     else if (check.hasPeers && isServer && result.asServer !== null)
       refuse(
         `other nodes would not connect to this node, because ${result.asServer}. Configure a different certificate in ${store}`,
@@ -60,6 +56,8 @@ export async function checkCertificates(config: NodeConfig, check: CertificateCh
         (names) =>
           `the trust store has ${names} without the root CA, which Kontiki requires and Kafka does not. Set ${PARTIAL_CHAINS}=true to trust every certificate in the store, or false if no client or node depends on these certificates`,
       );
+    for (const warning of checksPeers ? trustStoreWarnings(tls.current(), check.nowMs) : [])
+      findings.noteFor(name, (names) => `on ${names}, ${warning}`);
     const { untilMs } = tls.state();
     if (untilMs !== null && untilMs - check.nowMs < EXPIRES_SOON_MS)
       findings.noteFor(

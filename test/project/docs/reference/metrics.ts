@@ -10,6 +10,7 @@ import { ShareCoordinator } from "../../../../src/broker/share/state/coordinator
 import { observeQuorum } from "../../../../src/controller/raft/metrics.js";
 import { observeBroker } from "../../../../src/node/metrics/broker-metrics.js";
 import { meterController } from "../../../../src/node/metrics/controller-metrics.js";
+import { observeCertificate } from "../../../../src/node/security/certificate-watch.js";
 import { UntrustedNodes } from "../../../../src/node/security/untrusted-nodes.js";
 import { HostMeter } from "../../../../src/platform/host/metrics/meter.js";
 import { observeProcess, observeThread } from "../../../../src/platform/host/metrics/process-metrics.js";
@@ -51,7 +52,8 @@ export function declaredMetrics(): readonly Metric[] {
   new LetterMetrics(meter, part);
   new RegistryMetrics(meter);
   new ClientTelemetry(part, part, part);
-  new UntrustedNodes().logTo(part, part);
+  observeCertificate(part, part);
+  new UntrustedNodes().logTo(part);
   stallReporter(part, "main");
   observeProcess(meter);
   observeThread(meter, "main");
@@ -65,7 +67,6 @@ export function declaredMetrics(): readonly Metric[] {
 function standIn(meter: Meter): never {
   const known: { readonly [key: string | symbol]: unknown } = {
     meter,
-    own: null, // no certificate
     [Symbol.toPrimitive]: () => 1,
     [Symbol.iterator]: () => [].values(),
   };

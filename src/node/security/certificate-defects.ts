@@ -1,0 +1,140 @@
+/** Finds what would keep clients and nodes from accepting a certificate. */
+import type { KeyObject, X509Certificate } from "node:crypto";
+import { groupBy } from "../../platform/base/group-by.js";
+import { someNames } from "../../platform/format/lists.js";
+import { type SelfTest, testIdentity } from "../../platform/host/tls/self-test.js";
+import { otherNamesOf } from "../../platform/host/tls/subject.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
+import type { CertificateUse } from "./certificate-roles.js";
+import { parseCertificates } from "./tls-material.js";
+
+export const EXPIRES_SOON_MS = 7 * 24 * 3_600_000;
+const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
+const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
+const RSA_MIN_BITS = 2048;
+
+export interface Defect {
+  readonly kind:
+    "handshake" | "server-usage" | "client-usage" | "trust" | "host" | "validity" | "ca-validity" | "expires-soon";
+  /** `fatal` fails with every peer, `error` with peers configured like this node, and `warning` only with some. */
+  readonly severity: "fatal" | "error" | "warning";
+  /** What is wrong, and the remedy. */
+  readonly text: string;
+}
+
+/** The facts about one set of files that are expensive to find. */
+export interface Inspection {
+  readonly selfTest: SelfTest;
+  /** The node's certificate, then its issuers as far as the node has them. */
+  readonly path: readonly X509Certificate[];
+  /** The certificate's host names, if the listener's host is not among them. */
+  readonly otherNames: string | null;
+}
+
+export async function inspect({ tls, host }: CertificateUse, material: TlsMaterial): Promise<Inspection> {
+  const pem = material.own?.chain ?? "";
+  const chain = parseCertificates(pem);
+  const last = chain.at(-1);
+  // A CA that was extended with the same key is in the trust store twice.
+  const issuers = parseCertificates(material.authorities)
+    .filter((ca) => last?.checkIssued(ca) && keysOf([ca]).some((key) => last.verify(key)) && !last.raw.equals(ca.raw))
+    .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
+  return {
+    selfTest: await testIdentity({ ...tls, current: () => material }, null),
+    path: [...chain, ...issuers.slice(0, 1)],
+    otherNames: host === null || !tls.checksNames ? null : otherNamesOf(pem, host),
+  };
+}
+
+/** @returns the most specific defect first */
+export function defectsOf(use: CertificateUse, inspection: Inspection, nowMs: number): readonly Defect[] {
+  const { selfTest, path, otherNames } = inspection;
+  if ("failure" in selfTest) return [{ kind: "handshake", severity: "fatal", text: noHandshake(selfTest.failure) }];
+  const { isServer, isClient } = use.nodeRoles();
+  const isServing = isServer || use.servesClients;
+  const defects: Defect[] = [];
+  const add = (kind: Defect["kind"], severity: Defect["severity"], text: string) =>
+    defects.push({ kind, severity, text });
+
+  // Node calls the extended key usage `keyUsage`. A certificate without that extension allows every usage.
+  const lacks = (usage: string) => (path[0]?.keyUsage as string[] | undefined)?.includes(usage) === false;
+  const reissue = "issue it with extendedKeyUsage=serverAuth,clientAuth";
+  if (isServing && lacks(SERVER_AUTH))
+    add("server-usage", isServer ? "fatal" : "warning", `the certificate does not allow serverAuth: ${reissue}`);
+  if (isClient && lacks(CLIENT_AUTH))
+    add("client-usage", "fatal", `the certificate does not allow clientAuth, which nodes require for mTLS: ${reissue}`);
+
+  for (const [depth, certificate] of path.entries()) {
+    const name = depth === 0 ? "the certificate" : `the CA certificate "${nameOf(certificate)}"`;
+    const kind = depth === 0 ? "validity" : "ca-validity";
+    const severity = depth === 0 || isServer || isClient ? "error" : "warning"; // clients may know another path
+    const [from, to] = [new Date(certificate.validFrom), new Date(certificate.validTo)];
+    if (nowMs < +from) add(kind, severity, `${name} is not valid before ${from.toISOString()}: check the clocks`);
+    else if (nowMs > +to) add(kind, severity, `${name} expired at ${to.toISOString()}: renew it`);
+    else if (+to - nowMs < EXPIRES_SOON_MS)
+      add("expires-soon", "warning", `${name} expires at ${to.toISOString()}: renew it`);
+  }
+
+  if (isServing && otherNames !== null)
+    add(
+      "host",
+      isServer ? "error" : "warning",
+      `the certificate does not match the advertised host ${use.host}, only ${otherNames}: add the host to its subjectAltName, or correct the advertised address`,
+    );
+  // This is only a warning because other nodes may have other trust stores.
+  const distrust = (isServer ? selfTest.asServer : null) ?? (isClient ? selfTest.asClient : null);
+  if (distrust !== null)
+    add("trust", "warning", `nodes with the same trust store reject this node, because ${distrust}`);
+  return defects;
+}
+
+export const noHandshake = (reason: string): string =>
+  `no TLS handshake is possible with its certificate (${reason}). Use an EC key or an RSA key of at least ${RSA_MIN_BITS} bits, signed with SHA-256, and ssl.cipher.suites that match the key`;
+
+/**
+ * The reason to keep the current certificate, if any. A defect that both certificates have is no reason: the cluster
+ * evidently works with it, and the current certificate would eventually expire.
+ */
+export function renewalObstacle(current: readonly Defect[], next: readonly Defect[]): string | null {
+  const isNew = ({ kind }: Defect) => kind !== "expires-soon" && !current.some((defect) => defect.kind === kind);
+  return next.find(isNew)?.text ?? null;
+}
+
+/** Names the trusted CAs whose certificates Java accepts and OpenSSL may reject. */
+export function trustStoreWarnings({ authorities }: TlsMaterial, nowMs: number): readonly string[] {
+  const bySubject = [...groupBy(parseCertificates(authorities), nameOf)];
+  const warning = (matches: (cas: readonly X509Certificate[]) => boolean, what: string, consequence: string) => {
+    const names = bySubject.filter(([, cas]) => matches(cas)).map(([subject]) => `"${subject}"`);
+    return names.length === 0 ? [] : [`the trust store has ${what} (${someNames(names, 3)}): ${consequence}`];
+  };
+  return [
+    ...warning(
+      (cas) => keysOf(cas.filter(({ ca }) => ca)).some((key, _, [first]) => first?.equals(key) === false),
+      "several CAs with the same name",
+      "certificates without an authority key identifier are checked against only one of them. Reissue such certificates with that extension, or give the new CA another name",
+    ),
+    ...warning(
+      (cas) => cas.every(({ validTo }) => Date.parse(validTo) < nowMs),
+      "an expired CA",
+      "its certificates are rejected. Renew or remove it",
+    ),
+    ...warning(
+      (cas) => keysOf(cas).some((key) => (key.asymmetricKeyDetails?.modulusLength ?? Infinity) < RSA_MIN_BITS),
+      `a CA whose key has fewer than ${RSA_MIN_BITS} bits`,
+      "Node.js 24 and later reject its certificates. Replace it",
+    ),
+  ];
+}
+
+const nameOf = ({ subject = "" }: X509Certificate) => subject.split("\n").reverse().join(",");
+
+/** Omits keys whose algorithm this version of OpenSSL does not know. */
+function keysOf(certificates: readonly X509Certificate[]): readonly KeyObject[] {
+  return certificates.flatMap((certificate) => {
+    try {
+      return [certificate.publicKey];
+    } catch {
+      return [];
+    }
+  });
+}

@@ -1,0 +1,95 @@
+/** The certificates that one listener or client uses. They follow the files, unless the new files are rejected. */
+import { X509Certificate } from "node:crypto";
+import { errorMessage } from "../../platform/base/realm.js";
+import { wallMs } from "../../platform/host/disk/input-file.js";
+import type { TlsMaterial } from "../../platform/world/tls.js";
+import type { World } from "../../platform/world/world.js";
+import type { CertificateState, MaterialTest } from "../../protocol/security/listener-security.js";
+import {
+  decryptStores,
+  materialOf,
+  readTlsSource,
+  sameSource,
+  type SettingText,
+  type TlsSource,
+} from "./tls-material.js";
+
+/** How often files are checked for changes. */
+export const POLL_MS = 5_000;
+/** Rejected files are tried again, because a certificate that is not valid yet becomes valid without changing. */
+const RETRY_MS = 30_000;
+
+export class KeyStores {
+  /** The content from which `#state.material` was loaded. */
+  #source: TlsSource;
+  #state: CertificateState;
+  #rejected: { readonly source: TlsSource; readonly atMs: number } | null = null;
+  /** When `state` last polled the files. Null once a node polls them with `renew`, which also tests them. */
+  #polledMs: number | null = wallMs();
+
+  /** @throws SettingsError */
+  constructor(private readonly value: SettingText) {
+    this.#source = readTlsSource(value);
+    this.#state = stateOf(materialOf(this.#source, wallMs()));
+  }
+
+  /** Called for each handshake. A client has no timer for its files, so it reloads them here. */
+  state(): CertificateState {
+    if (this.#polledMs === null || Math.abs(wallMs() - this.#polledMs) < POLL_MS) return this.#state;
+    this.#polledMs = wallMs();
+    const source = this.#changedSource();
+    try {
+      if (source !== null) this.#accept(source, materialOf(source, wallMs()));
+    } catch (error) {
+      this.#reject(source, error);
+    }
+    return this.#state;
+  }
+
+  /** Switches to changed files if they pass the test. Calls must not overlap. */
+  async renew(world: Pick<World, "worker">, test: MaterialTest): Promise<void> {
+    this.#polledMs = null;
+    const source = this.#changedSource();
+    if (source === null) return;
+    try {
+      await decryptStores(world, source);
+      const material = materialOf(source, wallMs());
+      const reason = await test(material);
+      if (reason === null) this.#accept(source, material);
+      else this.#reject(source, reason);
+    } catch (error) {
+      this.#reject(source, error);
+    }
+  }
+
+  #changedSource(): TlsSource | null {
+    try {
+      const source = readTlsSource(this.value);
+      const rejected = this.#rejected;
+      if (rejected !== null && sameSource(source, rejected.source) && Math.abs(wallMs() - rejected.atMs) < RETRY_MS)
+        return null;
+      if (!sameSource(source, this.#source)) return source;
+      if (this.#state.wrong !== null) this.#accept(source, this.#state.material);
+    } catch (error) {
+      this.#reject(null, error);
+    }
+    return null;
+  }
+
+  #accept(source: TlsSource, material: TlsMaterial): void {
+    this.#source = source;
+    this.#state = stateOf(material);
+    this.#rejected = null;
+  }
+
+  /** No content of a file may stop a running node, so every error counts as a rejection. */
+  #reject(source: TlsSource | null, error: unknown): void {
+    this.#state = { ...this.#state, wrong: errorMessage(error) };
+    this.#rejected = source && { source, atMs: wallMs() };
+  }
+}
+
+function stateOf(material: TlsMaterial): CertificateState {
+  const { own } = material;
+  return { material, untilMs: own === null ? null : Date.parse(new X509Certificate(own.chain).validTo), wrong: null };
+}

@@ -1,0 +1,121 @@
+/**
+ * Watches the certificates of a node's roles, and collects the findings for `kontiki status`. Clients cannot reach a
+ * controller, so brokers poll the controllers and report their findings too.
+ *
+ *     kontiki status ── ApiVersions ──▶ broker ── Certificates ──▶ controllers
+ */
+import type { CertificateFinding } from "../../broker/server/metrics/node-report.js";
+import { callOnce, serveCalls } from "../../controller/coordination/calls/single-call.js";
+import type { Coordination } from "../../controller/coordination/coordination.js";
+import type { MetadataImage } from "../../controller/metadata/image.js";
+import { probeNode } from "../../platform/host/rpc/secure-dial.js";
+import type { World } from "../../platform/world/world.js";
+import type { NodeConfig } from "../config.js";
+import type { ControllerRole } from "../controller-role.js";
+import type { ProcessConfig } from "../process-config.js";
+import { type BrokerIds, brokerUses, type CertificateUse, nodePortUses } from "./certificate-roles.js";
+import { type ListenerFinding, watchCertificates } from "./certificate-watch.js";
+import { POLL_MS } from "./key-stores.js";
+
+const METHOD = "kontiki.controller.v1.Controller/Certificates";
+const RESPONSE_MS = 3_000;
+const FINDINGS_MAX = 20;
+const DETAIL_MAX_LENGTH = 2_000;
+
+interface Response {
+  readonly kind: string;
+  readonly findings: readonly ListenerFinding[];
+}
+
+/** Tests the controller's certificate, starts the controller, and keeps watching. @throws SettingsError */
+export async function withControllerCertificates(
+  world: World,
+  config: NodeConfig,
+  start: (world: World, config: NodeConfig) => Promise<ControllerRole>,
+): Promise<ControllerRole> {
+  let role: ControllerRole | null = null;
+  const findings = await watchNodePort(world, config, () => (role === null ? [] : registeredBrokerIds(role.image())));
+  serveCalls(world, METHOD, (): Response => ({ kind: "certificates", findings: findings() }));
+  return (role = await start(world, config));
+}
+
+/**
+ * @param https the node's HTTPS servers that have certificates of their own
+ * @returns a function that returns the findings of this broker and of the controllers
+ * @throws SettingsError
+ */
+export async function watchBrokerCertificates(
+  world: World,
+  config: ProcessConfig,
+  coordination: Coordination,
+  https: readonly CertificateUse[] = [],
+): Promise<() => readonly CertificateFinding[]> {
+  const brokerIds = () => registeredBrokerIds(coordination.image);
+  const ofListeners = await watchCertificates(world, [...brokerUses(config, brokerIds), ...https]);
+  const ofNodePort = config.roles.controller ? () => [] : await watchNodePort(world, config, brokerIds);
+  const ofControllers =
+    config.nodeSecurity === null ? () => [] : polled(world, () => askControllers(world, coordination));
+  return () => [
+    ...[...ofListeners(), ...ofNodePort()].map((finding) => ({ nodeId: config.nodeId, ...finding })),
+    ...ofControllers(),
+  ];
+}
+
+const registeredBrokerIds = (image: MetadataImage): readonly number[] =>
+  image
+    .brokers()
+    .filter((broker) => broker.unregistered !== true)
+    .map(({ id }) => id);
+
+/**
+ * A self-test cannot show whether the other nodes accept a new CA or subject, and open connections would hide that
+ * until they break. After a renewal, the node therefore opens test connections until no controller rejects it. It does
+ * not revert the renewal, because nodes that share their files load them at different times.
+ */
+async function watchNodePort(world: World, config: ProcessConfig, brokerIds: BrokerIds) {
+  const own = await watchCertificates(world, nodePortUses(config, brokerIds));
+  if (config.coordinator !== "raft" || config.nodeSecurity === null) return own;
+  const { nodeSecurity } = config;
+  const { name: listener, tls } = nodeSecurity.listener;
+  const peers = config.voters.filter(({ id }) => id !== config.nodeId);
+  let verified = tls.current();
+  const ofPeers = polled(world, async (): Promise<readonly ListenerFinding[]> => {
+    const material = tls.current();
+    if (material === verified) return [];
+    const reasons = await Promise.all(peers.map((peer) => probeNode(nodeSecurity, peer, RESPONSE_MS)));
+    if (reasons.every((reason) => reason === null)) verified = material;
+    return peers.flatMap(({ id }, i) => {
+      const detail = `new connections to controller ${id} fail since the certificates were renewed: ${reasons[i]}`;
+      return reasons[i] === null ? [] : { listener, code: "peer", isProblem: true, detail };
+    });
+  });
+  return () => [...own(), ...ofPeers()];
+}
+
+/** A controller that is down or runs an older build has no findings. */
+async function askControllers(world: World, { quorum }: Coordination): Promise<readonly CertificateFinding[]> {
+  const responses = (quorum?.controllers() ?? []).map(async ({ id: nodeId, host, port }) => {
+    const response = await callOnce<Response>(world, { host, port }, METHOD, { kind: "certificates" }, RESPONSE_MS);
+    const findings: readonly (ListenerFinding | null)[] = Array.isArray(response?.findings) ? response.findings : [];
+    return findings.slice(0, FINDINGS_MAX).map((one) => ({
+      nodeId,
+      listener: String(one?.listener),
+      code: String(one?.code),
+      isProblem: one?.isProblem === true,
+      detail: String(one?.detail).slice(0, DETAIL_MAX_LENGTH),
+    }));
+  });
+  return (await Promise.all(responses)).flat();
+}
+
+/** Repeats `read` until the node stops. @returns a function that returns the latest result */
+function polled<T>(world: World, read: () => Promise<readonly T[]>): () => readonly T[] {
+  let latest: readonly T[] = [];
+  const schedule = () => world.clock.after(POLL_MS, () => world.own(poll(), "checking certificates"));
+  const poll = async (): Promise<void> => {
+    latest = await read();
+    schedule();
+  };
+  schedule();
+  return () => latest;
+}
