@@ -162,7 +162,7 @@ export class ControllerService {
     if (this.settings.has(MIN_ISR) && inForce !== undefined && inForce !== given)
       this.world.logger.warn(
         { inForce, given },
-        "min.insync.replicas in this node's configuration file is overridden: to change it, alter the cluster-wide broker setting",
+        "min.insync.replicas in this node's configuration file is overridden: to change it, run kontiki brokers alter --config min.insync.replicas=N",
       );
   }
 

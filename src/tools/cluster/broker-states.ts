@@ -29,11 +29,14 @@ export function brokerProblems(states: ReadonlyMap<number, ReportedState>): read
 }
 
 /** One line for each text, with the brokers that it is about. */
-export function sharedLines(ones: readonly { readonly id: number; readonly text: string }[]): readonly string[] {
+export function sharedLines(
+  ones: readonly { readonly id: number; readonly text: string }[],
+  noun = "broker",
+): readonly string[] {
   const sorted = [...ones].sort((a, b) => a.id - b.id);
   return [...groupBy(sorted, ({ text }) => text)].map(([text, some]) => {
     const ids = some.map(({ id }) => id);
-    return `${named("broker", ids)}: ${text}`;
+    return `${named(noun, ids)}: ${text}`;
   });
 }
 

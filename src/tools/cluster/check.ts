@@ -12,7 +12,7 @@ import {
 } from "../../client/cluster/kafka-client.js";
 import { isLoopback } from "../../node/addresses.js";
 import { type ListenerRequirements, probeListener, type ProbeResult } from "../../node/probe-listener.js";
-import { type CommandResult, UNHEALTHY } from "../common/result.js";
+import { UNHEALTHY } from "../common/result.js";
 import { sharedLines } from "./broker-states.js";
 import { authenticationLines, checkAuthentication, isAuthenticationVerified } from "./check-authentication.js";
 import { runningBrokers } from "./running-brokers.js";
@@ -39,7 +39,7 @@ const DIALLED: readonly string[] = [
 ];
 
 /** @param options `requireAuth`: also fail unless every listener is known to authenticate its clients */
-export async function check(client: KafkaClient, { requireAuth = false } = {}): Promise<CommandResult> {
+export async function check(client: KafkaClient, { requireAuth = false } = {}) {
   const { brokers, clusterId } = await client.metadata([]);
   if (brokers.length === 0)
     throw new UserError(`${addressText(client.address)} reports no live brokers: "kontiki status" shows why`);
@@ -98,6 +98,8 @@ export async function check(client: KafkaClient, { requireAuth = false } = {}): 
   };
   return { text: text.join("\n"), data, exitCode: healthy ? 0 : UNHEALTHY };
 }
+
+export type CheckReport = Awaited<ReturnType<typeof check>>["data"];
 
 const DOWN = 'the broker is down: restart it; "kontiki status" shows details';
 

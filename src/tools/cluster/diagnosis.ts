@@ -5,12 +5,14 @@
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
+import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor } from "../common/advice.js";
 import type { QuorumAnswer } from "../voters/election.js";
 import { describeMembers, laggingVoters, learnerNotes } from "../voters/members.js";
 import { brokerProblems } from "./broker-states.js";
 import { type BrokerInfo, brokerInfos } from "./brokers.js";
+import { certificateCaveats, certificateFindings, certificateLines } from "./certificates.js";
 import { deletedEarlyNotes, lossesByTopic } from "./deleted-early.js";
 import {
   damagedReplicas,
@@ -35,6 +37,7 @@ import {
 } from "./health.js";
 import type { Layout, Placement, TopicLayout } from "./layout.js";
 import { memoryNotes, memoryPressures, memoryProblems } from "./memory.js";
+import { overriddenCaveats, overriddenNotes, overriddenSettings } from "./overridden-settings.js";
 import { leaderSkew, leaderSkewNote } from "./leader-skew.js";
 import {
   quorumRack,
@@ -54,6 +57,7 @@ import {
   tooFewRacks,
   uncreatableTopics,
 } from "./setting-notes.js";
+import { visibleConfigs } from "./settings.js";
 import { missingBrokerNotes } from "./status-text.js";
 
 export type DiskFindings = ReturnType<typeof diskFindings>;
@@ -167,6 +171,7 @@ export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>,
     ],
     exposure: await exposureNotes(clients),
     storedDefault: await deletesByStoredDefault(clients),
+    overridden: await gather(clients, async ([id, client]) => overriddenSettings(id, await visibleConfigs(client, id))),
   };
 }
 
@@ -195,9 +200,10 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     replication = NOTHING_REPORTED,
   } = reports;
   const { layout, disks, infos, brokers, partitions, stranded, restoring, unchecked, sharedRacks: shared } = assessment;
-  const { missing, exposure, storedDefault } = settings;
+  const { missing, exposure, storedDefault, overridden } = settings;
   const quorum = answer.kind === "led" ? describeMembers(answer.quorum) : null;
   const memory = memoryPressures(states);
+  const certificates = certificateFindings(states);
   const criticalRack = quorumRack(quorum?.members ?? [], brokers);
   const problems = [
     ...brokerStateProblems(brokers, refused),
@@ -205,6 +211,7 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(quorum === null ? [] : laggingVoters(quorum)),
     ...diskProblems(disks.statuses),
     ...memoryProblems(memory),
+    ...certificateLines(certificates.filter(({ isProblem }) => isProblem)),
     ...replication.unanswered.map((id) => `broker ${id} did not report whether its partitions are stalled`),
     ...assessment.impact,
     ...(restoring.length === 0 ? [] : [unfinishedRestoreProblem(restoring)]),
@@ -234,6 +241,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(stranded === undefined ? [] : [strandedNote(stranded, adviser)]),
     ...disks.notes,
     ...memoryNotes(memory),
+    ...certificateLines(certificates.filter(({ isProblem }) => !isProblem)),
+    ...overriddenNotes(overridden, adviser),
     ...exposure,
   ];
   const shortened = lossesByTopic(disks.deletedEarly).map(({ topic }) => topic);
@@ -242,6 +251,8 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early to free disk space`]),
     ...(shared.length === 0 ? [] : [sharedRacksText(shared.length)]),
     ...(criticalRack === null ? [] : [`the quorum depends on rack ${criticalRack.rack}`]),
+    ...overriddenCaveats(overridden),
+    ...certificateCaveats(certificates),
   ];
   const but = caveats.length === 0 ? "" : `, but ${caveats.join(" and ")}`;
   const healthy = `${counted(partitions, "partition")} of ${counted(layout.length, "topic")}, all healthy${but}`;

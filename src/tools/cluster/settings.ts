@@ -15,10 +15,11 @@ export async function brokerConfigs(cluster: ClusterClient, id: number, keys: re
   return (await cluster.tryBroker(id, describe))?.[0].configs ?? [];
 }
 
-/** The same on a connection, and none where the user has no right to see them. */
-export async function visibleConfigs(broker: KafkaClient, id: number, keys: readonly string[]) {
+/** A broker's settings, or none without the permission. Without `keys`, all of them, with their synonyms. */
+export async function visibleConfigs(broker: KafkaClient, id: number, keys?: readonly string[]) {
+  const options = keys === undefined ? { withSynonyms: true } : { keys };
   const describe = async () =>
-    (await broker.may("describe-configs")) ? describeConfigs(broker, "broker", [String(id)], { keys }) : null;
+    (await broker.may("describe-configs")) ? describeConfigs(broker, "broker", [String(id)], options) : null;
   return (await answered(describe()))?.[0].configs ?? [];
 }
 

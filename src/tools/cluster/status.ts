@@ -8,6 +8,7 @@ import { adviserFor } from "../common/advice.js";
 import { type CommandResult, UNHEALTHY } from "../common/result.js";
 import { askQuorum, waitForElection } from "../voters/election.js";
 import { brokerStates, hasHungDisk, refusedBrokers } from "./broker-states.js";
+import { certificateFindings } from "./certificates.js";
 import { assess, diagnose, diskFindings, outsideProblem, settingFindings, unhealthyText } from "./diagnosis.js";
 import { disksText } from "./disk-status.js";
 import { disksOf } from "./disk-usage.js";
@@ -34,7 +35,7 @@ interface StatusOptions {
   readonly bootstrap?: string;
 }
 
-export async function status(client: KafkaClient, options: StatusOptions = { all: false }): Promise<CommandResult> {
+export async function status(client: KafkaClient, options: StatusOptions = { all: false }): Promise<Look["result"]> {
   const { clock } = client.reach;
   for (const untilMs = clock.nowMs() + SETTLE_MS; ; await clock.sleep(RETRY_MS)) {
     const state = await client.reportedState();
@@ -46,8 +47,10 @@ export async function status(client: KafkaClient, options: StatusOptions = { all
   }
 }
 
+export type StatusReport = Awaited<ReturnType<typeof look>>["result"]["data"];
+
 interface Look {
-  readonly result: CommandResult;
+  readonly result: CommandResult & { readonly data: StatusReport };
   readonly mayPass: boolean;
 }
 
@@ -68,13 +71,15 @@ async function outsideCluster(client: KafkaClient, state: ReportedState): Promis
     sharedRacks: [],
     quorumRack: null,
     memory: [],
+    certificates: [],
+    overridden: [],
     disks: [],
     notes: [],
   };
   return { result: { text: unhealthyText([problem]), data, exitCode: UNHEALTHY }, mayPass: true };
 }
 
-async function look(brokerClients: ClusterClient, options: StatusOptions): Promise<Look> {
+async function look(brokerClients: ClusterClient, options: StatusOptions) {
   const client = brokerClients.first;
   const { all, hasOptions = true, note = () => undefined, revive = null, bootstrap } = options;
   let isConnected = false;
@@ -132,6 +137,8 @@ async function look(brokerClients: ClusterClient, options: StatusOptions): Promi
     sharedRacks: assessment.sharedRacks,
     quorumRack,
     memory: memoryPressures(states),
+    certificates: certificateFindings(states),
+    overridden: settings.overridden,
     disks,
     notes,
   };

@@ -34,7 +34,7 @@ async function start(nodes: number, partitions: number, settings = {}) {
       run((client) => writeRecord(client, "t", { partition: 0, key: null, value: Buffer.alloc(bytes) })),
     status: async () => {
       const result = await run((client) => status(client));
-      return { ...result, data: result.data as { catchUps: CatchUp[] } };
+      return { ...result, data: result.data as { catchUps: readonly CatchUp[] } };
     },
     console: () => run((client) => overview(client, memory)),
     explain: (partition = 0) => run((client) => explainPartition(client, { topic: "t", partition })),

@@ -1,7 +1,6 @@
 /** The views of three nodes in simulated time: while they are well, and while they fail one after the other. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { KafkaClient } from "../../../src/client/cluster/kafka-client.js";
-import type { UnhealthyPartition } from "../../../src/tools/cluster/health.js";
 import { status } from "../../../src/tools/cluster/status.js";
 import { createTopic } from "../../../src/tools/cluster/topics.js";
 import { ViewMemory } from "../../../src/tools/overview/activity/memory.js";
@@ -41,7 +40,7 @@ async function expectAsStatus(id = 1) {
   const told = await run((client) => status(client), id);
   const beganMs = live.sim.nowMs;
   const view = await run((client) => overview(client, memory), id);
-  const data = told.data as { healthy: boolean; notes: string[]; unhealthy: UnhealthyPartition[]; partitions: number };
+  const { data } = told;
   const withoutTimes = (text: string) => text.replaceAll(/\d+ seconds?/g, "some seconds");
   expect(withoutTimes(told.text).split("\n")).toContain(withoutTimes(view.verdict.sentence));
   expect(view.verdict).toMatchObject({ healthy: data.healthy, notes: data.notes });
