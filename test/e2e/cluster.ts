@@ -120,7 +120,8 @@ export class ProcessCluster {
       env: { ...process.env, ...environment },
       stdio: ["ignore", "pipe", "pipe"],
     });
-    const node: RunningNode = { process: child, ready: false, lines: [] };
+    // A dedicated controller logs no readiness, but the brokers' readiness shows that the quorum works.
+    const node: RunningNode = { process: child, ready: environment["KAFKA_PROCESS_ROLES"] === "controller", lines: [] };
     const take = (chunk: Buffer) => {
       for (const line of chunk
         .toString("utf8")

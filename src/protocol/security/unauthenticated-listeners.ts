@@ -50,6 +50,11 @@ export function unauthenticatedListeners(setting: SettingLookup): readonly Unaut
   return [...open, ...openNodePort(setting)];
 }
 
+/** The names of the broker listeners without TLS. */
+export function unencryptedListeners(setting: SettingLookup): readonly string[] {
+  return brokerListeners(setting).flatMap(({ name, protocol }) => (protocol.endsWith("SSL") ? [] : name));
+}
+
 /** The port for RPC between nodes: the controller listener or, with ZooKeeper, the control plane. */
 function openNodePort(setting: SettingLookup): readonly UnauthenticatedListener[] {
   const reserved = nodeListenerNames(setting);
