@@ -15,7 +15,7 @@ export function authority(name = "ca") {
   return {
     certificate: readFileSync(join(folder, "ca.crt"), "utf8"),
     /** @param names DNS names and addresses. @returns a Secret's data, by cert-manager's keys */
-    sign(subject, names) {
+    sign(subject, names, extensions = []) {
       const alternatives = names.map((one) => `${/^[\d.]+$|:/.test(one) ? "IP" : "DNS"}:${one}`).join(",");
       openssl(
         folder,
@@ -34,6 +34,7 @@ export function authority(name = "ca") {
         ],
         ...["-CA", "ca.crt", "-CAkey", "ca.key", "-addext", `subjectAltName=${alternatives}`],
         ...["-addext", "basicConstraints=critical,CA:FALSE"],
+        ...extensions.flatMap((one) => ["-addext", one]),
       );
       return Object.fromEntries(
         ["tls.crt", "tls.key", "ca.crt"].map((file) => [file, readFileSync(join(folder, file), "utf8")]),

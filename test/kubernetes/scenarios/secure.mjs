@@ -46,12 +46,13 @@ async function addShop(cluster, pod) {
 export const SECURE = {
   secure: {
     layout: "none",
-    what: "install with TLS, logins and rights; a new certificate, then a new authority, while a client writes",
+    what: "install with TLS, logins and rights; an unusable and a good certificate, then a new authority, while a client writes",
     async play({ cluster }) {
       const [first, second] = [authority("first"), authority("second")];
       try {
         const both = first.certificate + second.certificate;
-        await secret("kontiki-tls", { ...first.sign("kontiki", NAMES), "ca.crt": first.certificate });
+        const initial = first.sign("kontiki", NAMES);
+        await secret("kontiki-tls", initial);
         await secret("kontiki-admin", ADMINISTRATOR);
         await secret("shop", { ...SHOP, "ca.crt": both });
         Object.assign(cluster.values, SMALL, {
@@ -71,9 +72,21 @@ export const SECURE = {
         const before = await identities(cluster, "");
         await client.mark();
 
+        await secret("kontiki-tls", first.sign("kontiki", NAMES, ["extendedKeyUsage=serverAuth"]));
+        const status = () => cluster.kontiki(pod, "status").catch((error) => error.message);
+        const rejection = /code 2\n[^]*not healthy: nodes \d+, \d+, \d+ \(CONTROLLER, REPLICATION\).*clientAuth/;
+        const rejectedMs = await timed(() =>
+          until("status names the rejected certificate", SHOWN_MS, async () => rejection.test(await status()), 5_000),
+        );
+        await takenUp(cluster, [PORTS.replication, PORTS.controllers], initial);
+        await client.flows();
+
         const renewed = { ...first.sign("kontiki", NAMES), "ca.crt": first.certificate };
         await secret("kontiki-tls", renewed);
         const renewedMs = await takenUp(cluster, Object.values(PORTS), renewed);
+        await until("status is healthy again", 60_000, async () => /all healthy$/m.test(await status()), 2_000);
+        // The chart keeps Kafka's automatic topic creation, and the lab's image has the Node.js of this machine.
+        await cluster.kontiki(pod, "check", "--production", "--skip", "auto-create,hosts");
 
         const again = { ...first.sign("kontiki", NAMES), "ca.crt": both };
         await secret("kontiki-tls", again);
@@ -86,7 +99,7 @@ export const SECURE = {
         const result = await client.finish();
         await cluster.roll("controller"); // nodes that start now meet those that have changed
         await cluster.remove();
-        return `installed in ${seconds(installMs)}; a new certificate in use after ${seconds(renewedMs)}, one of a new authority after ${seconds(otherMs)}, no restart; ${clientText(result)}`;
+        return `installed in ${seconds(installMs)}; an unusable certificate reported after ${seconds(rejectedMs)}; a new certificate in use after ${seconds(renewedMs)}, one of a new authority after ${seconds(otherMs)}, no restart; ${clientText(result)}`;
       } finally {
         first.remove();
         second.remove();
