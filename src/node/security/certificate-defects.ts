@@ -33,17 +33,22 @@ export interface Inspection {
 
 export async function inspect({ tls, host }: CertificateUse, material: TlsMaterial): Promise<Inspection> {
   const pem = material.own?.chain ?? "";
-  const chain = parseCertificates(pem);
-  const last = chain.at(-1);
-  // A CA that was extended with the same key is in the trust store twice.
-  const issuers = parseCertificates(material.authorities)
-    .filter((ca) => last?.checkIssued(ca) && keysOf([ca]).some((key) => last.verify(key)) && !last.raw.equals(ca.raw))
-    .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo));
   return {
-    selfTest: await testIdentity({ ...tls, current: () => material }, null),
-    path: [...chain, ...issuers.slice(0, 1)],
+    selfTest: await testIdentity({ ...tls, current: () => material }, null, tls.clients !== "none"),
+    path: pathOf(parseCertificates(pem), parseCertificates(material.authorities)),
     otherNames: host === null || !tls.checksNames ? null : otherNamesOf(pem, host),
   };
+}
+
+/** As in OpenSSL, the path ends at the first trusted issuer, so an expired cross-certificate beyond it is harmless. */
+function pathOf(chain: readonly X509Certificate[], trusted: readonly X509Certificate[]): readonly X509Certificate[] {
+  for (const [depth, last] of chain.entries()) {
+    const [issuer] = trusted
+      .filter((ca) => last.checkIssued(ca) && keysOf([ca]).some((key) => last.verify(key)) && !last.raw.equals(ca.raw))
+      .sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo)); // a CA may have been extended with the same key
+    if (issuer !== undefined) return [...chain.slice(0, depth + 1), issuer];
+  }
+  return chain;
 }
 
 /** @returns the most specific defect first */
@@ -93,11 +98,13 @@ export const noHandshake = (reason: string): string =>
 
 /**
  * The reason to keep the current certificate, if any. A defect that both certificates have is no reason: the cluster
- * evidently works with it, and the current certificate would eventually expire.
+ * evidently works with it, and the current certificate would eventually expire. Once it has, every peer rejects it, so
+ * a warning is no reason either.
  */
 export function renewalObstacle(current: readonly Defect[], next: readonly Defect[]): string | null {
   const isNew = ({ kind }: Defect) => kind !== "expires-soon" && !current.some((defect) => defect.kind === kind);
-  return next.find(isNew)?.text ?? null;
+  const hasExpired = current.some(({ kind }) => kind === "validity");
+  return next.find((defect) => isNew(defect) && !(hasExpired && defect.severity === "warning"))?.text ?? null;
 }
 
 /** Names the trusted CAs whose certificates Java accepts and OpenSSL may reject. */

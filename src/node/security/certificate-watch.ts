@@ -74,14 +74,16 @@ class ListenerWatch {
 
   async poll(): Promise<void> {
     const { world, use } = this;
-    await use.tls.renew(world, async (next) =>
-      renewalObstacle(this.#defects(), this.#defects(await inspect(use, next))),
-    );
+    let candidate: Inspection | undefined;
+    await use.tls.renew(world, async (next) => {
+      candidate = await inspect(use, next);
+      return renewalObstacle(this.#defects(), this.#defects(candidate));
+    });
     const { material, untilMs } = use.tls.state();
     const isRenewed = material !== this.material;
     const isDistrusted = this.#defects().some(({ kind }) => kind === "trust");
     if (isRenewed || (isDistrusted && world.clock.nowMs() - this.#inspectedMs >= RETEST_MS)) {
-      this.inspection = await inspect(use, material);
+      this.inspection = isRenewed && candidate !== undefined ? candidate : await inspect(use, material);
       this.material = material;
       this.#inspectedMs = world.clock.nowMs();
     }

@@ -18,6 +18,7 @@ import { type ListenerFinding, watchCertificates } from "./certificate-watch.js"
 import { POLL_MS } from "./key-stores.js";
 
 const METHOD = "kontiki.controller.v1.Controller/Certificates";
+const PROBE_MS = 20_000;
 const RESPONSE_MS = 3_000;
 const FINDINGS_MAX = 20;
 const DETAIL_MAX_LENGTH = 2_000;
@@ -54,7 +55,7 @@ export async function watchBrokerCertificates(
   const ofListeners = await watchCertificates(world, [...brokerUses(config, brokerIds), ...https]);
   const ofNodePort = config.roles.controller ? () => [] : await watchNodePort(world, config, brokerIds);
   const ofControllers =
-    config.nodeSecurity === null ? () => [] : polled(world, () => askControllers(world, coordination));
+    config.nodeSecurity === null ? () => [] : polled(world, POLL_MS, () => askControllers(world, coordination));
   return () => [
     ...[...ofListeners(), ...ofNodePort()].map((finding) => ({ nodeId: config.nodeId, ...finding })),
     ...ofControllers(),
@@ -69,23 +70,19 @@ const registeredBrokerIds = (image: MetadataImage): readonly number[] =>
 
 /**
  * A self-test cannot show whether the other nodes accept a new CA or subject, and open connections would hide that
- * until they break. After a renewal, the node therefore opens test connections until no controller rejects it. It does
- * not revert the renewal, because nodes that share their files load them at different times.
+ * until they break. Either side's files can change, so a node regularly opens a test connection to each controller. A
+ * failure does not revert a renewal, because nodes that share their files load them at different times.
  */
 async function watchNodePort(world: World, config: ProcessConfig, brokerIds: BrokerIds) {
   const own = await watchCertificates(world, nodePortUses(config, brokerIds));
   if (config.coordinator !== "raft" || config.nodeSecurity === null) return own;
   const { nodeSecurity } = config;
-  const { name: listener, tls } = nodeSecurity.listener;
+  const listener = nodeSecurity.listener.name;
   const peers = config.voters.filter(({ id }) => id !== config.nodeId);
-  let verified = tls.current();
-  const ofPeers = polled(world, async (): Promise<readonly ListenerFinding[]> => {
-    const material = tls.current();
-    if (material === verified) return [];
+  const ofPeers = polled(world, PROBE_MS, async (): Promise<readonly ListenerFinding[]> => {
     const reasons = await Promise.all(peers.map((peer) => probeNode(nodeSecurity, peer, RESPONSE_MS)));
-    if (reasons.every((reason) => reason === null)) verified = material;
     return peers.flatMap(({ id }, i) => {
-      const detail = `new connections to controller ${id} fail since the certificates were renewed: ${reasons[i]}`;
+      const detail = `new connections to controller ${id} fail, because the two nodes' certificates or trust stores do not match: ${reasons[i]}`;
       return reasons[i] === null ? [] : { listener, code: "peer", isProblem: true, detail };
     });
   });
@@ -108,10 +105,14 @@ async function askControllers(world: World, { quorum }: Coordination): Promise<r
   return (await Promise.all(responses)).flat();
 }
 
-/** Repeats `read` until the node stops. @returns a function that returns the latest result */
-function polled<T>(world: World, read: () => Promise<readonly T[]>): () => readonly T[] {
+/**
+ * Repeats `read` until the node stops, and more often while it finds something, so that a repair shows quickly.
+ * @returns a function that returns the latest result
+ */
+function polled<T>(world: World, intervalMs: number, read: () => Promise<readonly T[]>): () => readonly T[] {
   let latest: readonly T[] = [];
-  const schedule = () => world.clock.after(POLL_MS, () => world.own(poll(), "checking certificates"));
+  const schedule = () =>
+    world.clock.after(latest.length > 0 ? POLL_MS : intervalMs, () => world.own(poll(), "checking certificates"));
   const poll = async (): Promise<void> => {
     latest = await read();
     schedule();

@@ -46,7 +46,7 @@ export const CHECKLIST: readonly Item[] = [
   { name: "racks", requires: "Replicas and voters are spread over racks", verify: racks },
   { name: "auto-create", requires: "A misspelled name creates no topic", verify: autoCreate },
   { name: "encryption", requires: "Every broker listener uses TLS", verify: encryption },
-  { name: "certificates", requires: "Certificates work, and last another week", verify: certificates },
+  { name: "certificates", requires: "Certificates are valid, and no renewal was rejected", verify: certificates },
   { name: "authentication", requires: "Every listener authenticates its peers", verify: authentication },
   { name: "authorization", requires: "ACLs are enforced", verify: authorization },
   { name: "overrides", requires: "No stored value overrides a configuration file", verify: overrides },

@@ -97,6 +97,7 @@ describe("at startup", () => {
     ["node-1.example.com", { names: ["node-1.example.com"] }, null],
     ["node-1.example.com", { names: ["*.example.com"] }, null],
     ["node-1.example.com", { names: ["node-2.example.com", "localhost"] }, "DNS:node-2.example.com, DNS:localhost"],
+    ["node-1.example.com.", { names: ["node-1.example.com"] }, null],
     ["10.0.0.1", { addresses: ["10.0.0.1"] }, null],
     ["10.0.0.1", { names: ["10.0.0.1"], addresses: ["10.0.0.2"] }, "DNS:10.0.0.1, IP Address:10.0.0.2"],
     ["node-1.example.com", { names: [], addresses: [], subject: "CN=node-9" }, "CN=node-9"],
@@ -159,6 +160,15 @@ describe("a renewal", () => {
     save(next);
     await node.poll();
     expect(node.serving(next)).toEqual(ALL);
+  });
+
+  test("that only some clients reject replaces an expired certificate", async () => {
+    const node = await start(issue({ untilHours: 1 }));
+    const next = issue({ names: ["elsewhere"] });
+    save(next);
+    advance(2 * 3_600_000);
+    await node.poll();
+    expect(node.serving(next)).toEqual(["CLIENT"]);
   });
 
   test("is accepted once its validity has begun", async () => {

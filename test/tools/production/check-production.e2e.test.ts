@@ -117,7 +117,7 @@ test("status reports a controller's rejected certificate, and a renewal that oth
   const poll = () => expect.poll(reported, { timeout: 60_000, interval: 2_000 });
   issue(1, { purpose: "server" });
   issue(4, { subject: "CN=misspelled" });
-  await poll().toEqual([2, "1 CONTROLLER rejected", "4 CONTROLLER peer"]);
+  await poll().toEqual([2, "1 CONTROLLER rejected", ...[1, 2, 3, 4].map((id) => `${id} CONTROLLER peer`)]);
   issue(1, { untilHours: 24 });
   issue(4);
   await poll().toEqual([0, "1 CONTROLLER expires-soon"]);

@@ -11,8 +11,11 @@ import { verifyError } from "./handshake.js";
 export type SelfTest =
   { readonly failure: string } | { readonly asServer: string | null; readonly asClient: string | null };
 
-/** @param host the name that the server's certificate must have; null: any */
-export async function testIdentity(identity: TlsIdentity, host: string | null): Promise<SelfTest> {
+/**
+ * @param host the name that the server's certificate must have; null: any
+ * @param requestCert whether to test the client role too
+ */
+export async function testIdentity(identity: TlsIdentity, host: string | null, requestCert = true): Promise<SelfTest> {
   const sockets: tls.TLSSocket[] = [];
   try {
     const secureContext = contextOf(identity);
@@ -21,7 +24,7 @@ export async function testIdentity(identity: TlsIdentity, host: string | null): 
     const server = new tls.TLSSocket(far, {
       secureContext,
       isServer: true,
-      requestCert: true,
+      requestCert,
       rejectUnauthorized: false,
     });
     const client = tls.connect({ secureContext, socket: near, rejectUnauthorized: false });
@@ -31,7 +34,10 @@ export async function testIdentity(identity: TlsIdentity, host: string | null): 
     );
     const otherName = host === null ? null : tls.checkServerIdentity(host, client.getPeerCertificate());
     const reason = (error: unknown) => (error == null ? null : reasonOf(error));
-    return { asServer: reason(verifyError(client) ?? otherName), asClient: reason(verifyError(server)) };
+    return {
+      asServer: reason(verifyError(client) ?? otherName),
+      asClient: requestCert ? reason(verifyError(server)) : null,
+    };
   } catch (error) {
     return { failure: reasonOf(error) };
   } finally {

@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import { checkServerIdentity } from "node:tls";
 
 /** Other attributes are written by OID, with their value in hex. */
 const TYPES: { readonly [oid: string]: string } = {
@@ -112,5 +113,7 @@ function readOid(bytes: Buffer): string {
 export function otherNamesOf(chain: string, host: string): string | null {
   const certificate = new X509Certificate(chain);
   const found = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
-  return found === undefined ? (certificate.subjectAltName ?? certificate.subject) : null;
+  // Node accepts a few more names than OpenSSL, such as a host with a trailing dot.
+  const isRejected = found === undefined && checkServerIdentity(host, certificate.toLegacyObject()) !== undefined;
+  return isRejected ? (certificate.subjectAltName ?? certificate.subject) : null;
 }
