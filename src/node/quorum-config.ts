@@ -61,7 +61,9 @@ function readVoters(settings: Settings, self: Self): readonly Voter[] {
     throw new SettingsError(`${VOTERS}: duplicate id`);
   const isVoter = voters.some((voter) => voter.id === self.id);
   if (self.controller && !isVoter)
-    throw new SettingsError(`${VOTERS}: add node ${self.id} as id@host:port, because it has the controller role`);
+    throw new SettingsError(
+      `${VOTERS}: node ${self.id} has the controller role, but is not in the list. To add a broker, set process.roles=broker. To add a controller, add node ${self.id} as id@host:port on all nodes, and run "kontiki voters set" if the cluster already exists`,
+    );
   if (!self.controller && isVoter)
     throw new SettingsError(`${VOTERS}: node ${self.id} is in the list but process.roles does not include controller`);
   return voters;

@@ -289,6 +289,11 @@ describe("what a node is", () => {
       expect(() => config({}, [name])).toThrow(`${name} is required`);
   });
 
+  test("a new node with a voter's settings is told how to become a broker", () => {
+    expect(() => config({ "node.id": "4" })).toThrow("To add a broker, set process.roles=broker.");
+    expect(config({ "node.id": "4", "process.roles": "broker" }).controllerListener).toBeNull();
+  });
+
   test("rules between settings", () => {
     expect(() => config({ "broker.id": "2" })).toThrow("node.id and broker.id differ");
     expect(() => config({ "controller.quorum.voters": "2@localhost:9093" })).toThrow("add node 1 as id@host:port");
