@@ -130,3 +130,18 @@ test("a walk that lets it in does not bring back who was unregistered meanwhile"
   expect(model.walk(unfenceBlock, 2)).toBe(true);
   expect(model.image.broker(nodeId(2))).toMatchObject({ fenced: true, unregistered: true });
 });
+
+test("a new broker with the id of a drained and unregistered one gets replicas, and keeps its other settings", () => {
+  const model = cluster([1], 1, 2);
+  const changes = [
+    { name: "cordoned.log.dirs", value: "*" },
+    { name: "max.connections", value: "100" },
+  ];
+  model.commit([{ kind: "config-changed", type: "broker", name: "2", changes }]);
+  model.fence(2);
+  unregister(model, 2);
+  model.register(2, { disk: 1 });
+  model.unfence(2);
+  expect(create(model, "wide", { partitions: 1, replicationFactor: 2, assignments: [] })?.error).toBe("NONE");
+  expect([...model.image.config("broker", "2").keys()]).toEqual(["max.connections"]);
+});

@@ -5,6 +5,7 @@
 import { NO_UUID, type NodeId } from "../../../platform/base/ids.js";
 import type { BrokerRegistration, TopicIdPartition } from "../coordination.js";
 import type { BrokerState, ClusterImage } from "../../metadata/cluster-image.js";
+import { CORDONED } from "../../metadata/cordon.js";
 import type { PartitionImage } from "../../metadata/image.js";
 import { replay } from "../../metadata/replay.js";
 import { isConditionId } from "../../metadata/replica-condition.js";
@@ -339,5 +340,12 @@ export function decideUnregister(image: ClusterImage, id: NodeId, context: Decid
   return answer({ error: "NONE", message: null }, [
     ...records,
     { kind: "broker-unregistered", id, secret: `${context.uuid()}${context.uuid()}` },
+    ...cordonRemoval(image, String(id)),
   ]);
+}
+
+/** The cordon of a drain would otherwise apply to the next broker with this id. */
+function cordonRemoval(image: ClusterImage, name: string): readonly MetadataRecord[] {
+  if (!image.config("broker", name).has(CORDONED)) return [];
+  return [{ kind: "config-changed", type: "broker", name, changes: [{ name: CORDONED, value: null }] }];
 }
