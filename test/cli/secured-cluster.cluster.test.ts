@@ -13,6 +13,7 @@ import { KafkaClient } from "../../src/client/cluster/kafka-client.js";
 import { check } from "../../src/tools/cluster/check.js";
 import { status } from "../../src/tools/cluster/status.js";
 import { createTopic, listTopics } from "../../src/tools/cluster/topics.js";
+import { previewDeleteUser } from "../../src/tools/overview/access/users.js";
 import { abortHanging } from "../../src/tools/transactions/abort.js";
 import { errorCode } from "../../src/protocol/wire/errors.js";
 import { GiveUpPartitionRequest, GiveUpPartitionResponse } from "../../src/protocol/wire/internal/give-up-partition.js";
@@ -189,4 +190,15 @@ test("check --require-auth fails if the user may not read the brokers' settings"
   const shown = await as("guest", "one", "PLAIN", (client) => check(client, { requireAuth: true }));
   expect(shown.text).toContain("note: broker 1: not checked");
   expect(shown).toMatchObject({ exitCode: 2, data: { authentication: { bypasses: [], unchecked: [1] } } });
+});
+
+test("the configured administrator's password can be changed, and deleting it restores the configured one", async () => {
+  const deleteAdmin = (client: KafkaClient) => deleteUser(client, "admin");
+  expect((await give("admin", "known", "second")).text).toContain("overrides kontiki.admin.password");
+  await expect(asAdmin(topics)).rejects.toThrow("rejected user admin");
+  await as("admin", "second", "SCRAM-SHA-512", async (client) => {
+    expect((await previewDeleteUser(client, { name: "admin" })).notes[0]).toContain("can still authenticate");
+    expect((await deleteAdmin(client)).text).toContain("can still authenticate");
+  });
+  await expect(asAdmin(deleteAdmin)).rejects.toThrow("user admin is defined in the nodes' configuration");
 });

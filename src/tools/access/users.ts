@@ -3,6 +3,7 @@ import { counted } from "../../platform/base/counted.js";
 import { didYouMean } from "../../platform/base/similar-names.js";
 import { table } from "../../platform/base/table.js";
 import { SCRAM_MECHANISMS, type ScramMechanism } from "../../protocol/security/scram.js";
+import { describeConfigs } from "../../client/admin/configs.js";
 import { hasFailed } from "../../client/admin/results.js";
 import {
   alterUserScramCredentials,
@@ -14,6 +15,20 @@ import { UserError } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
 import { refusalOf, rightTo } from "../../client/cluster/refusals.js";
 import type { CommandResult } from "../common/result.js";
+
+const ADMIN_USER = "kontiki.admin.user";
+const ADMIN_OVERRIDDEN =
+  "note: this password overrides kontiki.admin.password. Update that setting on every node, because commands that read a node's configuration authenticate with it";
+export const ADMIN_REMAINS = "can still authenticate with the kontiki.admin.password that each node read at startup";
+
+/** This user exists even without stored credentials. False if the caller may not describe a broker's settings. */
+export async function isConfiguredAdmin(client: KafkaClient, name: string): Promise<boolean> {
+  if (!(await client.may("describe-configs"))) return false;
+  // The id of the connected broker is unknown. It describes itself, and rejects the other ids.
+  const ids = (await client.metadata([])).brokers.map(({ nodeId }) => String(nodeId));
+  const brokers = await describeConfigs(client, "broker", ids, { keys: [ADMIN_USER] });
+  return brokers.some(({ configs }) => configs.some((one) => one.name === ADMIN_USER && one.value === name));
+}
 
 export async function listUsers(client: KafkaClient): Promise<CommandResult> {
   const users = await describeUserScramCredentials(client, null);
@@ -43,7 +58,7 @@ export async function passwordMechanisms(
   const [known] = await describeUserScramCredentials(client, [name]);
   if (user === "new" && known !== undefined)
     throw new UserError(`user ${name} exists; "kontiki users password ${name}" changes the password`);
-  if (user === "known" && known === undefined)
+  if (user === "known" && known === undefined && !(await isConfiguredAdmin(client, name)))
     throw await unknownUser(client, name, `"kontiki users add ${name}" adds one`);
   return only === null ? SCRAM_MECHANISMS.filter((mechanism) => isKept(mechanism, known)) : [only];
 }
@@ -51,13 +66,14 @@ export async function passwordMechanisms(
 export async function setPassword(client: KafkaClient, name: string, options: PasswordOptions): Promise<CommandResult> {
   const { iterations } = options;
   const mechanisms = await passwordMechanisms(client, name, options);
+  const note = (await isConfiguredAdmin(client, name)) ? `\n${ADMIN_OVERRIDDEN}` : "";
   const password = await options.password();
   await alterEach(
     client,
     mechanisms.map((mechanism) => ({ name, mechanism, password, iterations })),
   );
   const what = options.user === "new" ? `added user ${name}` : `changed the password of ${name}`;
-  return { text: `${what}, for ${mechanisms.join(" and ")}`, data: { name, mechanisms, iterations } };
+  return { text: `${what}, for ${mechanisms.join(" and ")}${note}`, data: { name, mechanisms, iterations } };
 }
 
 /** A new password replaces the old one for all mechanisms that the user has, and adds none. */
@@ -67,13 +83,20 @@ function isKept(mechanism: ScramMechanism, known: User | undefined): boolean {
 
 export async function deleteUser(client: KafkaClient, name: string): Promise<CommandResult> {
   const [known] = await describeUserScramCredentials(client, [name]);
+  const isAdmin = await isConfiguredAdmin(client, name);
+  if (known === undefined && isAdmin)
+    throw new UserError(
+      `user ${name} is defined in the nodes' configuration: remove ${ADMIN_USER} and kontiki.admin.password there, and restart the nodes`,
+    );
   if (known === undefined) throw await unknownUser(client, name, '"kontiki users list" shows all users');
   const mechanisms = SCRAM_MECHANISMS.filter((mechanism) => isKept(mechanism, known));
   await alterEach(
     client,
     mechanisms.map((mechanism) => ({ name, mechanism, password: null })),
   );
-  const text = `deleted user ${name}; its ACLs were kept: see "kontiki acls list --principal ${name}"`;
+  const text = isAdmin
+    ? `deleted the stored password of ${name}, who ${ADMIN_REMAINS}`
+    : `deleted user ${name}; its ACLs were kept: see "kontiki acls list --principal ${name}"`;
   return { text, data: { name, deleted: true } };
 }
 

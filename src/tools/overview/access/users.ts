@@ -7,7 +7,7 @@ import { describeUserScramCredentials } from "../../../client/admin/users.js";
 import { UsageError } from "../../../client/cluster/errors.js";
 import type { KafkaClient } from "../../../client/cluster/kafka-client.js";
 import { checkedPassword } from "../../access/password.js";
-import { deleteUser, passwordMechanisms, setPassword } from "../../access/users.js";
+import { ADMIN_REMAINS, deleteUser, isConfiguredAdmin, passwordMechanisms, setPassword } from "../../access/users.js";
 import { oneOf } from "../../common/input-values.js";
 import { checkPreviewed, commandText, digestOf, firstRows } from "../changes/preview.js";
 import { typed } from "../forms.js";
@@ -72,14 +72,15 @@ interface Named {
 export async function previewDeleteUser(client: KafkaClient, { name }: Named): Promise<Preview> {
   const plan = await deletePlan(client, name);
   const isOwn = name === client.user;
+  const lockout = isOwn
+    ? "This locks you out: you are logged in as this user. Only another administrator can add the user again."
+    : "Clients can no longer authenticate as this user.";
   return {
     summary: `User ${name} will be deleted.`,
     columns: COLUMNS,
     ...firstRows([[name, plan.mechanisms.join(", ")]]),
     notes: [
-      isOwn
-        ? "This locks you out: you are logged in as this user. Only another administrator can add the user again."
-        : "Clients can no longer authenticate as this user.",
+      (await isConfiguredAdmin(client, name)) ? `This user ${ADMIN_REMAINS}.` : lockout,
       "The user's ACLs and quotas are kept, and apply to any new user with the same name.",
     ],
     command: commandText("users delete", name, []),
