@@ -22,6 +22,8 @@ export interface StopOptions {
 const DEFAULT: Address = { host: "127.0.0.1", port: 8080 };
 const RETRY_MS = 250;
 const TIMEOUT_MS = 5_000;
+/** An exiting process does not respond while it waits for disk I/O. Its exit resets the pending connection. */
+const EXIT_TIMEOUT_MS = 120_000;
 /** The exit code if the deadline passed before the shutdown was safe. */
 const UNSAFE = 3;
 
@@ -34,7 +36,7 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
   };
   const path = `/stop?waitMs=${wait}${prepare ? "" : "&end=true"}`;
   for (let last: StopAnswer | null = null; ;) {
-    const answer: StopAnswer | null = await ask(at, path, last !== null);
+    const answer: StopAnswer | null = await ask(at, path, last);
     if (answer === null && last?.phase !== "safe")
       throw new UserError(`the node at ${where} exited before it reported that stopping was safe`);
     if (last?.phase !== "safe") for (const wait of answer?.waits ?? []) printOnce(`waiting: ${wait}`);
@@ -50,11 +52,13 @@ export async function stopNode({ config, at = listenerOf(config), wait, prepare 
   }
 }
 
-/** Null once the node has exited. */
-async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAnswer | null> {
+/** Null once the node has exited. @param last its previous response */
+async function ask(at: Address, path: string, last: StopAnswer | null): Promise<StopAnswer | null> {
   const where = addressText(at);
+  const isExiting = last?.phase === "safe";
   try {
-    const { status, body } = await commandOverHttp({ ...at, path, timeoutMs: TIMEOUT_MS });
+    const timeoutMs = isExiting ? EXIT_TIMEOUT_MS : TIMEOUT_MS;
+    const { status, body } = await commandOverHttp({ ...at, path, timeoutMs });
     if (status === 200) return JSON.parse(body) as StopAnswer;
     throw new UserError(
       status === 403
@@ -63,7 +67,11 @@ async function ask(at: Address, path: string, wasThere: boolean): Promise<StopAn
     );
   } catch (error) {
     if (!(error instanceof NetworkFault)) throw error;
-    if (wasThere && (error.code === "refused" || error.code === "reset")) return null;
+    if (last !== null && (error.code === "refused" || error.code === "reset")) return null;
+    if (isExiting && error.code === "timed-out")
+      throw new UserError(
+        `node ${last.node} has not exited, and has not responded for ${EXIT_TIMEOUT_MS / 1000} s: check its disks, and kill its process`,
+      );
     throw new UserError(
       `no node is responding at ${where}: ${error.message}. Pass the node's configuration file with --config, or its kontiki.http.listener with --at`,
     );
