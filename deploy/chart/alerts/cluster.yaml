@@ -1,24 +1,25 @@
 groups:
+  # These rules select one scrape job, whose name must match the job label in the expressions.
   - name: kontiki
     rules:
       - alert: KontikiNodeDown
-        expr: up{job="JOB"} == 0
+        expr: up{job="kontiki"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'Node {{ $labels.pod }} is down: its metrics cannot be scraped'
-          runbook: 'Check the events and last log lines of the pod with kubectl describe pod and kubectl logs --previous. The cluster keeps working while the other nodes are healthy, so do not stop another node now.'
+          summary: 'Node {{ $labels.instance }} is down: its metrics cannot be scraped'
+          runbook: 'Check the last log lines of the node: journalctl -u kontiki under systemd, or kubectl describe pod and kubectl logs --previous on Kubernetes. The cluster keeps working while the other nodes are healthy, so do not stop another node now.'
 
       - alert: KontikiNoController
-        expr: sum(kafka_controller_kafkacontroller_activecontrollercount{job="JOB"}) != 1 or absent(kafka_controller_kafkacontroller_activecontrollercount{job="JOB"})
+        expr: sum(kafka_controller_kafkacontroller_activecontrollercount{job="kontiki"}) != 1 or absent(kafka_controller_kafkacontroller_activecontrollercount{job="kontiki"})
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: 'The cluster does not have exactly one active controller: topics and leaders cannot change'
-          runbook: 'kontiki voters lists the missing voters; start them until a majority is running. Use kontiki quorum recover only if their disks are permanently lost.'
+          runbook: 'kontiki voters lists the missing voters; start them until a majority is running. Use kontiki quorum recover only if their disks are permanently lost. If the quorum is healthy, check that Prometheus scrapes every controller, with the job name that this rule selects.'
 
       - alert: KontikiPartitionsOffline
-        expr: sum(kafka_controller_kafkacontroller_offlinepartitionscount{job="JOB"}) > 0
+        expr: sum(kafka_controller_kafkacontroller_offlinepartitionscount{job="kontiki"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -26,7 +27,7 @@ groups:
           runbook: 'kontiki status lists the partitions and the missing brokers; start those brokers with their existing disks. If a log is missing on a running broker, kontiki explain partition shows how to restore its directory or accept the loss. An unclean leader election loses records: use it as a last resort.'
 
       - alert: KontikiWritesRefused
-        expr: sum(kafka_server_replicamanager_underminisrpartitioncount{job="JOB"}) > 0
+        expr: sum(kafka_server_replicamanager_underminisrpartitioncount{job="kontiki"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -34,16 +35,16 @@ groups:
           runbook: 'kontiki status lists the missing brokers; start them. Lowering min.insync.replicas allows writes, with fewer replicas of each record.'
 
       - alert: KontikiPartitionsStalled
-        expr: kontiki_partitions_stalled{job="JOB"} > 0
+        expr: kontiki_partitions_stalled{job="kontiki"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} partitions led by {{ $labels.pod }} are stalled: records are waiting to be committed, but the high watermark is not advancing'
+          summary: '{{ $value }} partitions led by {{ $labels.instance }} are stalled: records are waiting to be committed, but the high watermark is not advancing'
           runbook: 'kontiki status shows the disk or follower that blocks the partitions. Check that volume and the network between the brokers.'
 
       # The leader sees no progress while one large response crosses a slow link. The follower reports that case.
       - alert: KontikiCatchUpStalled
-        expr: kontiki_catch_up_idle_seconds{job="JOB"} > 30 unless on (leader, follower) kontiki_catch_up_receiving_seconds{job="JOB"}
+        expr: kontiki_catch_up_idle_seconds{job="kontiki"} > 30 unless on (leader, follower) kontiki_catch_up_receiving_seconds{job="kontiki"}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -51,15 +52,15 @@ groups:
           runbook: 'kontiki status shows the lag. Check the log and the volume of the follower, its connection to the replication port of the leader, and any replication throttle.'
 
       - alert: KontikiLeadershipSkewed
-        expr: kontiki_partitions_not_preferred{job="JOB"} >= 2 and kontiki_partitions_not_preferred{job="JOB"} >= 0.2 * kontiki_replicas_leaders{job="JOB"}
+        expr: kontiki_partitions_not_preferred{job="kontiki"} >= 2 and kontiki_partitions_not_preferred{job="kontiki"} >= 0.2 * kontiki_replicas_leaders{job="kontiki"}
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.pod }} leads {{ $value }} partitions whose preferred replica is another broker and is in sync'
+          summary: '{{ $labels.instance }} leads {{ $value }} partitions whose preferred replica is another broker and is in sync'
           runbook: 'kontiki brokers elect-leaders moves leadership to the preferred replicas. With auto.leader.rebalance.enable=true the controller does that automatically.'
 
       - alert: KontikiUnderReplicated
-        expr: sum(kafka_server_replicamanager_underreplicatedpartitions{job="JOB"}) > 0
+        expr: sum(kafka_server_replicamanager_underreplicatedpartitions{job="kontiki"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -67,14 +68,14 @@ groups:
           runbook: 'If a node is down, start it. Otherwise check the logs for corrupt batches, and the disk and network of the broker that kontiki status shows.'
 
       - alert: KontikiReplicasUnsteady
-        expr: min_over_time(sum(increase(kafka_server_replicamanager_isrshrinks_total{job="JOB"}[5m]))[30m:5m]) > 0
+        expr: min_over_time(sum(increase(kafka_server_replicamanager_isrshrinks_total{job="kontiki"}[5m]))[30m:5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: 'Replicas have been leaving and rejoining the ISR for half an hour'
           runbook: 'A broker is too slow to keep up: compare the event loop lag and disk metrics of the nodes on the dashboard, and give the slow broker more CPU or a faster volume.'
 
       - alert: KontikiUncleanElection
-        expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total{job="JOB"}[10m])) > 0
+        expr: sum(increase(kafka_controller_controllerstats_uncleanleaderelections_total{job="kontiki"}[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: 'Unclean leader election: acknowledged records may be lost'
@@ -82,78 +83,78 @@ groups:
 
       # What retention frees in steps must not look like a trend, so the long view has a window of hours. The offsets wait for enough samples after a start.
       - alert: KontikiDiskFillsUp
-        expr: predict_linear(kontiki_log_dir_free_bytes{job="JOB"}[6h], 2 * 86400) < kontiki_log_dir_reserve_bytes{job="JOB"} and kontiki_log_dir_free_bytes{job="JOB"} offset 2h and kontiki_log_dir_full{job="JOB"} == 0
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[6h], 2 * 86400) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 2h and kontiki_log_dir_full{job="kontiki"} == 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'At the growth rate of the last 6 hours, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} will be full within two days'
+          summary: 'At the growth rate of the last 6 hours, the volume {{ $labels.logdirectory }} of {{ $labels.instance }} will be full within two days'
           runbook: 'Writes will be rejected when the volume is full, unless retention frees disk space first. Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows.'
 
       - alert: KontikiDiskFillsUpFast
-        expr: predict_linear(kontiki_log_dir_free_bytes{job="JOB"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="JOB"} and kontiki_log_dir_free_bytes{job="JOB"} offset 5m and kontiki_log_dir_full{job="JOB"} == 0
+        expr: predict_linear(kontiki_log_dir_free_bytes{job="kontiki"}[30m], 4 * 3600) < kontiki_log_dir_reserve_bytes{job="kontiki"} and kontiki_log_dir_free_bytes{job="kontiki"} offset 5m and kontiki_log_dir_full{job="kontiki"} == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'At the growth rate of the last 30 minutes, the volume {{ $labels.logdirectory }} of {{ $labels.pod }} will be full within four hours'
+          summary: 'At the growth rate of the last 30 minutes, the volume {{ $labels.logdirectory }} of {{ $labels.instance }} will be full within four hours'
           runbook: 'Writes will be rejected when the volume is full. kontiki top shows which topics are growing: throttle their producers, lower their retention.ms or retention.bytes, or enlarge the volume.'
 
       - alert: KontikiDiskNearlyFull
-        expr: kontiki_log_dir_free_bytes{job="JOB"} / (kontiki_log_dir_free_bytes{job="JOB"} + kontiki_log_dir_log_bytes{job="JOB"}) < 0.15
+        expr: kontiki_log_dir_free_bytes{job="kontiki"} / (kontiki_log_dir_free_bytes{job="kontiki"} + kontiki_log_dir_log_bytes{job="kontiki"}) < 0.15
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has {{ $value | humanizePercentage }} free disk space left'
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.instance }} has {{ $value | humanizePercentage }} free disk space left'
           runbook: 'Enlarge the volume, or lower retention.ms or retention.bytes of the largest topics, which kontiki topics list --size shows. Writes are rejected when free disk space falls below the disk reserve.'
 
       - alert: KontikiDiskFull
-        expr: kontiki_log_dir_full{job="JOB"} > 0
+        expr: kontiki_log_dir_full{job="kontiki"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'Free disk space on the volume {{ $labels.logdirectory }} of {{ $labels.pod }} is below the disk reserve: writes are rejected'
+          summary: 'Free disk space on the volume {{ $labels.logdirectory }} of {{ $labels.instance }} is below the disk reserve: writes are rejected'
           runbook: 'kontiki status shows what uses the disk space. Enlarge the volume, lower the retention of a topic, or delete a topic; writes resume without a restart.'
 
       - alert: KontikiDeletedUnderPressure
-        expr: sum by (pod, logdirectory) (increase(kontiki_deleted_under_pressure_bytes_total{job="JOB"}[1h])) > 0
+        expr: sum by (instance, logdirectory) (increase(kontiki_deleted_under_pressure_bytes_total{job="kontiki"}[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.pod }} has deleted {{ $value | humanize1024 }}B of unexpired records in the last hour, to keep {{ $labels.logdirectory }} from filling up'
+          summary: '{{ $labels.instance }} has deleted {{ $value | humanize1024 }}B of unexpired records in the last hour, to keep {{ $labels.logdirectory }} from filling up'
           runbook: 'kontiki status names the topics. Enlarge the volume, or set retention.bytes. kontiki.retention.under.pressure=keep protects a topic.'
 
       - alert: KontikiDiskFailed
-        expr: kafka_log_logmanager_logdirectoryoffline{job="JOB"} > 0
+        expr: kafka_log_logmanager_logdirectoryoffline{job="kontiki"} > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} has failed'
-          runbook: 'Leadership of its partitions has moved to other brokers. Mount an empty volume at the same path and run kontiki disks replace, as kontiki status shows; if the old volume works again, delete the pod.'
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.instance }} has failed'
+          runbook: 'Leadership of its partitions has moved to other brokers. Mount an empty volume at the same path and run kontiki disks replace, as kontiki status shows; if the old volume works again, restart the node.'
 
       - alert: KontikiDiskHangs
-        expr: kontiki_disk_silent_seconds{job="JOB"} > 10
+        expr: kontiki_disk_silent_seconds{job="kontiki"} > 10
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The disk of {{ $labels.pod }} has not responded for {{ $value | humanizeDuration }}'
-          runbook: 'Partition leadership has moved to other brokers. Check the volume and its machine, and delete the pod once the volume responds or has moved.'
+          summary: 'The disk of {{ $labels.instance }} has not responded for {{ $value | humanizeDuration }}'
+          runbook: 'Partition leadership has moved to other brokers. Check the volume and its machine, and restart the node once the volume responds or has moved.'
 
       - alert: KontikiDiskSlow
-        expr: kontiki_log_dir_slow{job="JOB"} > 0
+        expr: kontiki_log_dir_slow{job="kontiki"} > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.pod }} is much slower than those of the other brokers'
+          summary: 'The volume {{ $labels.logdirectory }} of {{ $labels.instance }} is much slower than those of the other brokers'
           runbook: 'Its replicas have given up leadership, and have left the ISR where enough others remain. kontiki status shows the fsync times. If they cannot keep up, it and kontiki_catch_up_lag_bytes also show their lag: until they have caught up, they cannot replace a replica that fails. Check the volume, its provisioned throughput and other workloads on it; the replicas return automatically when it recovers.'
 
       - alert: KontikiMemoryShareFull
-        expr: increase(kontiki_memory_rejections_total{job="JOB"}[5m]) > 0
+        expr: increase(kontiki_memory_rejections_total{job="kontiki"}[5m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.pod }} rejects requests, because its memory for {{ $labels.share }} is exhausted'
+          summary: '{{ $labels.instance }} rejects requests, because its memory for {{ $labels.share }} is exhausted'
           runbook: 'kontiki status shows the client responsible and how to free memory. Alternatively, raise the memory limit of every broker.'
 
       - alert: KontikiVoterMissing
-        expr: sum(kafka_server_raftmetrics_current_state{job="JOB",current_state!="observer"}) < max(kontiki_raft_voters{job="JOB"})
+        expr: sum(kafka_server_raftmetrics_current_state{job="kontiki",current_state!="observer"}) < max(kontiki_raft_voters{job="kontiki"})
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -161,7 +162,7 @@ groups:
           runbook: 'kontiki voters shows the missing voter; start it before you stop any other node, since metadata cannot change without a majority.'
 
       - alert: KontikiGroupFallsBehind
-        expr: sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"}) > 1000 and sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"}) > 1.1 * sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="JOB"} offset 30m)
+        expr: sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1000 and sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1.1 * sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"} offset 30m)
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -169,7 +170,7 @@ groups:
           runbook: 'kontiki groups describe shows its members and the lag of each partition. Check whether a member has failed, or add members up to the number of partitions.'
 
       - alert: KontikiShareGroupFallsBehind
-        expr: sum by (group, topic) (kafka_sharegroup_lag{job="JOB"}) > 1000 and sum by (group, topic) (kafka_sharegroup_lag{job="JOB"}) > 1.1 * sum by (group, topic) (kafka_sharegroup_lag{job="JOB"} offset 30m)
+        expr: sum by (group, topic) (kafka_sharegroup_lag{job="kontiki"}) > 1000 and sum by (group, topic) (kafka_sharegroup_lag{job="kontiki"}) > 1.1 * sum by (group, topic) (kafka_sharegroup_lag{job="kontiki"} offset 30m)
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -177,25 +178,25 @@ groups:
           runbook: 'kontiki groups describe shows which members have acquired records. One record that stays unacknowledged blocks its partition once share.partition.max.record.locks is reached. If no record is stuck, add members.'
 
       - alert: KontikiShareStateNotWritten
-        expr: sum by (pod) (increase(kontiki_share_state_write_failures_total{job="JOB"}[2m])) > 0
+        expr: sum by (instance) (increase(kontiki_share_state_write_failures_total{job="kontiki"}[2m])) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.pod }} cannot store the state of share groups, and delivers no records from the affected partitions'
-          runbook: 'The log of the pod shows a group and the cause. kontiki status shows whether partitions of __share_group_state lack a leader or in-sync replicas; start the missing brokers.'
+          summary: '{{ $labels.instance }} cannot store the state of share groups, and delivers no records from the affected partitions'
+          runbook: 'The log of the node shows a group and the cause. kontiki status shows whether partitions of __share_group_state lack a leader or in-sync replicas; start the missing brokers.'
 
       - alert: KontikiDeadLettersBlocked
-        expr: sum by (pod) (kontiki_dead_letters_blocked_partitions{job="JOB"}) > 0
+        expr: sum by (instance) (kontiki_dead_letters_blocked_partitions{job="kontiki"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.pod }} cannot write the dead letters of {{ $value }} partitions, so delivery from those partitions will stop at their in-flight limit'
+          summary: '{{ $labels.instance }} cannot write the dead letters of {{ $value }} partitions, so delivery from those partitions will stop at their in-flight limit'
           runbook: 'kontiki groups describe shows the cause, such as a dead-letter topic that does not exist. No record is lost meanwhile.'
 
       - alert: KontikiNodeOverloaded
-        expr: max by (pod, thread) (nodejs_eventloop_lag_p99_seconds{job="JOB"}) > 0.25
+        expr: max by (instance, thread) (nodejs_eventloop_lag_p99_seconds{job="kontiki"}) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The event loop of the {{ $labels.thread }} thread of {{ $labels.pod }} lags by {{ $value | humanizeDuration }}'
-          runbook: 'Give the pod more CPU, or move leaders away from it. With more than a second of lag the controllers consider the node dead.'
+          summary: 'The event loop of the {{ $labels.thread }} thread of {{ $labels.instance }} lags by {{ $value | humanizeDuration }}'
+          runbook: 'Give the node more CPU, or move leaders away from it. With more than a second of lag the controllers consider the node dead.'

@@ -7,5 +7,5 @@ metadata:
     {{- include "kontiki.labels" . | nindent 4 }}
     grafana_dashboard: "1" # Grafana's sidecar looks for it
 data:
-  kontiki.json: {{ .Files.Get "dashboards/cluster.json" | quote }}
+  kontiki.json: {{ .Files.Get "dashboards/cluster.json" | replace "instance" "pod" | quote }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- /* The rules are a Prometheus rules file, in which JOB is replaced by the scrape job of this release. */ -}}
+{{- /* The files also work without the chart. Here they select the scrape job of this release, and name nodes by pod. */ -}}
 {{- if .Values.metrics.rules }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -6,9 +6,10 @@ metadata:
   name: {{ include "kontiki.fullname" . }}
   labels: {{- include "kontiki.labels" . | nindent 4 }}
 spec:
-  {{- $job := printf "%s/%s" .Release.Namespace (include "kontiki.fullname" .) }}
-  {{- .Files.Get "alerts/cluster.yaml" | replace "JOB" $job | nindent 2 }}
+  {{- $job := printf `job="%s/%s"` .Release.Namespace (include "kontiki.fullname" .) }}
+  {{- $rules := .Files.Get "alerts/cluster.yaml" }}
   {{- if .Values.tls.existingSecret }}
-  {{- .Files.Get "alerts/certificates.yaml" | replace "JOB" $job | trimPrefix "groups:" | nindent 2 }}
+  {{- $rules = .Files.Get "alerts/certificates.yaml" | trimPrefix "groups:" | print $rules }}
   {{- end }}
+  {{- $rules | replace `job="kontiki"` $job | replace "instance" "pod" | nindent 2 }}
 {{- end }}

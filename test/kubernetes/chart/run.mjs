@@ -3,6 +3,7 @@
 //   npm run test:chart               one line a check
 //   npm run test:chart -- WORDS      only the checks whose names have these words, and the one that renders
 //   KONTIKI_CI_COUNTS=FILE           takes a line "passed failed skipped" at the end, for .ci/run
+import { deepStrictEqual } from "node:assert";
 import { appendFileSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -515,6 +516,18 @@ await check(
       pods.flatMap((object) => commandsOf(podOf(object))),
     ),
 );
+await check("alerts select the release's scrape job, and both they and the dashboard name nodes by pod", async () => {
+  const objects = objectsOf(await render(4, ...USES["ci/closed.yaml"], ...USES["ci/metrics.yaml"]));
+  const [monitor, rules] = ["PodMonitor", "PrometheusRule"].map((kind) => objects.find((one) => one.kind === kind));
+  const jobs = rules.spec.groups.flatMap((group) => group.rules.flatMap(({ expr }) => expr.match(/job="[^"]*"/g)));
+  deepStrictEqual(new Set(jobs), new Set([`job="shop/${monitor.metadata.name}"`]));
+  deepStrictEqual(
+    rules.spec.groups.map(({ name }) => name),
+    ["kontiki", "kontiki-certificates"],
+  );
+  const dashboard = objects.find(({ data }) => data?.["kontiki.json"] !== undefined);
+  return JSON.stringify([rules.spec, dashboard.data]).match(/.{20}instance/g);
+});
 const alerts = readFileSync(join(chart, "alerts/certificates.yaml"), "utf8");
 for (const [what, use, metrics] of [
   ["", "ci/single.yaml", []],

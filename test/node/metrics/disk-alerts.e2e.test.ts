@@ -22,7 +22,7 @@ const rules = groups
 /** @param freeGib by the minute, of a disk with a reserve of 1 GiB. @param firing by the minute, the alerts that fire */
 function evaluate(freeGib: (minute: number) => number, firing: { readonly [minute: number]: readonly string[] }) {
   const series = (name: string, at: (minute: number) => number) => ({
-    series: `kontiki_log_dir_${name}{job="JOB"}`,
+    series: `kontiki_log_dir_${name}{job="kontiki"}`,
     values: Array.from({ length: MINUTES }, (_, minute) => Math.round(at(minute))).join(" "),
   });
   const input = [
@@ -63,8 +63,8 @@ test.runIf(hasPromtool)("a disk on which retention frees a segment each hour is 
   evaluate((minute) => 30 - (minute % 60) / 60, { 30: [], 155: [], 179: [], 359: [], 599: [] }),
 );
 
-const constant = (name: string, value: number, labels = 'pod="a"') => ({
-  series: `kontiki_${name}{job="JOB",${labels}}`,
+const constant = (name: string, value: number, labels = 'instance="a"') => ({
+  series: `kontiki_${name}{job="kontiki",${labels}}`,
   values: `${value}x30`,
 });
 
@@ -74,15 +74,15 @@ test.runIf(hasPromtool)("a stalled partition alerts after a minute", () => {
 });
 
 test.runIf(hasPromtool)("a slow disk alerts after two minutes", () => {
-  const slow = (value: number) => constant("log_dir_slow", value, 'pod="a",logdirectory="/data"');
+  const slow = (value: number) => constant("log_dir_slow", value, 'instance="a",logdirectory="/data"');
   expectFiring([slow(1)], { 1: [], 2: [SLOW_DISK] });
   expectFiring([slow(0)], { 20: [] });
 });
 
 test.runIf(hasPromtool)("an idle catch-up alerts unless the follower is receiving from that leader", () => {
-  const idle = constant("catch_up_idle_seconds", 60, 'pod="a",leader="1",follower="2"');
+  const idle = constant("catch_up_idle_seconds", 60, 'instance="a",leader="1",follower="2"');
   const receiving = (leader: number) =>
-    constant("catch_up_receiving_seconds", 60, `pod="b",leader="${leader}",follower="2"`);
+    constant("catch_up_receiving_seconds", 60, `instance="b",leader="${leader}",follower="2"`);
   expectFiring([idle, receiving(3)], { 4: [], 5: [CATCH_UP] });
   expectFiring([idle, receiving(1)], { 20: [] });
 });
