@@ -1,10 +1,10 @@
 // Does what README.md and the pages in docs/ tell a newcomer to do, for real and in a fresh clone, and compares what comes with what is shown there: the
 // same lines, with other numbers, times and ids in them. One line a check, as the foreign clients have; red for a block, command or option that is not known.
-// Blocks are told by what is in them; one marked `sh` is not run, its commands are looked up, and one of text or another language is only read. docs/operate/security.md alone is followed from its
-// beginning to its end, by docs/runbook.mjs.
+// Blocks are told by what is in them; one marked `sh` is not run, its commands are looked up, and one of text or another language is only read.
+// docs/runbook.mjs follows the procedures for security and for adding a broker.
 //
 //   node test/project/readme.mjs [README]     another text instead, for trying this file itself
-//   --no-runbook                      does not follow docs/operate/security.md, which takes minutes
+//   --no-runbook                      does not follow those procedures, which take minutes
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import {
   appendFileSync,
@@ -21,7 +21,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { followSecurity, securityPages } from "./docs/runbook.mjs";
+import { followLifecycle, followSecurity, runbookPages } from "./docs/runbook.mjs";
 import { helpText } from "./help-text.mjs";
 import { collectLogsUntilExit, recordOutput } from "../node-logs.mjs";
 
@@ -490,7 +490,8 @@ async function main() {
   );
   await check("clusters in a test process", () => Promise.resolve(program(programs.flatMap(({ lines }) => lines))));
   if (otherPage === undefined && !options["no-runbook"])
-    await followSecurity(securityPages(clone), join(clone, "dist/main.js"), check);
+    for (const follow of [followSecurity, followLifecycle])
+      await follow(runbookPages(clone), join(clone, "dist/main.js"), check);
 }
 
 collectLogsUntilExit("readme");

@@ -1,8 +1,9 @@
 // Does what docs/operate/security.md and certificates.md say, word by word, with three nodes on addresses of this machine: first on a new cluster, then on one that is open and in use, while a client
 // writes. What stands in for a user's network: names and ports are those of this run, folders of a node lie below its own, `scp` copies there, and a password is typed by a pipe.
+// It also follows "Add a broker" of lifecycle.md, with and without TLS.
 //
-//   node test/project/docs/runbook.mjs        with the build in dist/
-import { deepStrictEqual } from "node:assert";
+//   node test/project/docs/runbook.mjs [security|lifecycle]        with the build in dist/
+import { deepStrictEqual, match, ok, rejects } from "node:assert";
 import { spawn } from "node:child_process";
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -13,6 +14,8 @@ import { collectLogsUntilExit, logWriter } from "../../node-logs.mjs";
 import * as secrets from "./secrets.mjs";
 
 const NODES = [1, 2, 3];
+const ADDED = 4;
+const MACHINES = [...NODES, ADDED];
 const PORTS = [8080, 9092, 9093, 9094];
 const WAIT_MS = 60_000;
 const SECTIONS = {
@@ -22,12 +25,17 @@ const SECTIONS = {
   quotas: "Throttle clients with quotas",
   renewal: "Renew a node certificate",
   rotation: "Rotate the CA",
+  password: "Rotate the administrator's password",
+  adding: "Add a broker",
 };
 
-/** Reads both pages. Throws if a section with commands was added or renamed, because it would be skipped silently. */
-export function securityPages(root) {
-  const pages = ["docs/operate/security.md", "docs/operate/certificates.md"];
-  const text = pages.map((page) => readFileSync(join(root, page), "utf8")).join("\n");
+/** Reads the pages. Throws if a section with commands was added or renamed, because it would be skipped silently. */
+export function runbookPages(root) {
+  const read = (name) => readFileSync(join(root, `docs/operate/${name}.md`), "utf8");
+  const adding = read("lifecycle")
+    .split(/^(?=## )/m)
+    .find((one) => one.startsWith(`## ${SECTIONS.adding}\n`));
+  const text = [read("security"), read("certificates"), adding].join("\n");
   deepStrictEqual(new Set(stepsOf(text).map(({ section }) => section)), new Set(Object.values(SECTIONS)));
   return text;
 }
@@ -44,22 +52,23 @@ export function stepsOf(page) {
     const path = /^\S+\.properties\b/.exec(where)?.[0];
     if (language === "sh") steps.push({ section, kind: "run", where, text });
     else if (language !== "properties" || path === undefined) throw new Error(`nobody knows what to do with ${whole}`);
-    else steps.push({ section, kind: where === path ? "file" : "lines", where: path, text });
+    else steps.push({ section, kind: where === path ? "file" : "lines", where: path, node: nodeOf(where), text });
   }
   return steps;
 }
+
+const nodeOf = (where) => Number(/\bon kafka-(\d)/.exec(where)?.[1] ?? 0) || null;
 
 class Play {
   #children = new Set();
   #ports = new Map();
 
   /** @param program what `kontiki` stands for */
-  constructor(program, steps) {
-    this.steps = steps;
+  constructor(program) {
     this.folder = mkdtempSync(join(tmpdir(), "kontiki-runbook-"));
     this.home = join(this.folder, "home");
     this.bin = join(this.folder, "bin");
-    for (const path of [this.home, this.bin, ...NODES.map((n) => this.etc(n))]) mkdirSync(path, { recursive: true });
+    for (const path of [this.home, this.bin, ...MACHINES.map((n) => this.etc(n))]) mkdirSync(path, { recursive: true });
     this.#command("kontiki", `exec '${process.execPath}' '${program}' "$@"`);
     // scp FILE... kafka-N:/etc/kontiki/
     this.#command(
@@ -103,10 +112,10 @@ class Play {
     return here.replaceAll("/etc/kontiki", this.etc(n)).replaceAll("/var/lib/kontiki", join(this.folderOf(n), "data"));
   }
 
-  async do({ kind, where, text }) {
+  async do({ kind, where, node, text }) {
     if (kind === "run") return this.#run(where, text);
     const name = where.replace("/etc/kontiki/", "");
-    for (const n of where === name ? [null] : NODES) {
+    for (const n of where === name ? [null] : node === null ? NODES : [node]) {
       const file = join(n === null ? this.home : this.etc(n), name);
       const lines = this.here(text, n);
       writeFileSync(file, kind === "file" ? lines : merged(readFileSync(file, "utf8"), lines));
@@ -122,7 +131,7 @@ class Play {
     } else if (where === "on each node") {
       for (const n of NODES) await this.shell(text, n);
       for (const n of NODES) await this.ready(n);
-    } else await this.shell(text, Number(/^on kafka-(\d)$/.exec(where)?.[1] ?? 0) || null);
+    } else await this.shell(text, nodeOf(where));
   }
 
   /** Lines that run a node go on by themselves, as under a service manager. */
@@ -140,6 +149,7 @@ class Play {
     ).ended;
     if (code !== 0) throw new Error(`<${script.trim()}> ended with ${code}: ${said.slice(-1500)}`);
     if (node >= 0) this.launch(`exec ${lines[node]} >> log 2>&1`, folder);
+    return said;
   }
 
   /** @param input all that it reads; null: its standard input stays open */
@@ -177,7 +187,7 @@ class Play {
       } catch {
         // it has ended meanwhile
       }
-    for (const n of NODES) {
+    for (const n of MACHINES) {
       const log = join(this.folderOf(n), "log");
       if (existsSync(log)) logWriter(`${basename(this.folder)}-node-${n}`)(readFileSync(log));
     }
@@ -248,6 +258,16 @@ function shownBy(play, n) {
   });
 }
 
+async function playing(program, body) {
+  const play = new Play(program);
+  try {
+    await play.begin();
+    await body(play);
+  } finally {
+    play.close();
+  }
+}
+
 /**
  * @param check  runs one thing and tells how it went: (what, body) => true where it went well
  * @param program  dist/main.js of the build
@@ -256,17 +276,8 @@ export async function followSecurity(page, program, check) {
   const steps = stepsOf(page);
   const of = (...sections) => steps.filter(({ section }) => sections.includes(section));
   const { fresh, users, closing, quotas, renewal, rotation } = SECTIONS;
-  const playing = async (body) => {
-    const play = new Play(program, steps);
-    try {
-      await play.begin();
-      await body(play);
-    } finally {
-      play.close();
-    }
-  };
 
-  await playing(async (play) => {
+  await playing(program, async (play) => {
     const isUp = await check(`security: ${fresh}, with users and rules`, async () => {
       for (const step of of(fresh, users, quotas)) await play.do(step);
     });
@@ -294,7 +305,7 @@ export async function followSecurity(page, program, check) {
       });
   });
 
-  await playing(async (play) => {
+  await playing(program, async (play) => {
     await check(`security: ${closing}, while clients write`, async () => {
       const [certificates, node] = of(fresh);
       const [roll, ...changes] = of(closing);
@@ -331,6 +342,70 @@ export async function followSecurity(page, program, check) {
   });
 }
 
+/** Rotates the administrator's password and adds a broker. The parameters are those of `followSecurity`. */
+export async function followLifecycle(page, program, check) {
+  const of = (section) => stepsOf(page).filter((step) => step.section === section);
+  const { fresh, users, password, adding } = SECTIONS;
+  const [, nodeFile, securityFile, startNodes] = of(fresh);
+  const [certificate, changes, start, ...balance] = of(adding);
+  const addBroker = async (play, files) => {
+    for (const file of files) await play.do({ ...file, node: ADDED });
+    for (const step of [changes, start]) await play.do(step);
+    await play.ready(ADDED);
+    for (const step of balance) await play.do(step);
+    const brokers = JSON.parse(await play.shell("kontiki brokers list --json", 1));
+    ok(brokers.find(({ id }) => id === ADDED).replicas > 0, "the new broker has no replicas");
+    await play.shell("kontiki topics create wide --partitions 4 --replicas 4", 1);
+    await play.shell("for p in 0 1 2 3; do echo x | kontiki produce wide --partition $p; done", 1);
+    await play.shell("kontiki topics delete wide", 1);
+  };
+
+  await playing(program, async (play) => {
+    const isUp = await check(`lifecycle: ${password}, twice`, async () => {
+      for (const step of [...of(fresh), ...of(users)]) await play.do(step);
+      const files = "/etc/kontiki/node.properties,/etc/kontiki/security.properties";
+      const list = (n) =>
+        play.shell(`kontiki topics list --bootstrap kafka-${n}.example.com:9094 --command-config ${files}`, n);
+      for (let round = 0; round < 2; round++) {
+        for (const step of of(password).slice(0, -1)) await play.do(step);
+        for (const n of NODES)
+          await until(`node ${n} rejects the old password`, () =>
+            rejects(list(n), /rejected user admin/).then(() => true),
+          );
+        await play.do(of(password).at(-1));
+        for (const n of NODES) match(await list(n), /orders/);
+      }
+    });
+    if (!isUp) return;
+    await check(`lifecycle: ${adding} with TLS, while a client writes`, async () => {
+      const writer = new Writer(
+        play,
+        "record",
+        `--bootstrap 127.0.0.1:${play.port(9094)} --command-config alice.properties`,
+      );
+      await play.do(certificate);
+      await addBroker(play, [nodeFile, securityFile]);
+      await writer.end();
+    });
+  });
+
+  await playing(program, (play) =>
+    check(`lifecycle: ${adding} without TLS, and again after its removal`, async () => {
+      const files = [nodeFile, { ...securityFile, text: "" }];
+      for (const step of [...files, startNodes]) await play.do(step);
+      await play.shell(
+        "export KONTIKI_BOOTSTRAP=kafka-1.example.com:9092; kontiki topics create orders --partitions 6",
+        1,
+      );
+      await addBroker(play, files);
+      await play.shell(`kontiki brokers drain ${ADDED}`, 1);
+      await play.shell("kontiki stop --config /etc/kontiki/node.properties; rm -r /var/lib/kontiki", ADDED);
+      await play.shell(`kontiki brokers unregister ${ADDED}`, 1);
+      await addBroker(play, files);
+    }),
+  );
+}
+
 if (process.argv[1] === import.meta.filename) {
   collectLogsUntilExit("runbook");
   const root = resolve(import.meta.dirname, "../../..");
@@ -346,5 +421,7 @@ if (process.argv[1] === import.meta.filename) {
       return false;
     }
   };
-  await followSecurity(securityPages(root), join(root, "dist/main.js"), check);
+  const parts = { security: followSecurity, lifecycle: followLifecycle };
+  for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(parts))
+    await parts[name](runbookPages(root), join(root, "dist/main.js"), check);
 }
