@@ -39,6 +39,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
     "bin/npm": `${NOTE_CALL}; ${VITEST}`,
     "bin/npx": NOTE_CALL,
     "bin/node": NODE,
+    "bin/prometheus": "",
     "bin/promtool": "",
     ".ci/newest-node": "echo node",
     "test/harness/foreign/lib.sh": "have() { :; }",
