@@ -29,7 +29,7 @@ async function release(out, work) {
 
 function folderFor(given) {
   const out = given === undefined ? join(repository, "release") : resolve(process.env.INIT_CWD ?? ".", given);
-  const own = ["SHA256SUMS", "chart", "image", "npm", "sbom", ".DS_Store"];
+  const own = ["SHA256SUMS", "chart", "docker", "image", "npm", "sbom", ".DS_Store"];
   const isRelease = (names) => names.includes("SHA256SUMS") && names.every((name) => own.includes(name));
   const names = existsSync(out) ? readdirSync(out) : [];
   if (names.length > 0 && !isRelease(names))

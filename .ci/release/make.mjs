@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { gzip, readFiles, tar, untar, writeFiles } from "./archive.mjs";
 import { checksums, file, json, sha256, sorted, under } from "./entries.mjs";
 import { makeImage } from "./image.mjs";
-import { layout } from "./oci.mjs";
+import { dockerArchive, layout } from "./oci.mjs";
 import { fetchPinned, readPins } from "./pins.mjs";
 import { NPM_CI, Refusal, run, say } from "./run.mjs";
 import { chartEntries } from "./select.mjs";
@@ -28,6 +28,8 @@ export async function make({ source, work, out, commit }) {
     file(`chart/${name}.tgz`, gzip(await tar(chart))),
     ...images.map(({ sbom }) => file(`sbom/${sbom.name}.spdx.json`, json(sbom))),
   ];
+  for (const one of images)
+    single.push(file(`docker/${name}-linux-${one.arch}.tar`, await tar(dockerArchive(release, one))));
   const files = [...single, ...under("image", image.files)];
   const sums = checksums(files);
   rmSync(out, { recursive: true, force: true });

@@ -3,7 +3,7 @@
  *
  * @see OCI Image Format Specification 1.1: image-layout, image-index, manifest, config; in-toto Statement v0.1
  */
-import { file, sha256, sorted } from "./entries.mjs";
+import { file, sha256, sorted, withParents } from "./entries.mjs";
 
 const INDEX = "application/vnd.oci.image.index.v1+json";
 const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
@@ -30,25 +30,44 @@ export function layout(release, images) {
   const index = put(INDEX, { schemaVersion: 2, mediaType: INDEX, manifests, annotations: labels(release) });
   const annotations = {
     "org.opencontainers.image.ref.name": release.version,
-    "io.containerd.image.name": `docker.io/library/${release.name}:${release.version}`, // the name after `docker load`
+    "io.containerd.image.name": loadedName(release),
   };
   const top = { schemaVersion: 2, mediaType: INDEX, manifests: [{ ...index, annotations }] };
   const files = [file("oci-layout", '{"imageLayoutVersion":"1.0.0"}'), file("index.json", JSON.stringify(top))];
   return { files: sorted([...files, ...blobs]), digest: index.digest };
 }
 
-function putImage(put, release, { arch, config, layers }) {
-  const platform = { architecture: arch, os: "linux" };
+/**
+ * The files of an archive for `docker load`. Docker's classic image store reads neither an OCI layout nor a tag with
+ * several platforms.
+ */
+export function dockerArchive(release, image) {
+  const blob = (content) => file(`blobs/sha256/${sha256(content)}`, content);
+  const config = blob(JSON.stringify(configOf(release, image)));
+  const layers = image.layers.map(({ gzipped }) => blob(gzipped));
+  const manifest = { Config: config.path, RepoTags: [loadedName(release)], Layers: layers.map(({ path }) => path) };
+  return withParents([file("manifest.json", JSON.stringify([manifest])), config, ...layers]);
+}
+
+const loadedName = ({ name, version }) => `docker.io/library/${name}:${version}`;
+const platformOf = ({ arch }) => ({ architecture: arch, os: "linux" });
+
+function configOf(release, image) {
+  const { config, layers } = image;
   const created = release.commit.time;
-  const described = put(CONFIG, {
+  return {
     created,
-    ...platform,
+    ...platformOf(image),
     config: { ...config, Labels: { ...labels(release), ...config.Labels } },
     rootfs: { type: "layers", diff_ids: layers.map(({ diffId }) => `sha256:${diffId}`) },
     history: layers.map(({ comment }) => ({ created, created_by: comment })),
-  });
-  const stored = layers.map(({ gzipped }) => put(LAYER, gzipped));
-  return { ...put(MANIFEST, { schemaVersion: 2, mediaType: MANIFEST, config: described, layers: stored }), platform };
+  };
+}
+
+function putImage(put, release, image) {
+  const config = put(CONFIG, configOf(release, image));
+  const layers = image.layers.map(({ gzipped }) => put(LAYER, gzipped));
+  return { ...put(MANIFEST, { schemaVersion: 2, mediaType: MANIFEST, config, layers }), platform: platformOf(image) };
 }
 
 /** No runtime chooses the platform "unknown", and whoever copies the index copies this too. */

@@ -1,5 +1,5 @@
 /** Makes images without a registry, and loads them into Podman. */
-import { cpSync, existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { fetchPinned, PROCESSORS, readPins } from "../../../.ci/release/pins.mjs";
@@ -17,14 +17,14 @@ export async function loadReleaseImage(work) {
   for (const path of [".ci", "deploy", "dist", "LICENSE", "package.json", "package-lock.json"])
     cpSync(join(REPOSITORY, path), join(source, path), { recursive: true });
   run("npm", NPM_CI, { cwd: join(source, ".ci/release") });
-  const [{ makeImage }, { layout }, { writeFiles }] = await Promise.all(
+  const [{ makeImage }, { dockerArchive }, { tar }] = await Promise.all(
     ["image", "oci", "archive"].map((name) => import(join(source, `.ci/release/${name}.mjs`))),
   );
   const commit = { id: "work-tree", time: new Date().toISOString() };
   const release = { ...JSON.parse(readFileSync(join(source, "package.json"), "utf8")), commit };
   const image = await makeImage({ release, arch, pinned: fetchPinned(readPins()[arch], arch, work), source, work });
-  writeFiles(join(work, "image"), layout(release, [image]).files);
-  await sh(`tar -cC '${work}/image' . | docker load; docker tag kontiki:${release.version} kontiki`);
+  writeFileSync(join(work, "image.tar"), await tar(dockerArchive(release, image)));
+  await sh(`docker load -i '${work}/image.tar'; docker tag kontiki:${release.version} kontiki`);
 }
 
 /** Loads substitutes for the Dockerfile's base images under their names, so that it is built unchanged. */

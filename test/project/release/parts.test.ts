@@ -124,6 +124,18 @@ test("the tag leads to an image for each processor and to its SBOM, by digests t
   expect(follow(follow(attestation).layers[0])).toMatchObject({ predicate: { name: "arm64" } });
 });
 
+test("the archive for docker load has a manifest.json, and the same image as the OCI layout", async () => {
+  const layers = ["lower", "upper"].map((text) => ({ diffId: text, gzipped: Buffer.from(text) }));
+  const image = { arch: "arm64", config: {}, sbom: {}, layers };
+  const entries = (await load<Entry[]>("oci", "dockerArchive"))(RELEASE, image);
+  const text = (path: string) => String(entries.find((one) => one.path === path)?.content);
+  const [manifest] = JSON.parse(text("manifest.json")) as [{ Config: string; RepoTags: string[]; Layers: string[] }];
+  expect(manifest.RepoTags).toEqual(["docker.io/library/kontiki:1.2.3"]);
+  expect(manifest.Layers.map(text)).toEqual(["lower", "upper"]);
+  expect(JSON.parse(text(manifest.Config))).toMatchObject({ architecture: "arm64" });
+  expect(paths((await load<{ files: Entry[] }>("oci", "layout"))(RELEASE, [image]).files)).toContain(manifest.Config);
+});
+
 test("the SBOM names packages as scanners look them up, and the sources of what is linked in", async () => {
   const [npm, debian] = [await load<object>("sbom", "npmComponent"), await load<object>("sbom", "debianComponent")];
   expect(

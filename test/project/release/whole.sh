@@ -60,6 +60,10 @@ unpack() { # ARCH
     umoci unpack --image "$work/only-$1:x" "$work/$1"
 }
 
+docker_archive() { # ARCH
+  skopeo --insecure-policy copy "docker-archive:$out/docker/kontiki-$version-linux-$1.tar:kontiki:$version" "dir:$work/docker-$1"
+}
+
 sbom() { # ARCH
   local tools="${XDG_CACHE_HOME:-$HOME/.cache}/kontiki-foreign/spdx-tools-0.8.5"
   [ -x "$tools/bin/pyspdxtools" ] || { python3 -m venv "$tools" && "$tools/bin/pip" install -q spdx-tools==0.8.5; }
@@ -79,6 +83,7 @@ checks() {
   passes "skopeo copies both images and their attestations, with the same digest" copy_keeps_digest
   for arch in amd64 arm64; do
     passes "$arch: the SBOM is valid SPDX" sbom $arch
+    passes "$arch: skopeo reads the archive for docker load" docker_archive $arch
     passes "$arch: umoci unpacks the image" unpack $arch &&
       passes "$arch: its default command runs a node, which returns a record and stops on SIGTERM" \
         timeout -k 5 600 unshare --mount --net --pid --fork --kill-child node test/project/release/contained.mjs "$work/$arch" $arch
