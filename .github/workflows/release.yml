@@ -42,14 +42,14 @@ jobs:
     permissions:
       contents: read
       packages: write
+      id-token: write # for npm's trusted publishing
     steps:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
-          registry-url: https://registry.npmjs.org
+          node-version: 24 # trusted publishing requires npm 11.5.1
       - uses: actions/download-artifact@v7
         with:
           name: release
@@ -61,5 +61,3 @@ jobs:
         env:
           TOKEN: ${{ github.token }}
       - run: .ci/publish release "ghcr.io/$GITHUB_REPOSITORY_OWNER" https://registry.npmjs.org
-        env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -7,12 +7,18 @@ import { expect, onTestFinished, test } from "vitest";
 
 const ROOT = join(__dirname, "../../..");
 const NPM = "http://127.0.0.1:1";
+const OIDC = {
+  ACTIONS_ID_TOKEN_REQUEST_URL: NPM,
+  GITHUB_SERVER_URL: "https://git.test",
+  GITHUB_REPOSITORY: "Owner/kontiki",
+};
 
 /** @param cases branches of a shell `case` on "PROGRAM COMMAND"; @param before runs in the release directory */
-function publish({ version = "1.2.3", cases = "", before = ":" }) {
+function publish({ version = "1.2.3", cases = "", before = ":", env = {} }) {
   const cwd = mkdtempSync(join(tmpdir(), "ci-publish-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  for (const name of ["bin", "npm", "chart"]) mkdirSync(join(cwd, name));
+  for (const name of ["bin", "npm", "chart", "package"]) mkdirSync(join(cwd, name));
+  writeFileSync(join(cwd, "package/package.json"), '{"repository":{"url":"git+https://git.test/Owner/kontiki.git"}}');
   cpSync(join(ROOT, "deploy/chart/values.yaml"), join(cwd, "kontiki/values.yaml"));
   for (const name of ["npm", "skopeo", "helm"]) {
     const standIn = `#!/bin/sh
@@ -20,11 +26,18 @@ function publish({ version = "1.2.3", cases = "", before = ":" }) {
       case "${name} $1" in ${cases} "npm view") echo E404; exit 1;; "helm package") cat "$2/values.yaml";; esac`;
     writeFileSync(join(cwd, "bin", name), standIn, { mode: 0o755 });
   }
-  const script = `touch calls npm/kontiki-${version}.tgz; tar -czf chart/kontiki-${version}.tgz kontiki
+  const script = `touch calls; tar -czf npm/kontiki-${version}.tgz package; tar -czf chart/kontiki-${version}.tgz kontiki
     sha256sum npm/* chart/* >SHA256SUMS; ${before}
     PATH=$PWD/bin:$PATH bash "$0" . 127.0.0.1:1/Owner ${NPM}`;
-  const result = spawnSync("bash", ["-c", script, join(ROOT, ".ci/publish")], { cwd, encoding: "utf8" });
-  return { ...result, uploads: readFileSync(join(cwd, "calls"), "utf8").match(/^\w+ (copy|push|publish) .*/gm) ?? [] };
+  const result = spawnSync("bash", ["-c", script, join(ROOT, ".ci/publish")], {
+    cwd,
+    encoding: "utf8",
+    env: { PATH: process.env["PATH"], ...env },
+  });
+  return {
+    ...result,
+    uploads: readFileSync(join(cwd, "calls"), "utf8").match(/^\w+ (copy|push|publish) (?!.*--dry-run).*/gm) ?? [],
+  };
 }
 
 test.each([
@@ -46,6 +59,8 @@ test.each([
   ["log in to", { cases: '"npm whoami") exit 1;;' }],
   ["already has kontiki 1.2.3", { cases: '"npm view") echo 1.2.3;;' }],
   ["cannot check whether", { cases: '"npm view") echo E503; exit 1;;' }],
+  ["set repository.url", { env: { ...OIDC, GITHUB_REPOSITORY: "Other/kontiki" } }],
+  ["a trusted publisher", { env: OIDC, cases: '"npm publish") echo This command requires you to be logged in >&2;;' }],
 ])("nothing is uploaded after the error '%s'", (message, options) => {
   const { status, stderr, uploads } = publish(options);
   expect([status, uploads]).toEqual([1, []]);
@@ -55,4 +70,13 @@ test.each([
 test("a failed upload leaves the npm version unused, so the release can be retried", () => {
   const { status, uploads } = publish({ cases: '"helm push") exit 1;;' });
   expect([status, uploads.map((call) => call.split(" ")[0])]).toEqual([1, ["skopeo", "helm"]]);
+});
+
+test("the release workflow publishes without a stored npm token", () => {
+  const { status, uploads } = publish({ env: OIDC, cases: '"npm whoami") exit 1;;' });
+  expect([status, uploads.length]).toEqual([0, 3]);
+  const workflow = readFileSync(join(ROOT, ".github/workflows/release.yml"), "utf8");
+  expect(workflow).toContain("id-token: write");
+  // With registry-url, setup-node configures a placeholder token, which would hide a failed token exchange.
+  expect(workflow).not.toMatch(/secrets\.|registry-url/);
 });
