@@ -81,7 +81,6 @@ export async function joinRoles(roles: Roles): Promise<void> {
     world: null,
     broker: null,
     hub: null,
-    http: null,
     web: null,
     registry: null,
     started: false,
@@ -142,7 +141,7 @@ export async function joinRoles(roles: Roles): Promise<void> {
     );
     const meter = processMeter();
     if (config.http !== null)
-      running.http = await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter); // first of all, or liveness probes would fail during a long recovery
+      await serveRoutes(config.http, running, stops, (host, sent) => wrongPort.note(host, sent), meter); // first of all, or liveness probes would fail during a long recovery
     if (web !== null) {
       const { serveNodeConsole } = await import("./console/node-console.js");
       running.web = await serveNodeConsole(web, await named, () => running.broker, lines);
@@ -264,17 +263,16 @@ async function startHub(
 type Running = { -readonly [part in keyof NodeView]: NodeView[part] } & {
   broker: BrokerRole | null;
   hub: RpcHub | null;
-  http: HttpServer | null;
   web: HttpServer | null;
   registry: HttpServer | null;
 };
 
-async function close({ broker, thread, hub, http, web, registry, shutdown }: Running, waitMs: number): Promise<void> {
+/** The HTTP listener stays open until the kernel closes it: `kontiki stop` detects the exit of the process that way. */
+async function close({ broker, thread, hub, web, registry, shutdown }: Running, waitMs: number): Promise<void> {
   if (broker === null) await shutdown?.leave({ waitMs, moveMs: MOVE_MS });
   await broker?.close(); // includes the controlled shutdown
   await thread?.ask("close");
   hub?.close();
-  await http?.close();
   await web?.close();
   await registry?.close();
 }

@@ -2,7 +2,9 @@
  * Real nodes that are stopped by `kontiki stop`, as Kubernetes does it before its signal and as people do, and by
  * signals alone. test/node/deadlines.slow.test.ts measures how long that takes, in virtual time.
  */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { freeRow, ProcessCluster, until } from "./cluster.js";
 
 let cluster: ProcessCluster;
@@ -74,6 +76,20 @@ test("a stop that is broken off is taken back", async () => {
     () => cluster.nodes.get(1)?.lines.some((line) => line.includes("stop request abandoned")) === true,
   );
   expect(await get(1, "/ready")).toBe("200 ready");
+  cluster.launch(2);
+  await until(60_000, "node 2 is ready", async () => (await get(2, "/ready")) === "200 ready");
+});
+
+test("a node whose exit is slow is reported as stopped only after it has exited", async () => {
+  await cluster.stop(2);
+  const lastWrite = join(cluster.folder, "last-write");
+  vi.stubEnv("NODE_OPTIONS", `--require ${JSON.stringify(join(__dirname, "slow-exit.cjs"))}`);
+  vi.stubEnv("TEST_KONTIKI_EXIT_FILE", lastWrite);
+  cluster.launch(2);
+  vi.unstubAllEnvs();
+  await cluster.ready();
+  expect(await cluster.command("stop", "--at", at(2))).toMatchObject({ code: 0, stdout: "node 2 has stopped\n" });
+  expect(existsSync(lastWrite)).toBe(true);
   cluster.launch(2);
   await until(60_000, "node 2 is ready", async () => (await get(2, "/ready")) === "200 ready");
 });
