@@ -78,8 +78,8 @@ test("a lost acknowledged record is the first thing that is said of data", () =>
   const faults = sample.faults.map((one, i) => (i === 1 ? { ...one, lostAcknowledged: 3 } : one));
   const found = summaryTable({ ...sample, faults });
   expect(found).toContain("A BUG: with ZooKeeper, 3 acknowledged records were lost (controller killed).");
-  expect(found).not.toContain("No acknowledged record was lost");
-  expect(summaryTable(sample)).toContain("No acknowledged record was lost.");
+  expect(found).not.toContain("No record acknowledged with acks=all was lost");
+  expect(summaryTable(sample)).toContain("No record acknowledged with acks=all was lost.");
 });
 
 describe("in a drawing", () => {

@@ -121,7 +121,7 @@ function kept({ faults, measurements }: Results): readonly string[] {
   const records = faults.length > 0 && faults.every(({ lostAcknowledged }) => lostAcknowledged === 0);
   const commands = measurements.filter(({ metric }) => metric === "stale-commands");
   return [
-    ...(records ? ["No acknowledged record was lost."] : []),
+    ...(records ? ["No record acknowledged with acks=all was lost."] : []),
     ...(commands.length > 0 && !commands.some(isStaleCommand) ? ["No command of an old controller was accepted."] : []),
   ];
 }
