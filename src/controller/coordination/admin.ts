@@ -2,6 +2,7 @@
 import type { NodeId, Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ConfigType, SecurityType } from "../metadata/image.js";
+import type { SettingSource } from "../metadata/setting-layers.js";
 
 export type AdminCommand =
   /** `sharesConfigs`: settings that many topics have in common are in the reply once. Older builds do not know the field, and repeat them with each topic. */
@@ -129,5 +130,14 @@ export interface AdminResult {
   readonly partition?: number; // elect-leaders, reassign-partitions
   readonly partitionCount?: number; // create-topics
   readonly replicationFactor?: number; // create-topics
-  readonly configs?: readonly { readonly name: string; readonly value: string; readonly isDefault: boolean }[]; // create-topics
+  readonly configs?: readonly CreatedConfig[]; // create-topics
+}
+
+export interface CreatedConfig {
+  readonly name: string;
+  readonly value: string;
+  /** Whether the topic inherits the value. */
+  readonly isDefault: boolean;
+  /** Where an inherited value comes from, unless it is the built-in default. Older builds omit and ignore this. */
+  readonly source?: SettingSource;
 }

@@ -60,7 +60,7 @@ function shapeOf(result: Outcome, shared: AdminResult["configs"] = []) {
     configs: (result.configs ?? (result.error === "NONE" ? shared : [])).map((config) => ({
       name: config.name,
       value: config.value,
-      configSource: config.isDefault ? CONFIG_SOURCE.default : CONFIG_SOURCE.topic,
+      configSource: CONFIG_SOURCE[config.isDefault ? (config.source ?? "default") : "topic"],
     })),
   };
 }

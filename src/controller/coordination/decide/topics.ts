@@ -244,7 +244,9 @@ function inheritedConfigs(image: ClusterImage, context: DecideContext): ShownCon
   const layers = brokerLayers(image, context.defaults);
   return TOPIC_SETTINGS.filter((setting) => setting.internal !== true).flatMap((setting) => {
     const [first] = layeredValues(setting, setting.synonyms, layers);
-    return first === undefined ? [] : [{ name: setting.name, value: first.value, isDefault: true }];
+    if (first === undefined) return [];
+    const { value, source } = first;
+    return [{ name: setting.name, value, isDefault: true, ...(source !== "default" && { source }) }];
   });
 }
 
