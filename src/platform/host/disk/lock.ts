@@ -15,6 +15,7 @@ import * as fs from "node:fs";
 import * as net from "node:net";
 import * as path from "node:path";
 import { errorCode } from "../../base/realm.js";
+import { abstractAddress } from "../network/local-socket.js";
 
 export interface HeldLock {
   /** It is synchronous, since the lock must be free after a halt. */
@@ -33,7 +34,7 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
   try {
     if (process.platform !== "linux") return await lockByPath(file, file);
     const { dev, ino } = fs.fstatSync(folder);
-    const first = await listen(`\0kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
+    const first = await lockByName(`kontiki-lock:${dev}:${ino}:${path.basename(file)}`);
     if (first === null) return null;
     // A socket's path may have 107 characters; through the open folder it is short whatever the data directory is
     // called.
@@ -41,18 +42,18 @@ export async function lockFile(file: string): Promise<HeldLock | null> {
     const second = await lockByPath(file, short).catch(async (error: unknown) => {
       if (NO_SOCKETS_HERE.has(errorCode(error))) return "unsupported" as const;
       if (NO_ROOM.has(errorCode(error))) return (await answers(short)) ? null : ("unsupported" as const);
-      first.close();
+      first.release();
       throw error;
     });
-    if (second === "unsupported") return { release: () => void first.close() };
+    if (second === "unsupported") return first;
     if (second === null) {
-      first.close();
+      first.release();
       return null;
     }
     return {
       release() {
         second.release();
-        first.close();
+        first.release();
       },
     };
   } finally {
@@ -98,6 +99,17 @@ async function lockByPath(file: string, short: string): Promise<HeldLock | null>
   fs.rmSync(short + own, { force: true });
   server.close();
   return null;
+}
+
+/** Releases up to 0.4.0 bind the unpadded name, which is a separate address on Node 24. */
+async function lockByName(name: string): Promise<HeldLock | null> {
+  const probe = await listen(`\0${name}`);
+  if (probe === null) return null;
+  probe.close();
+  const padded = await listen(abstractAddress(name));
+  if (padded === null) return null;
+  const unpadded = await listen(`\0${name}`).catch(() => null); // on Node 20, `padded` already has this address
+  return { release: () => [padded, unpadded].forEach((server) => server?.close()) };
 }
 
 /** Removes a dead holder's socket. It is renamed first, so that no other socket is removed. */

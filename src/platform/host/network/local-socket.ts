@@ -8,10 +8,18 @@ const LINE_MAX_CHARACTERS = 64 * 1024;
 const CONNECTIONS_MAX = 16;
 const QUESTION_MAX_MS = 5_000;
 
+/** The size of `sun_path` on Linux. */
+const ADDRESS_BYTES = 108;
+
+/** Node 20 pads an abstract socket name with zeros and Node 24 does not, so only a padded name is the same in both. */
+export function abstractAddress(name: string): string {
+  return `\0${name}${"\0".repeat(Math.max(0, ADDRESS_BYTES - 1 - Buffer.byteLength(name)))}`;
+}
+
 /** Linux and Windows drop the name with its process. Elsewhere it is a file, which a killed process leaves behind. */
 function addressOf(name: string): { readonly at: string; readonly isFile: boolean } {
   if (path.sep === "\\") return { at: `\\\\.\\pipe\\${name}`, isFile: false };
-  if (process.platform === "linux") return { at: `\0${name}`, isFile: false };
+  if (process.platform === "linux") return { at: abstractAddress(name), isFile: false };
   return { at: path.join(os.tmpdir(), `${name}.sock`), isFile: true };
 }
 
