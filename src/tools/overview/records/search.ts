@@ -39,7 +39,10 @@ function hasKey(key: string, jsonOf: JsonOf): Matches {
   const inJson: readonly (string | null)[] = [key, JSON.stringify(key)];
   const hasBytes: Matches = ({ section, keyAt, keyBytes }) =>
     forms.some((form) => form.length === keyBytes && form.every((byte, i) => byte === section[keyAt + i]));
-  return (record) => hasBytes(record) || inJson.includes(jsonOf("key", record));
+  const compact = /^\s*[{[]/.test(key) ? compactJson(key) : null;
+  const isSameJson: Matches = (record) =>
+    compact !== null && compact === compactJson(jsonOf("key", record) ?? Buffer.from(record.key() ?? []).toString());
+  return (record) => hasBytes(record) || inJson.includes(jsonOf("key", record)) || isSameJson(record);
 }
 
 function numberForms(key: string): readonly Buffer[] {
@@ -57,19 +60,38 @@ function numberForms(key: string): readonly Buffer[] {
     );
 }
 
+const JSON_START = /^\s*[{["]/;
+const JSON_ESCAPES = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
+
+/** Removes the whitespace outside strings. */
+const compactJson = (text: string): string => text.replace(/("[^"\\]*(?:\\.[^"\\]*)*"?)|\s+/g, "$1");
+
+/** The page indents JSON, and producers escape different characters, so neither spacing nor escapes prevent a match. */
+function textMatcher(text: string): (content: string) => boolean {
+  const patternOf = (parts: readonly string[]) =>
+    new RegExp(parts.map((part) => part.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&")).join("\\s*"), "iu");
+  const parts = (text.trim().startsWith('"') ? text.trim() : text).split(/\s*([{}[\],:])\s*/);
+  const [exact, inJson] = [patternOf([text]), patternOf(parts.filter((part) => part !== ""))];
+  const unescaped = (json: string) => json.replace(JSON_ESCAPES, (escape) => JSON.parse(`"${escape}"`) as string);
+  return (content) =>
+    JSON_START.test(content)
+      ? inJson.test(content) || (content.includes("\\") && inJson.test(unescaped(content)))
+      : exact.test(content);
+}
+
 function hasText(text: string, jsonOf: JsonOf): Matches {
-  const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, "\\$&"), "iu");
+  const matches = textMatcher(text);
   const isAscii = /^\p{ASCII}*$/u.test(text); // then it has the same bytes in Latin-1
   const isIn = (bytes: Uint8Array, at = 0, length = bytes.length) => {
     if (length <= 0) return false;
     const inUtf8 = asBuffer(bytes).toString("utf8", at, at + length);
-    if (pattern.test(inUtf8)) return true;
-    return !isAscii && inUtf8.includes("\ufffd") && pattern.test(latin1TextOf(bytes.subarray(at, at + length)) ?? "");
+    if (matches(inUtf8)) return true;
+    return !isAscii && inUtf8.includes("\ufffd") && matches(latin1TextOf(bytes.subarray(at, at + length)) ?? "");
   };
   return (record) =>
     isIn(record.section, record.valueAt, record.valueBytes) ||
     isIn(record.section, record.keyAt, record.keyBytes) ||
-    record.headers(HEADERS_MAX).some(({ key, value }) => pattern.test(key) || (value !== null && isIn(value))) ||
-    pattern.test(jsonOf("value", record) ?? "") ||
-    pattern.test(jsonOf("key", record) ?? "");
+    record.headers(HEADERS_MAX).some(({ key, value }) => matches(key) || (value !== null && isIn(value))) ||
+    matches(jsonOf("value", record) ?? "") ||
+    matches(jsonOf("key", record) ?? "");
 }
