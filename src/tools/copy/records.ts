@@ -11,6 +11,7 @@ import type { Clock } from "../../platform/world/clock.js";
 import { refusalIn, UserError, Retriable } from "../../client/cluster/errors.js";
 import { durationText } from "../../platform/format/durations.js";
 import type { ClusterClient } from "../../client/cluster/cluster-client.js";
+import { RetryNotes } from "../common/retry-notes.js";
 import { pieceOf, type Piece, skip } from "./batches.js";
 import { emptyTailEnd, noRecordsText } from "./empty-tail.js";
 import type { PartitionCopy, Sides } from "./partition.js";
@@ -47,7 +48,7 @@ export class RecordsCopy {
   /** A disk has held back an append in this round. */
   #isWaiting = false;
   #fault: string | null = null;
-  #notedFault: string | null = null;
+  readonly #retryNotes = new RetryNotes();
   #failure: { readonly error: unknown } | null = null;
   /** When the bytes sent so far are within the throttle. */
   #paidMs = 0;
@@ -102,9 +103,11 @@ export class RecordsCopy {
         throw new UserError(
           `no progress for ${durationText(PATIENCE_MS)}: ${this.#fault ?? "the source sends no records"}; run the same command again to resume`,
         );
-      if (this.#fault === null) [soundMs, this.#notedFault] = [nowMs, null];
-      else if (!this.#isWaiting && nowMs - soundMs >= NOTE_MS && this.#notedFault !== this.#fault)
-        this.sides.warn(`${(this.#notedFault = this.#fault)}: trying again`);
+      if (this.#fault === null) {
+        soundMs = nowMs;
+        this.#retryNotes.reset();
+      } else if (!this.#isWaiting && nowMs - soundMs >= NOTE_MS && this.#retryNotes.admit(this.#fault, nowMs))
+        this.sides.warn(`${this.#fault}: trying again`);
       if (this.#fault !== null) await this.#clock.sleep(Math.max(0, this.#untilMs - nowMs));
     }
   }

@@ -7,6 +7,7 @@ import { UserError } from "../../client/cluster/errors.js";
 import { faultText } from "../../client/cluster/fault-text.js";
 import { type Outcome, Producer, type Route } from "../../client/producer/producer.js";
 import { NO_SCHEMA_ID } from "../../platform/base/wire-phrases.js";
+import { RetryNotes } from "../common/retry-notes.js";
 import type { Fields } from "./json-records.js";
 import { spansOf, type Tally } from "./produce-tally.js";
 import { Stopping } from "./read-ahead.js";
@@ -51,7 +52,7 @@ interface Context {
 export class Rounds {
   readonly #producer: Producer;
   readonly #stopping: Stopping;
-  #notedFault = "";
+  readonly #retryNotes = new RetryNotes();
 
   constructor(
     route: Route,
@@ -67,6 +68,7 @@ export class Rounds {
   /** @throws UserError for lines that are refused or have failed, once all others are acknowledged; or when stopped */
   async send(lines: readonly Line[]): Promise<void> {
     const { tally } = this.context;
+    this.#retryNotes.reset();
     const outcomes = new Array<Outcome | undefined>(lines.length);
     const all = () =>
       new Promise<void>((resolve) => {
@@ -109,8 +111,7 @@ export class Rounds {
     const lastAttempt = fault?.code === "no-broker" ? fault.attempts.at(-1) : undefined;
     const { reach, aim } = this.#producer.route.cluster;
     const message = lastAttempt === undefined ? whole : (reach.wording ?? faultText)(lastAttempt, aim);
-    if (lastedMs < NOTE_MS || lastedMs >= GIVE_UP_MS || message === this.#notedFault) return;
-    this.#notedFault = message;
+    if (lastedMs < NOTE_MS || lastedMs >= GIVE_UP_MS || !this.#retryNotes.admit(message, reach.clock.nowMs())) return;
     this.context.note(`${message}: trying again for ${Math.ceil((GIVE_UP_MS - lastedMs) / 1000)} s`);
   }
 }

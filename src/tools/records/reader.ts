@@ -9,6 +9,7 @@ import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import { timeText } from "../../platform/format/times.js";
+import { RetryNotes } from "../common/retry-notes.js";
 import { type Consumed, type Fetched, fetchRecords, type Select } from "./fetch-records.js";
 import { lastOfPartition } from "./last-records.js";
 import type { Printer } from "./printer.js";
@@ -59,7 +60,7 @@ export class Reader {
   /** Why a partition could not be read in this round, and since when. */
   #fault = "";
   #faultSinceMs = Infinity;
-  #notedFault = "";
+  readonly #retryNotes = new RetryNotes();
   /** The end of a round; 0 after an error. */
   #untilMs = 0;
   /** Partitions that were checked for open transactions. */
@@ -138,8 +139,8 @@ export class Reader {
     const lastsMs = nowMs - this.#faultSinceMs;
     if (!this.plan.follow && lastsMs >= GIVE_UP_MS)
       throw new UserError(`could not read everything within ${GIVE_UP_MS / 1000} s: ${this.#fault}`);
-    if (lastsMs < NOTE_MS || this.#fault === this.#notedFault || this.#leaderless !== "") return;
-    this.#notedFault = this.#fault;
+    if (this.#fault === "") this.#retryNotes.reset();
+    if (lastsMs < NOTE_MS || this.#leaderless !== "" || !this.#retryNotes.admit(this.#fault, nowMs)) return;
     this.#note(`${this.#fault}: trying again`);
   }
 
