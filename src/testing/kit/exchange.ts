@@ -74,6 +74,7 @@ export interface TopicFacts {
   readonly deletedMs: number;
   readonly isCompacted: boolean;
   readonly hasRetention: boolean;
+  readonly acceptsDeadLetters: boolean;
   /** Unclean elections, or acknowledgements that do not wait for the disk. */
   readonly mayLose: boolean;
 }

@@ -1,4 +1,5 @@
 /** What clients may have learned of the metadata at any time, which outlasts deleted topics and restores. */
+import { OPT_IN } from "../../broker/share/dead-letters/destination.js";
 import type { NodeConfig } from "../../node/config.js";
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ClusterImage } from "../../controller/metadata/cluster-image.js";
@@ -65,6 +66,7 @@ export class SeenMetadata {
       deletedMs: known?.deletedMs ?? Infinity,
       isCompacted: known?.isCompacted === true || policy.includes("compact"),
       hasRetention: known?.hasRetention === true || (policy.includes("delete") && isLimited),
+      acceptsDeadLetters: known?.acceptsDeadLetters === true || effective.flag(OPT_IN),
       mayLose: known?.mayLose === true || isUnsafe,
     });
   }

@@ -11,6 +11,7 @@ import {
   splitBatches,
 } from "../../../protocol/records/batch.js";
 import { readControlRecord } from "../../../protocol/records/control.js";
+import { LETTER_HEADERS } from "../../../protocol/records/dead-letter-headers.js";
 import { RecordCursor, recordsSection } from "../../../protocol/records/record.js";
 
 export interface Batch {
@@ -23,6 +24,8 @@ export interface Batch {
   /** Equal for batches with the same sender and the same records. */
   readonly content: string;
   readonly isAbortMarker: boolean;
+  /** Whether it has the form in which a broker writes dead letters. */
+  readonly isDeadLetters: boolean;
 }
 
 export interface BatchRecord {
@@ -69,7 +72,9 @@ function readBatch(bytes: Uint8Array, header: BatchHeader, { withKeys }: { reado
   const cursor = new RecordCursor(section, header.recordCount);
   const records: BatchRecord[] = [];
   let isAbortMarker = false;
+  let isDeadLetters = header.producerId < 0n;
   while (cursor.next()) {
+    isDeadLetters &&= cursor.headers(1)[0]?.key === LETTER_HEADERS.topic;
     if (header.control) isAbortMarker = readControlRecord({ key: cursor.key(), value: null }).type === "abort";
     const key = withKeys ? cursor.key() : null;
     records.push({
@@ -84,7 +89,7 @@ function readBatch(bytes: Uint8Array, header: BatchHeader, { withKeys }: { reado
   const { producerId, producerEpoch, baseSequence } = header;
   const sender = producerId < 0n ? `${count}` : `${producerId}/${producerEpoch}/${baseSequence}/${count}`;
   const digest = records.reduce((sum, record) => (Math.imul(sum, MIXING_PRIME) + record.digest) | 0, 0);
-  return { header, count, records, sender, content: `${sender} ${digest}`, isAbortMarker };
+  return { header, count, records, sender, content: `${sender} ${digest}`, isAbortMarker, isDeadLetters };
 }
 
 export function isWhole({ records, count }: Batch): boolean {

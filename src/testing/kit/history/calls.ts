@@ -1,11 +1,12 @@
 /** Decodes exchanges, and says what their responses prove. */
-import { messagesOf, type ApiName, type Messages } from "../../../protocol/wire/apis.js";
+import { messagesOf, type ApiName, type Messages, type OwnApiName } from "../../../protocol/wire/apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
 import { decodeRequestHeader, decodeResponse } from "../../../protocol/wire/frame.js";
 import type { Infer } from "../../../protocol/wire/schema.js";
 import type { Completion } from "../../simulator/oracle/operation.js";
 import { outcomeOf, type Subject } from "../../simulator/oracle/outcomes.js";
 import type { Evidence } from "../exchange.js";
+import { apiKeyOf } from "../wire/request.js";
 
 export interface Call {
   readonly client: string;
@@ -19,7 +20,7 @@ export interface Call {
   readonly isInjected: boolean;
 }
 
-export interface CallOf<Name extends ApiName> extends Call {
+export interface CallOf<Name extends ApiName | OwnApiName> extends Call {
   readonly request: Infer<Messages<Name>["request"]>;
   readonly response: Infer<Messages<Name>["response"]> | null;
 }
@@ -30,11 +31,11 @@ export interface Result {
 }
 
 /** In the order of their requests. What cannot be decoded is left out: the broker has closed that connection. */
-export function callsOf<Name extends ApiName>({ exchanges, nowMs }: Evidence, name: Name): CallOf<Name>[] {
+export function callsOf<Name extends ApiName | OwnApiName>({ exchanges, nowMs }: Evidence, name: Name): CallOf<Name>[] {
   const messages = messagesOf(name);
   const calls: CallOf<Name>[] = [];
   for (const { request: frame, response: answer, broker, sentMs, endedMs, isForwarded, isInjected } of exchanges) {
-    if (frame[0] !== 0 || frame[1] !== messages.request.key) continue;
+    if (apiKeyOf(frame) !== messages.request.key) continue;
     const header = decoded(() => decodeRequestHeader(frame));
     if (header === null || !messages.request.speaks(header.apiVersion)) continue;
     const version = header.apiVersion;

@@ -17,6 +17,7 @@ import type { HistoryEntry, Verified } from "../types.js";
 import { addAdminWork } from "./admin.js";
 import { allowancesOf } from "./allowances.js";
 import type { Batch } from "./batches.js";
+import { gapEnds } from "./copies.js";
 import { epochsOf } from "./epochs.js";
 import { fetchesOf } from "./fetches.js";
 import { groupsOf } from "./groups.js";
@@ -106,7 +107,7 @@ function translate(evidence: Evidence, observed: ObservedLogs): { timeline: Time
     return one && writes.get(one);
   };
   const groups = groupsOf(source);
-  const allowances = allowancesOf(evidence, topics, sent);
+  const allowances = { ...allowancesOf(evidence, topics, sent), gapEnd: gapEnds(source) };
 
   addAdminWork(source, allowances);
   addAssignments(source, groups);

@@ -6,6 +6,7 @@ import { getOrInsert } from "../../simulator/maps.js";
 import type { Partition } from "../../simulator/oracle/operation.js";
 import { type Batch, readBatches } from "./batches.js";
 import { type Call, type CallOf, callsOf, type Result, resultOf } from "./calls.js";
+import { copiedBatches } from "./copies.js";
 import type { Source } from "./source.js";
 import { itemKey } from "./topics.js";
 
@@ -14,7 +15,7 @@ export interface Sent {
   readonly batch: Batch;
   readonly client: string;
   readonly transactionalId: string | null;
-  /** It was in the log when the history began. */
+  /** It was in the log when the history began, or was appended without Produce. Its header has its offset. */
   readonly isEarlier: boolean;
   readonly attempts: [Attempt, ...Attempt[]];
   /** Base offsets at which it was found: places.ts. */
@@ -49,7 +50,46 @@ export function sentBatches(source: Source, sightings: readonly Sighting[]): Sen
       if (first === sent) all.push(sent);
       else first.attempts.push(...sent.attempts);
     }
-  return all;
+  return [...all, ...appendedBatches(source, sightings, all)];
+}
+
+/** Batches of `kontiki copy` and `restore`, and dead letters. Once read, they must stay unchanged like any other. */
+function appendedBatches(source: Source, sightings: readonly Sighting[], sent: readonly Sent[]): Sent[] {
+  const appended: Sent[] = [];
+  const placeOf = (partition: Partition, batch: Batch) => `${partition.number} ${batch.header.baseOffset}`;
+  const known = new Set(
+    sent.map(
+      ({ partition, batch, isEarlier }) =>
+        `${isEarlier ? placeOf(partition, batch) : partition.number}: ${batch.content}`,
+    ),
+  );
+  const add = (partition: Partition, batch: Batch, call: Call) => {
+    const key = `${placeOf(partition, batch)}: ${batch.content}`;
+    if (batch.header.control || batch.records.length === 0 || known.has(key)) return;
+    known.add(key);
+    const attempts: [Attempt] = [{ outcome: "info", why: "appended without Produce", call, acks: -1, offset: -1 }];
+    appended.push({
+      partition,
+      batch,
+      client: call.client,
+      transactionalId: null,
+      isEarlier: true,
+      attempts,
+      places: [],
+    });
+  };
+  for (const { partition, batch, call } of copiedBatches(source)) add(partition, batch, call);
+  const broker = unrecordedCall("(broker)", source.startMs);
+  for (const { partition, batch } of sightings) {
+    const isLetter = batch.isDeadLetters && source.topics.facts(partition.topicId)?.acceptsDeadLetters === true;
+    // A client's record with the same headers must not be excused if it is duplicated or moved.
+    if (isLetter && !known.has(`${partition.number}: ${batch.content}`)) add(partition, batch, broker);
+  }
+  return appended;
+}
+
+function unrecordedCall(client: string, atMs: number): Call {
+  return { client, broker: "", version: -1, sentMs: atMs, endedMs: atMs, isForwarded: true, isInjected: false };
 }
 
 export function isIdempotent({ batch }: Sent): boolean {
@@ -99,8 +139,7 @@ function* batchesIn(call: CallOf<"Produce">, { topics }: Source): Generator<Sent
 
 /** What was committed then counts as acknowledged. What was not is known only if it was found later. */
 function earlierBatches({ evidence, before, startMs }: Source, sightings: readonly Sighting[]): Sent[] {
-  const times = { sentMs: startMs, endedMs: startMs };
-  const call: Call = { client: EARLIER, broker: "", version: -1, ...times, isForwarded: true, isInjected: false };
+  const call = unrecordedCall(EARLIER, startMs);
   const earlier = new Map<string, Sent>();
   const add = (partition: Partition, batch: Batch, result: Result, offset: number) => {
     if (batch.header.control || batch.records.length === 0) return;

@@ -1,5 +1,5 @@
 /** The exchanges that a history is made of, within limits. */
-import type { ApiName } from "../../../protocol/wire/apis.js";
+import type { ApiName, OwnApiName } from "../../../protocol/wire/apis.js";
 import type { Exchange } from "../exchange.js";
 import { Request } from "./request.js";
 
@@ -11,7 +11,11 @@ export interface Limits {
 }
 
 const LIMITS: Limits = { bytes: 256 << 20, count: 500_000, sweepCount: 2_048 };
-const SECRET: ReadonlySet<ApiName> = new Set(["SaslHandshake", "SaslAuthenticate", "AlterUserScramCredentials"]);
+const SECRET: ReadonlySet<ApiName | OwnApiName> = new Set([
+  "SaslHandshake",
+  "SaslAuthenticate",
+  "AlterUserScramCredentials",
+]);
 
 export class Recording {
   /** In the order of their requests. Null beyond the limits. */
@@ -22,7 +26,7 @@ export class Recording {
 
   constructor(private readonly limits = LIMITS) {}
 
-  add(api: ApiName, exchange: Exchange): void {
+  add(api: ApiName | OwnApiName, exchange: Exchange): void {
     if (this.#kept === null || SECRET.has(api)) return;
     this.#kept.add(exchange);
     this.#grow(exchange.request.length);

@@ -25,6 +25,9 @@ interface Api {
 // Every message is a struct.
 const BY_KEY: ReadonlyMap<number, Api> = new Map(APIS.map((api) => [api.request.key, api as unknown as Api]));
 
+/** @param frame a request without its length */
+export const apiKeyOf = (frame: Uint8Array): number => ((frame[0] ?? -1) << 8) | (frame[1] ?? -1);
+
 export class Request {
   #body: Body | null | undefined;
 

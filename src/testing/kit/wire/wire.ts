@@ -14,6 +14,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import type { Connection } from "../../../platform/world/network.js";
 import type { Exchange } from "../exchange.js";
 import type { ActiveFault, Fault } from "../types.js";
+import { AppendCopiedRequest } from "../../../protocol/wire/internal/append-copied.js";
 import { Faults } from "./faults.js";
 import { FetchSessions } from "./fetch-sessions.js";
 import { Link } from "./link.js";
@@ -22,7 +23,7 @@ import { type Inspector, type Passage, type RequestState, untouched } from "./pa
 import { Rebalances } from "./rebalance.js";
 import { Recording } from "./recording.js";
 import { type Shared, type Origin, RequestPassage } from "./request-passage.js";
-import { Request, withoutLength } from "./request.js";
+import { apiKeyOf, Request, withoutLength } from "./request.js";
 import { ruleOf } from "./rule.js";
 import { judge } from "./verdict.js";
 
@@ -122,7 +123,10 @@ export class Conversation implements Inspector {
       return untouched(frame);
     }
     const request = Request.read(withoutLength(frame));
-    if (request === null) return untouched(frame);
+    if (request === null) {
+      this.#recordCopy(withoutLength(frame));
+      return untouched(frame);
+    }
     const handshake = request.version === 0 ? request.as("SaslHandshake") : null;
     if (handshake === null) return new RequestPassage(this.shared, this.origin, { request, frame, state });
     this.#tokensDue = handshake.mechanism.startsWith("SCRAM") ? 2 : 1;
@@ -130,6 +134,15 @@ export class Conversation implements Inspector {
       if (request.responseAs("SaslHandshake", response)?.errorCode !== 0) this.#tokensDue = 0;
     };
     return new RequestPassage(this.shared, this.origin, { request, frame, state, onAnswered });
+  }
+
+  /** Faults do not apply to Kontiki's own APIs, but the history needs the records that this one appends. */
+  #recordCopy(request: Uint8Array): void {
+    if (apiKeyOf(request) !== AppendCopiedRequest.key) return;
+    const { connection, broker } = this.origin;
+    const unanswered = { response: null, endedMs: Infinity, isForwarded: true, isInjected: false };
+    const sentMs = this.shared.clock.nowMs();
+    this.shared.recording.add("AppendCopied", { connection, broker, request, sentMs, ...unanswered });
   }
 
   onClientClose(): void {

@@ -83,7 +83,7 @@ export const inconsistentOffsets: Rule = {
   },
 };
 
-/** This is checked for consumers with assigned partitions. Only compacted logs have gaps. */
+/** This is checked for consumers with assigned partitions. Only compacted and copied logs have gaps. */
 export const pollSkip: Rule = {
   name: "poll-skip",
   source: "Jepsen's Kafka workload: int-poll-skip",
@@ -95,6 +95,7 @@ export const pollSkip: Rule = {
       if (allowances.mayLose(partition) || allowances.isCompacted(partition)) return;
       let expected = position;
       for (const offset of offsets) {
+        if (offset > expected) expected = allowances.gapEnd?.(partition, expected) ?? expected;
         if (offset > expected && logStart < offset)
           return violate(
             `${partition.text}: ${reader} requested offset ${position} and got ${offset}, expected ${expected}; the log begins at ${logStart}`,

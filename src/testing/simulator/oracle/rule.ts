@@ -7,6 +7,8 @@ import type { ObservedShares } from "./observed-shares.js";
 
 /** What a run's settings and faults allow, so that it is no violation. */
 export interface Allowances {
+  /** The end of the gap that a copied log was given at this offset, or the offset itself if there is none. */
+  gapEnd?(partition: Partition, offset: number): number;
   /** Acknowledged records may be lost: unclean elections are enabled, or the topic does not wait for fsync and too many nodes have lost power. */
   mayLose(partition: Partition): boolean;
   hasRetention(partition: Partition): boolean;

@@ -68,7 +68,7 @@ function fetch(sessionEpoch: number, from: number | null, batches: readonly Uint
 
 function evidence(exchanges: readonly Exchange[], batches: readonly Uint8Array[], end: number): Evidence {
   const log = { topic: "orders", topicId, partition: 0, leaderEpoch: 0, start: 0, end, lastStable: end };
-  const settings = { isCompacted: false, hasRetention: false, mayLose: false };
+  const settings = { isCompacted: false, hasRetention: false, acceptsDeadLetters: false, mayLose: false };
   return {
     ...{ exchanges, before: [], endsBefore: [], retained: [], advances: [], nowMs },
     ...{ producerExpirationMs: Infinity, offsetsRetentionMs: Infinity },
