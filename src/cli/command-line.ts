@@ -88,7 +88,7 @@ export const bootstrapOption = () =>
 const commandConfigOption = () =>
   new Option(
     "--command-config <file>",
-    "Authentication and TLS settings: a Kafka client properties file, or a node's configuration file",
+    "Brokers, authentication and TLS settings: a Kafka client's or kcat's properties file, or a node's configuration file",
   ).env("KONTIKI_COMMAND_CONFIG");
 
 export const throttleOption = () =>
@@ -142,6 +142,9 @@ export class Command extends CommanderCommand {
   override action(run: Action): this {
     return super.action(async (...given: unknown[]) => {
       try {
+        const { commandConfig, clientFile } = this.opts<Partial<ClusterOptions>>();
+        if (commandConfig !== undefined)
+          (await import("./connect/client-options.js")).applyClientFile(this, commandConfig, clientFile);
         this.aimSuggestionsAt(this.opts<Partial<ClusterOptions>>().bootstrap ?? null);
         await run.apply(this, given);
       } catch (error) {
@@ -163,7 +166,8 @@ export class Command extends CommanderCommand {
   /** Sets the cluster for the commands that printed messages suggest. @param bootstrap null leaves them unchanged */
   aimSuggestionsAt(bootstrap: string | null): void {
     if (bootstrap === null) return setMessageFilter(null);
-    const implicit = environment()["KONTIKI_BOOTSTRAP"] || CONTAINER_BROKER;
+    const { KONTIKI_BOOTSTRAP, KONTIKI_COMMAND_CONFIG } = environment();
+    const implicit = KONTIKI_BOOTSTRAP || (KONTIKI_COMMAND_CONFIG ? "" : CONTAINER_BROKER);
     const takesBootstrap = (words: readonly string[]) => this.#root().takesBootstrap(words);
     setMessageFilter((text) => aimSuggestions(text, { bootstrap, implicit, takesBootstrap }));
   }

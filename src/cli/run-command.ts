@@ -2,18 +2,12 @@
 import { printable } from "../platform/base/terminal-text.js";
 import { forPeople, rememberForeign } from "../platform/host/foreign-text.js";
 import { openLog } from "../platform/host/logging/logger.js";
-import {
-  commandLine,
-  environment,
-  exit,
-  onOutputClosed,
-  printBytes,
-  printError,
-} from "../platform/host/process/process.js";
+import { commandLine, exit, onOutputClosed, printBytes, printError } from "../platform/host/process/process.js";
 import { NO_RPC } from "../platform/host/rpc/none.js";
 import { makeWorld, type HostWorld } from "../platform/host/world.js";
 import { KafkaClient, type ConnectOptions } from "../client/cluster/kafka-client.js";
-import { readClientConfig } from "./connect/client-config.js";
+import type { ClientFile } from "./connect/client-config.js";
+import { openClientFile } from "./connect/client-options.js";
 import { addresses } from "../tools/common/input-values.js";
 import { requireQuorum, warnWithoutQuorum, watchQuorum } from "../tools/voters/election.js";
 import { note } from "./output/note.js";
@@ -28,6 +22,8 @@ const TIMEOUT_MS = 30_000;
 export interface ClusterOptions {
   readonly bootstrap: string;
   readonly commandConfig?: string;
+  /** The content of `commandConfig`, if it has been read. A pipe cannot be read again. */
+  readonly clientFile?: ClientFile;
   readonly json?: boolean;
 }
 
@@ -75,15 +71,24 @@ export async function inWorld<T>(
 /** The network, with the login and certificates of --command-config. */
 export function reachOf(
   world: HostWorld,
-  { commandConfig, bootstrap }: ClusterOptions,
+  { commandConfig, clientFile, bootstrap }: ClusterOptions,
   names = USUAL_OPTIONS,
 ): ConnectOptions {
   const { network, clock, random } = world;
   rememberForeign(commandLine()); // a script passes on the names that --json has given it
-  const security =
-    commandConfig === undefined ? undefined : readClientConfig(commandConfig, environment(), addresses(bootstrap));
+  const file = clientFile ?? (commandConfig === undefined ? undefined : openClientFile(commandConfig));
+  const security = file?.security(addresses(bootstrap));
+  const clientId = file?.values.get("client.id");
   const wording = commandWording(security, names);
-  return { network, clock, random, onResponse: rememberForeign, wording, ...(security && { security }) };
+  return {
+    network,
+    clock,
+    random,
+    onResponse: rememberForeign,
+    wording,
+    ...(security && { security }),
+    ...(clientId && { clientId }),
+  };
 }
 
 /** @param within `inWorld` for a command that has to go on when its output is closed */

@@ -103,10 +103,11 @@ const NAMES: Names = {
 export function loadClientSettings(
   file: string,
   environment: Readonly<Record<string, string | undefined>>,
+  parse = readProperties,
 ): ReadonlyMap<string, string> {
   const found = readInputFile(absolutePath(file));
   if ("wrong" in found) throw new SettingsError(found.wrong);
-  const values = new Map(readProperties(decodeText(found).text).values);
+  const values = new Map(parse(decodeText(found).text).values);
   refuse(resolveValues(values, environment), () => file);
   return values;
 }

@@ -1,7 +1,7 @@
 /** Commands that messages suggest reach the same cluster when they are pasted. */
 import { type AddressInfo, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { cluster } from "../testing/kit/stage.js";
+import { client, cluster, producerOf, valuesOf } from "../testing/kit/stage.js";
 import { commandsIn, follow, started } from "../tools/backup/restore-stage.js";
 
 test("errors and results suggest commands with --bootstrap, which overrides the environment", async () => {
@@ -22,4 +22,14 @@ test("a port that closes the connection is not blamed on TLS alone", async () =>
   const { port } = server.address() as AddressInfo;
   const { said } = await started(`kontiki status --bootstrap 127.0.0.1:${port}`).ended;
   expect(said).toMatch(/not a controller or HTTP port; if the listener requires TLS/);
+});
+
+test("copy takes its source from a file, even from a pipe", async () => {
+  const [source, target] = [await cluster({ nodes: 1 }), await cluster({ nodes: 1, topics: {} })];
+  await (await producerOf(client(source))).send(["a", "b"]);
+  const file = `bootstrap.servers=${source.bootstrapServers}\nclient.id=mover`;
+  const copy = started(`kontiki copy --topic orders --from-config /dev/stdin <<END\n${file}\nEND`, target);
+  expect(await copy.ended).toMatchObject({ code: 0 });
+  expect(await valuesOf(target)).toEqual(["a", "b"]);
+  expect(JSON.stringify(await source.history())).toContain("mover");
 });

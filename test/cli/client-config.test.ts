@@ -86,11 +86,29 @@ test.each([
     ],
     "tokens are not fetched over HTTP from https://login.example.com: save the token in a file",
   ],
+  [["security.protocol=ssl", "ssl.crl.location=revoked.pem"], "ssl.crl.location is not supported"],
+  [["security.protocol=ssl", "ssl.ca.location=none.pem"], "ssl.ca.location: file none.pem does not exist"],
+  [["security.protocl=SSL"], "security.protocl appears to request TLS or SASL"],
+  [["topic.blacklist=orders"], "topic.blacklist is not supported"],
   [["ssl.engine.factory.class=com.example.Engine"], "ssl.engine.factory.class names a Java class"],
 ])("%j is refused", (lines, wrong) => {
   const attempt = () => read(...lines);
   expect(attempt).toThrow(wrong);
   expect(attempt).not.toThrow("s3cret");
+});
+
+test("kcat's credentials are read as kcat reads them, with literal backslashes", () => {
+  const lines = ["sasl.mechanisms=PLAIN", "sasl.password=a\\tb\\", "sasl.username=CORP\\user "];
+  expect(read("security.protocol=sasl_plaintext", ...lines).sasl).toEqual({
+    mechanism: "PLAIN",
+    user: "CORP\\user",
+    password: "a\\tb\\",
+  });
+});
+
+test("a list of client files is not mistaken for a node without security", () => {
+  read("security.protocol=SSL");
+  expect(() => readClientConfig(`${file},${file}`, {}, [])).toThrow("cannot be combined");
 });
 
 test("a file that is not there", () => {

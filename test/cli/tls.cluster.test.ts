@@ -82,6 +82,15 @@ test("a cluster that asks for certificates", async () => {
   expect(await check(client)).toMatchObject({ exitCode: 0, data: { healthy: true, brokers: [{ reached: true }] } });
   client.close();
 
+  const { key, chain } = authority.issue({ subject: "CN=bob", purpose: "client" });
+  const kcat = await connect(port, [
+    "security.protocol=ssl",
+    `ssl.ca.location=${join(folder, "ca.pem")}`,
+    `ssl.key.location=${file("bob.key", key)}`,
+    `ssl.certificate.location=${file("bob.crt", chain)}`,
+  ]);
+  kcat.close();
+
   expect(await refusal(port, ["security.protocol=SSL", trust])).toMatch(/certificate.*ssl\.keystore/);
   const foreign = store("eve.pem", Authority.create("Another").issue({ subject: "CN=alice" }));
   expect(await refusal(port, ["security.protocol=SSL", trust, foreign])).toMatch(

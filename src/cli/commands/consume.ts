@@ -140,7 +140,7 @@ export function consumeCommand(program: Command): void {
         if (topics.length === 0) throw new UsageError("the topic name is empty");
         const committed = options.isolationLevel === "read_committed";
         const isStartNamed = ["from", "fromBeginning"].some((name) => command.getOptionValueSource(name) === "cli");
-        const isLevelNamed = command.getOptionValueSource("isolationLevel") === "cli";
+        const isLevelNamed = command.getOptionValueSource("isolationLevel") !== "default";
         const { runConsume } = await import("../runs/consume.js");
         await runConsume(topics, { ...options, committed, isStartNamed, isLevelNamed });
       },

@@ -6,7 +6,7 @@ import { addresses, byteCount } from "../../tools/common/input-values.js";
 import { type StoredUsersOptions, storedUsersOf, storedUsersOptions } from "./stored-users-options.js";
 
 interface Given extends ClusterOptions, StoredUsersOptions {
-  readonly from: string;
+  readonly from?: string;
   readonly fromConfig?: string;
   readonly topic?: readonly string[];
   readonly exclude?: readonly string[];
@@ -31,14 +31,14 @@ export function copyCommand(program: Command): void {
     .description(
       "Copy topics from Apache Kafka or Kontiki into this cluster, preserving offsets, keys, headers and timestamps, and then copy their consumer group offsets. The source cluster is never modified. Run the command again to resume.",
     )
-    .requiredOption(
+    .option(
       "--from <host:port,...>",
-      "Bootstrap brokers of the source cluster",
+      "Bootstrap brokers of the source cluster (default: those in --from-config)",
       parsed((text) => addresses(text) && text),
     )
     .option(
       "--from-config <file>",
-      "Authentication and TLS settings for the source cluster, in the format of --command-config",
+      "Brokers, authentication and TLS settings for the source cluster, in the format of --command-config",
     )
     .option(
       "--topic <name>",
@@ -84,6 +84,7 @@ export function copyCommand(program: Command): void {
     )
     .clusterOptions()
     .action(async (given: Given) => {
+      const from = await sourceOf(given);
       const { topicWords } = await import("../../tools/copy/selection.js");
       const named = (given.topic ?? []).flatMap(topicWords);
       const exclude = (given.exclude ?? []).flatMap(topicWords);
@@ -93,17 +94,23 @@ export function copyCommand(program: Command): void {
       if (given.rewind === true && given.group === undefined) throw new UsageError("--rewind requires --group");
       const topics = given.allTopics === true ? null : named;
       const groups = given.groups ? (given.group ?? null) : [];
-      const from = {
-        bootstrap: given.from,
-        ...(given.fromConfig !== undefined && { commandConfig: given.fromConfig }),
-      };
       const users = await storedUsersOf(given);
       const { runCopy } = await import("../runs/copy.js");
       command.aimSuggestionsAt(null); // only errors say which of the two clusters they are about
       await runCopy(from, given, { ...given, topics, exclude, groups, users }).catch((error: unknown) => {
         if (error instanceof UserError && error.cluster !== null)
-          command.aimSuggestionsAt(error.cluster === "source" ? given.from : given.bootstrap);
+          command.aimSuggestionsAt(error.cluster === "source" ? from.bootstrap : given.bootstrap);
         throw error;
       });
     });
+}
+
+/** The source has no default address. @throws UsageError, SettingsError */
+async function sourceOf({ from, fromConfig }: Given): Promise<ClusterOptions> {
+  const { openClientFile } = await import("../connect/client-options.js");
+  const clientFile = fromConfig === undefined ? undefined : openClientFile(fromConfig);
+  const bootstrap = from ?? clientFile?.bootstrap("");
+  if (bootstrap) return { bootstrap, ...(clientFile && { clientFile }) };
+  clientFile?.security([]); // throws if the file is unreadable
+  throw new UsageError("missing --from, or a --from-config file with bootstrap.servers");
 }

@@ -24,22 +24,29 @@ export async function complete(program: Command, request: Request): Promise<neve
 
 /** @param isCopy `kontiki copy` names topics and groups of its source */
 async function candidatesAt(
-  { expected, values }: Place,
+  { expected, values, given }: Place,
   { isCopy }: { isCopy: boolean },
 ): Promise<readonly Candidate[]> {
   if (expected.kind === "words") return expected.candidates;
-  const [bootstrap, config] = (isCopy ? ["from", "fromConfig"] : ["bootstrap", "commandConfig"]).map((name) =>
+  const [preset = "", config] = (isCopy ? ["from", "fromConfig"] : ["bootstrap", "commandConfig"]).map((name) =>
     values.get(name),
   );
-  if (expected.kind === "files" || expected.kind === "folders" || bootstrap === undefined) return [];
+  if (expected.kind === "files" || expected.kind === "folders") return [];
   const { namesInCluster } = await import("./names.js");
   const [registry = "", registryCa] = [values.get("registry"), values.get("registryCa")];
+  const { openClientFile } = await import("../connect/client-options.js");
+  const clientFile = config === undefined ? undefined : openClientFile(homePath(config));
   const options = {
-    bootstrap,
     registry,
-    ...(config !== undefined && { commandConfig: homePath(config) }),
+    ...(clientFile && { clientFile }),
     ...(registryCa !== undefined && { registryCa }),
   };
-  const names = namesInCluster(options, expected.kind).catch(() => []); // the command itself will say what is wrong
+  const isNamed = isCopy ? given.has("from") : given.has("bootstrap") || Boolean(environment()["KONTIKI_BOOTSTRAP"]);
+  const { kind } = expected;
+  const lookUp = async () => {
+    const bootstrap = isNamed || clientFile === undefined ? preset : clientFile.bootstrap(preset);
+    return await namesInCluster({ ...options, bootstrap }, kind);
+  };
+  const names = lookUp().catch(() => []); // the command itself will say what is wrong
   return (await Promise.race([names, pause(CLUSTER_MAX_MS).then(() => [])])).map((word) => ({ word }));
 }

@@ -20,6 +20,8 @@ export interface Place {
   readonly prefix: string;
   /** Values of options, from the line, the environment or their defaults, by the name of their attribute. */
   readonly values: ReadonlyMap<string, string>;
+  /** The values that are on the line. */
+  readonly given: ReadonlyMap<string, string>;
 }
 
 const NOTHING: Expected = { kind: "words", candidates: [] };
@@ -53,7 +55,7 @@ export function placeOf(
 
   const values = new Map([...presetValues(command, environment), ...given]);
   const current = words.at(-1) ?? "";
-  const at = (expected: Expected, prefix = ""): Place => ({ expected, prefix, values });
+  const at = (expected: Expected, prefix = ""): Place => ({ expected, prefix, values, given });
   if (pending !== undefined && (pending.required || !current.startsWith("-"))) return at(valuesOfOption(pending));
   if (hasOptions && current.startsWith("-")) {
     const { option, value } = optionIn(command, current);

@@ -1,12 +1,12 @@
 /**
- * Reads the file of `--command-config`, in the format of Kafka's own tools.
+ * Reads the file of `--command-config`, in the format of Kafka's own tools or of kcat.
  *
  *   security.protocol=SASL_SSL
  *   sasl.mechanism=SCRAM-SHA-512
  *   sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";
  *   ssl.truststore.location=ca.pem
  *
- * Settings that are not supported here are refused if the connection would be less secure without them, and ignored otherwise.
+ * Settings that are not supported here are rejected if the connection would be less secure without them.
  */
 import { loadClientSettings } from "../../node/load-settings.js";
 import { tlsIdentity } from "../../node/security/tls-security.js";
@@ -17,7 +17,12 @@ import { type LoginModule, readJaas } from "../../protocol/security/jaas.js";
 import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { SCRAM_MECHANISMS } from "../../protocol/security/scram.js";
 import { UsageError } from "../../client/cluster/errors.js";
-import { isNodeFile, securityOfNode } from "./node-settings.js";
+import { SettingsError } from "../../node/settings.js";
+import { addressText } from "../../platform/world/address.js";
+import { addresses } from "../../tools/common/input-values.js";
+import { UNSUPPORTED_TLS, unusedNames } from "./client-keys.js";
+import { type ClientSettings, readClientProperties, tlsValue, withJavaNames } from "./librdkafka.js";
+import { isNodeFile, nodeFile } from "./node-settings.js";
 import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -31,37 +36,117 @@ const FOREIGN = [
   "ssl.provider",
 ] as const;
 
+/** No error of this module contains a secret. */
+export interface ClientFile extends ClientSettings {
+  /** The file has no settings, for example because the program that writes it has failed. */
+  readonly isEmpty?: boolean;
+  /** The brokers that the file names, or else `fallback`. @throws UsageError if the file names them unclearly */
+  bootstrap(fallback: string): string;
+  /** @throws UsageError, SettingsError */
+  security(bootstrap: readonly Address[]): ClientSecurity;
+}
+
+/** Any other name may be part of a secret, such as a password on a line of its own. */
+const PRINTABLE_NAME = /^[a-z]+([._-][a-z]+)+$/i;
+
 /**
- * @param given     a client's file, or the settings of a node, whose files are separated by commas
- * @param bootstrap the addresses of --bootstrap
- * @throws UsageError, SettingsError; neither holds a secret
+ * @param given a client's file, or the settings of a node, whose files are separated by commas
+ * @throws UsageError, SettingsError
  */
+export function readClientFile(given: string, environment: Environment): ClientFile {
+  const files = given.split(",").map((one) => one.trim());
+  const [file = ""] = files;
+  let lines: ReadonlyMap<string, number> = new Map();
+  const parse = (text: string) => {
+    const properties = readClientProperties(text);
+    lines = properties.lines;
+    return properties;
+  };
+  const { values, spelling } = withJavaNames(loadClientSettings(file, environment, parse));
+  if (isNodeFile(values, files.length)) return { values: new Map(), spelling, ...nodeFile(files, environment) };
+  if (files.length > 1) throw new UsageError(`${file} is a client's file, which cannot be combined with other files`);
+  const isPrintable = (name: string) => PRINTABLE_NAME.test(name) || name === "acks" || name === "partitioner";
+  const settings = {
+    values,
+    spelling: (name: string) => (isPrintable(name) ? spelling(name) : `line ${lines.get(name)}`),
+  };
+  return {
+    ...settings,
+    isEmpty: values.size === 0,
+    bootstrap: (fallback) => serversOf(file, settings) ?? fallback,
+    security: () => securityOfClient(file, settings),
+  };
+}
+
+/** @throws UsageError, SettingsError */
 export function readClientConfig(
   given: string,
   environment: Environment,
   bootstrap: readonly Address[],
 ): ClientSecurity {
-  const files = given.split(",").map((one) => one.trim());
-  const [file = ""] = files;
-  const values = loadClientSettings(file, environment);
-  if (files.length > 1 || isNodeFile(values)) return securityOfNode(files, environment, bootstrap);
-  return securityOfClient(file, values);
+  return readClientFile(given, environment).security(bootstrap);
 }
 
-function securityOfClient(file: string, values: ReadonlyMap<string, string>): ClientSecurity {
-  const value = (name: string): string | null => values.get(name)?.trim() || null;
+/** Finds a misspelled setting, or one in the format of Spring, a shell or JSON. @param pattern matches `name=value` */
+function strayName(values: ClientSettings["values"], pattern: RegExp): string | undefined {
+  const empty = [...values.keys()].filter((name) => values.get(name) === ""); // such as the key of a YAML list
+  return [...unusedNames(values), ...empty].find((name) => pattern.test(`${name}=${values.get(name)}`));
+}
+
+function serversOf(file: string, { values, spelling }: ClientSettings): string | null {
+  const servers = values.get("bootstrap.servers");
+  const unclear = (name: string) =>
+    new UsageError(
+      `${file}: cannot determine the cluster from ${spelling(name)}: replace it with bootstrap.servers=HOST:PORT,... without quotes or comments, or specify the brokers on the command line`,
+    );
+  if (servers === undefined) {
+    const stray = strayName(values, /bootstrap.?server|brokers\W*=|[=,][\w.-]+:\d{4,5}$/i);
+    if (stray !== undefined) throw unclear(stray);
+    return null;
+  }
+  if (values.has("metadata.broker.list"))
+    throw new UsageError(`${file}: bootstrap.servers and metadata.broker.list differ: remove one of them`);
+  if (/["'#$<{]/.test(servers)) throw unclear("bootstrap.servers");
+  try {
+    return addresses(servers).map(addressText).join(",");
+  } catch (error) {
+    throw error instanceof UsageError ? unclear("bootstrap.servers") : error;
+  }
+}
+
+function securityOfClient(file: string, settings: ClientSettings): ClientSecurity {
+  const { values } = settings;
+  const value = (name: string): string | null => values.get(name) || null;
   const wrong = (text: string): UsageError => new UsageError(`${file}: ${text}`);
   const foreign = FOREIGN.find((name) => value(name) !== null);
   if (foreign !== undefined)
     throw wrong(`${foreign} names a Java class, which Kontiki cannot load: remove the setting`);
+  const request = strayName(values, /security.?protocol\W+(ssl|sasl)|=\W*(ssl|sasl_ssl|sasl_plaintext)\W*$/i);
+  if (value("security.protocol") === null && request !== undefined)
+    throw wrong(
+      `${settings.spelling(request)} appears to request TLS or SASL, but is not a client setting: set security.protocol`,
+    );
+  if (value("topic.blacklist") !== null) throw wrong("topic.blacklist is not supported: remove the setting");
   const wanted = value("security.protocol") ?? "PLAINTEXT";
   const protocol = PROTOCOLS.find((one) => one === wanted.toUpperCase());
   if (protocol === undefined) throw wrong(`security.protocol=${wanted} is not one of ${PROTOCOLS.join(", ")}`);
   return {
     file,
-    tls: protocol.endsWith("SSL") ? tlsIdentity((name) => values.get(name) ?? null) : null,
+    tls: protocol.endsWith("SSL") ? tlsOf(settings, wrong) : null,
     sasl: protocol.startsWith("SASL_") ? readLogin(value, wrong) : null,
   };
+}
+
+function tlsOf(settings: ClientSettings, wrong: Wrong): ClientSecurity["tls"] {
+  const unsupported = unusedNames(settings.values).find((name) => UNSUPPORTED_TLS.test(name));
+  if (unsupported !== undefined)
+    throw wrong(`${unsupported} is not supported: remove the setting to connect without this restriction`);
+  try {
+    return tlsIdentity((name) => tlsValue(settings, name));
+  } catch (error) {
+    if (!(error instanceof SettingsError)) throw error;
+    throw new SettingsError(error.message.replace(/\bssl(\.[a-z]+)+/g, (name) => settings.spelling(name)));
+  }
 }
 
 type Value = (name: string) => string | null;
@@ -88,7 +173,14 @@ function readLogin(value: Value, wrong: Wrong): SaslLogin {
     );
   if (isAdministrator && mechanism !== "OAUTHBEARER") return { mechanism, user: name, password };
   const text = value("sasl.jaas.config");
-  if (text === null) throw wrong("sasl.jaas.config is missing: add it with the user name and password");
+  if (text === null) {
+    if (mechanism === "OAUTHBEARER") return bearer({ options: new Map() }, value, wrong);
+    const [user, secret] = [value("sasl.username"), value("sasl.password")];
+    if (user !== null && secret !== null) return { mechanism, user, password: secret };
+    throw wrong(
+      "sasl.jaas.config is missing: add it with the user name and password, or set both sasl.username and sasl.password",
+    );
+  }
   const modules = readJaas(text);
   if ("wrong" in modules) throw wrong(`sasl.jaas.config: ${modules.wrong}`);
   const own = modules.find(({ name }) => name === MODULES[mechanism]);
@@ -109,7 +201,7 @@ function readLogin(value: Value, wrong: Wrong): SaslLogin {
 const TOKEN_URL = "sasl.oauthbearer.token.endpoint.url";
 
 /** `token="..."` in the login module, or the file named by Kafka's own setting. Options that begin with `extension_` are sent as extensions. */
-function bearer({ options }: LoginModule, value: Value, wrong: Wrong): SaslLogin {
+function bearer({ options }: Pick<LoginModule, "options">, value: Value, wrong: Wrong): SaslLogin {
   const extensions = new Map(
     [...options].flatMap(([name, text]) => (/^extension_./.test(name) ? [[name.slice(10), text] as const] : [])),
   );

@@ -1,4 +1,8 @@
-/** Takes protocol, trust and the administrator's login from a node's own settings, where --command-config names those instead of a client's file. */
+/** Takes address, protocol, trust and the administrator's login from a node's own settings, where --command-config names those instead of a client's file. */
+import type { ListenerConfig } from "../../node/config.js";
+import { isInImage } from "../../platform/host/process/container.js";
+import { addressText } from "../../platform/world/address.js";
+import { addresses } from "../../tools/common/input-values.js";
 import { loadSettings } from "../../node/load-settings.js";
 import { processConfig } from "../../node/process-config.js";
 import type { SaslServerOptions } from "../../protocol/security/sasl/server-options.js";
@@ -6,34 +10,52 @@ import type { SaslLogin } from "../../protocol/security/sasl-client.js";
 import { UsageError } from "../../client/cluster/errors.js";
 import type { Address, ClientSecurity } from "../../client/cluster/kafka-client.js";
 
-/** Every node's file has one of these, and no client's. */
-const OF_NODES = ["node.id", "broker.id", "process.roles", "listeners", "zookeeper.connect"] as const;
-
-export function isNodeFile(values: ReadonlyMap<string, string>): boolean {
-  return OF_NODES.some((name) => values.has(name));
+export function isNodeFile(values: ReadonlyMap<string, string>, fileCount: number): boolean {
+  const hasAny = (...names: readonly string[]) => names.some((name) => values.has(name));
+  if (hasAny("node.id", "broker.id", "process.roles")) return true;
+  // A Connect worker also has `listeners`, and an old consumer has `zookeeper.connect`.
+  return (
+    !hasAny("bootstrap.servers") &&
+    (hasAny("listeners", "zookeeper.connect") || (fileCount > 1 && !hasAny("security.protocol")))
+  );
 }
 
-/**
- * @param files     as given to `kontiki node`
- * @param bootstrap the addresses of --bootstrap: their port selects the listener
- * @throws UsageError, SettingsError
- */
-export function securityOfNode(
-  files: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
+/** @param files as given to `kontiki node`. @throws SettingsError */
+export function nodeFile(files: readonly string[], environment: Readonly<Record<string, string | undefined>>) {
+  const { listeners } = processConfig(loadSettings(files, environment).settings);
+  return {
+    bootstrap(fallback: string): string {
+      const listener = listenerAt(listeners, fallback === "" ? [] : addresses(fallback)) ?? listeners[0];
+      // A container often cannot reach the address that its own broker advertises.
+      if (listener === undefined || isInImage()) return fallback;
+      const { advertised, bind } = listener;
+      return addressText(advertised.host === "" ? { host: "127.0.0.1", port: bind.port } : advertised);
+    },
+    security: (bootstrap: readonly Address[]) => securityOfNode(files.join(","), listeners, bootstrap),
+  };
+}
+
+function listenerAt(listeners: readonly ListenerConfig[], bootstrap: readonly Address[]): ListenerConfig | undefined {
+  return listeners.find(({ bind, advertised }) =>
+    bootstrap.some(({ port }) => port === bind.port || port === advertised.port),
+  );
+}
+
+function securityOfNode(
+  file: string,
+  listeners: readonly ListenerConfig[],
   bootstrap: readonly Address[],
 ): ClientSecurity {
-  const file = files.join(",");
-  const { listeners } = processConfig(loadSettings(files, environment).settings);
-  const ports = new Set(bootstrap.map(({ port }) => port));
-  const listener = listeners.find(({ bind, advertised }) => ports.has(bind.port) || ports.has(advertised.port));
+  const listener = listenerAt(listeners, bootstrap);
   const own = listeners.map(({ name, bind }) => `${bind.port} (${name})`).join(" or ");
   const advice =
     own === ""
       ? "use a broker or client configuration file"
       : `use port ${own} in --bootstrap, or a client configuration file`;
   if (listener === undefined)
-    throw new UsageError(`${file}: this node has no client listener on port ${[...ports].join(", ")}; ${advice}`);
+    throw new UsageError(
+      `${file}: this node has no client listener on port ${[...new Set(bootstrap.map(({ port }) => port))].join(", ")}; ${advice}`,
+    );
   const { tls, sasl } = listener.security;
   return { file, tls, sasl: sasl === null ? null : administrator(sasl, file) };
 }

@@ -7,7 +7,7 @@ import { ACTIONS, CONNECTION, OPTIONS } from "./options.js";
 import type { Instead, Rule } from "./rules.js";
 
 /** Kafka's scripts take these in front of their subcommand. */
-const LEADING = /^(-b|--bootstrap|--bootstrap-server|--command-config)(=|$)/;
+const LEADING = /^(-b|-F|--bootstrap|--bootstrap-server|--command-config)(=|$)/;
 
 /** @param words what follows `kontiki`. A known option that means something else here is an error of the command. */
 export function inOurWords(program: Command, words: readonly string[]): readonly string[] {

@@ -1,5 +1,5 @@
 /** Stand-ins for Kafka's client tools. Lists, offsets and records are printed as by Kafka; other output is Kontiki's. */
-import { environment, homePath, readTextFile } from "../../platform/host/process/process.js";
+import { environment } from "../../platform/host/process/process.js";
 import { commaList } from "../../platform/format/lists.js";
 import { ITERATIONS } from "../../protocol/security/scram.js";
 import { addressText } from "../../platform/world/address.js";
@@ -10,6 +10,7 @@ import * as topics from "../../tools/cluster/topics.js";
 import { type ClusterOptions, reachOf, runUnconnected, inWorld } from "../run-command.js";
 import { addresses, INT32_MOST, wholeNumber } from "../../tools/common/input-values.js";
 import { confirmationOnTerminal } from "../output/confirm.js";
+import { openClientFile } from "../connect/client-options.js";
 import { containerBroker } from "../connect/container-broker.js";
 import { note } from "../output/note.js";
 import { CONSOLE_CONSUMER, consumerOptions } from "./console-consumer.js";
@@ -27,12 +28,14 @@ const FILES: readonly string[] = ["command-config", "producer.config", "consumer
 const read = (given: readonly string[], syntax: Syntax) =>
   new ToolArguments(given, { ...syntax, common: [...SERVERS, ...FILES, "zookeeper"] });
 
-function clusterOf(line: ToolArguments): ClusterOptions {
+function clusterOf(line: ToolArguments, defaultFile?: string): ClusterOptions {
   const zookeeper = line.one("zookeeper");
   if (zookeeper !== undefined) note(insteadOfZooKeeper(zookeeper, line.one(...SERVERS), environment()));
-  const [servers = containerBroker() ?? "localhost:9092", file] = [line.one(...SERVERS), line.one(...FILES)];
+  const [file, local] = [line.one(...FILES) ?? defaultFile, containerBroker() ?? "localhost:9092"];
+  const config = file === undefined ? undefined : { commandConfig: file, clientFile: openClientFile(file) };
+  const servers = line.one(...SERVERS) ?? config?.clientFile.bootstrap(local) ?? local;
   const bootstrap = servers.replace(/\w+:\/\//g, "").replace(/(^|,):/g, "$1localhost:");
-  return { bootstrap, ...(file === undefined ? {} : { commandConfig: file }) };
+  return { bootstrap, ...config };
 }
 
 /** @param run  is repeated while it throws Retriable; returns the output */
@@ -155,13 +158,11 @@ export async function consumerGroups(given: readonly string[]): Promise<void> {
 
 export async function consoleConsumer(given: readonly string[]): Promise<void> {
   const line = read(given, CONSOLE_CONSUMER);
-  const [{ readProperties }, { runConsume }] = await Promise.all([
-    import("../../node/properties.js"),
-    import("../runs/consume.js"),
-  ]);
-  const file = line.one(...FILES);
-  const options = consumerOptions(line, readProperties((file && readTextFile(homePath(file))) ?? "").values, note);
-  await runConsume(commaList(line.required("topic")), { ...options, ...(await reachableCluster(line)) });
+  const { runConsume } = await import("../runs/consume.js");
+  const cluster = clusterOf(line, environment()["KONTIKI_COMMAND_CONFIG"]);
+  const file = line.one(...FILES) === undefined ? undefined : cluster.clientFile;
+  const options = consumerOptions(line, file?.values ?? new Map(), note);
+  await runConsume(commaList(line.required("topic")), { ...options, ...(await reachableCluster(cluster)) });
 }
 
 function runScript(script: Script, given: readonly string[]): Promise<void> {
@@ -176,16 +177,16 @@ async function runCommand(line: ToolArguments, words: readonly string[]): Promis
   ]);
   const program = makeProgram();
   const ours = inOurWords(program, words);
-  const { bootstrap, commandConfig } = await reachableCluster(line);
+  const cluster = clusterOf(line, environment()["KONTIKI_COMMAND_CONFIG"]);
+  const { bootstrap, commandConfig, clientFile } = await reachableCluster(cluster);
+  program.hook("preAction", (_, command) => void command.setOptionValue("clientFile", clientFile));
   const login = commandConfig === undefined ? [] : ["--command-config", commandConfig];
   const end = ours.includes("--") ? ours.lastIndexOf("--") : ours.length;
   await program.parseAsync(ours.toSpliced(end, 0, "--bootstrap", bootstrap, ...login), { from: "user" });
 }
 
 /** Waits for a broker, as Kafka's tools do. */
-async function reachableCluster(line: ToolArguments): Promise<ClusterOptions> {
-  const commandConfig = environment()["KONTIKI_COMMAND_CONFIG"];
-  const cluster = { ...(commandConfig !== undefined && { commandConfig }), ...clusterOf(line) };
+async function reachableCluster(cluster: ClusterOptions): Promise<ClusterOptions> {
   await inWorld(async (world) => {
     const reach = reachOf(world, cluster);
     const connect = () => KafkaClient.connect(reach, addresses(cluster.bootstrap), WAIT_MS);

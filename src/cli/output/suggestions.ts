@@ -6,7 +6,7 @@ import { isLocalDefault, withBootstrap } from "../../tools/common/advice.js";
 
 export interface SuggestionTarget {
   readonly bootstrap: string;
-  /** The address that a command without --bootstrap would use; null for the local default ports. */
+  /** The address that a command without --bootstrap would use; null for the local default ports, empty if unknown. */
   readonly implicit: string | null;
   /** Whether the command with these words, after `kontiki`, has the option. */
   readonly takesBootstrap: (words: readonly string[]) => boolean;

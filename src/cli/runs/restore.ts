@@ -28,7 +28,9 @@ export function runRestore(given: Given) {
 
 function placesOf(store: Store, given: Given): Places {
   const isDefault =
-    aimedAt(given.bootstrap, "") === "" && (environment()["KONTIKI_BOOTSTRAP"] ?? containerBroker()) === null;
+    given.commandConfig === undefined &&
+    aimedAt(given.bootstrap, "") === "" &&
+    (environment()["KONTIKI_BOOTSTRAP"] ?? containerBroker()) === null;
   const bootstrap = optionWords("--bootstrap", isDefault ? undefined : given.bootstrap);
   return { store: storeWords(store), cluster: [...bootstrap, ...optionWords("--command-config", given.commandConfig)] };
 }
