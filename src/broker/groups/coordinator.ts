@@ -370,7 +370,7 @@ export class GroupCoordinator {
   /** The groups that are coordinated here, for metrics. */
   *summaries(): Iterable<GroupSummary> {
     for (const context of this.#runtime.contexts())
-      if (context.loaded && context.leading) yield* summariesOf(context.shard.store);
+      if (context.loaded && context.leading) yield* summariesOf(context.shard.store, this.#coordination.image);
   }
 
   /** The memory that a group takes; 0 if it is not here. */
@@ -383,7 +383,7 @@ export class GroupCoordinator {
   summary(groupId: string): GroupSummary | null {
     const found = this.#runtime.find(groupId);
     const entry = found.ok ? found.context.shard.store.find(groupId) : null;
-    return found.ok && entry !== null ? summarize(found.context.shard.store, entry) : null;
+    return found.ok && entry !== null ? summarize(found.context.shard.store, entry, this.#coordination.image) : null;
   }
 
   close(): void {

@@ -1,10 +1,12 @@
 /** Groups for DescribeGroups, ListGroups and metrics. */
+import type { MetadataImage } from "../../controller/metadata/image.js";
 import { NO_BYTES } from "./classic/group.js";
 import type { GroupEntry, GroupStore } from "./group-store.js";
 import { summaryOf, type AnyGroup } from "./kinds.js";
 import type { Client, MemberName } from "./member.js";
-import { eachOffset } from "./offsets.js";
+import { eachOffset, type TopicPartition } from "./offsets.js";
 import type { Progress } from "./progress.js";
+import { uncommittedPartitions } from "./uncommitted.js";
 
 export interface GroupDescription {
   readonly state: string;
@@ -42,21 +44,25 @@ export interface GroupSummary {
   readonly state: string;
   readonly members: number;
   readonly offsets: ReturnType<typeof eachOffset>;
+  /** Assigned partitions that have no committed offset. */
+  readonly uncommitted: Iterable<TopicPartition>;
   readonly progress: Progress;
 }
 
 /** Groups may be created and deleted while this is iterated. */
-export function* summariesOf(store: GroupStore): Generator<GroupSummary> {
-  for (const entry of store.groups.values()) yield summarize(store, entry);
+export function* summariesOf(store: GroupStore, image: MetadataImage): Generator<GroupSummary> {
+  for (const entry of store.groups.values()) yield summarize(store, entry, image);
 }
 
-export function summarize(store: GroupStore, { group, book, progress }: GroupEntry): GroupSummary {
+export function summarize(store: GroupStore, entry: GroupEntry, image: MetadataImage): GroupSummary {
+  const { group, book, progress } = entry;
   return {
     id: group.id,
     kind: group.kind,
     state: summaryOf(group).state,
     members: group.members.size,
     offsets: eachOffset(book),
+    uncommitted: uncommittedPartitions(entry, image),
     progress: progress ?? { sinceMs: store.loadedMs, moved: null },
   };
 }

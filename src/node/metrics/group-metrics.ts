@@ -6,6 +6,7 @@
 import type { GroupSummary } from "../../broker/groups/describe.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import { SampleTable, type Meter, type Scrape } from "../../platform/world/meter.js";
+import { consumerLag } from "../../protocol/records/consumer-lag.js";
 import { type EndOffsets, keyOf } from "./end-offsets.js";
 
 const METRICS = {
@@ -13,7 +14,7 @@ const METRICS = {
   current: { name: "kafka_consumergroup_current_offset", help: "Offset that this group has committed." },
   lag: {
     name: "kafka_consumergroup_lag",
-    help: "Consumer lag: records from the group's committed offset, or the log start offset, to the end of the partition.",
+    help: "Consumer lag: records from the group's committed offset to the end of the partition. Counted from the log start offset if that is higher, or if an assigned partition has no committed offset.",
   },
   currentSum: {
     name: "kafka_consumergroup_current_offset_sum",
@@ -40,7 +41,8 @@ export const DETAILED_OFFSETS_MAX = 100_000;
 interface Offset {
   readonly topic: string;
   readonly partition: number;
-  readonly offset: number;
+  /** Null for an assigned partition without a committed offset. */
+  readonly offset: number | null;
 }
 
 export interface ObservedGroups {
@@ -74,8 +76,11 @@ async function survey(groups: ObservedGroups["groups"], detailedMax: number, scr
   return { wanted, detailed };
 }
 
-function offsetsOf({ offsets }: GroupSummary): readonly Offset[] {
-  return Array.from(offsets, ({ topic, partition, value }) => ({ topic, partition, offset: Number(value.offset) }));
+function offsetsOf({ offsets, uncommitted }: GroupSummary): readonly Offset[] {
+  return [
+    ...Array.from(offsets, ({ topic, partition, value }) => ({ topic, partition, offset: Number(value.offset) })),
+    ...Array.from(uncommitted, (one) => ({ ...one, offset: null })),
+  ];
 }
 
 async function readGroups({ groups, ends, byPartition }: ObservedGroups, detailedMax: number, scrape: Scrape) {
@@ -96,16 +101,15 @@ async function readGroups({ groups, ends, byPartition }: ObservedGroups, detaile
       const sum = { offset: 0, lag: 0, lost: 0 };
       for (const { partition, offset } of ofTopic) {
         const bounds = found.get(keyOf(topic, partition));
-        // An offset is beyond the end if its topic was deleted and recreated.
-        const behind = bounds === undefined ? NaN : Math.max(0, bounds.end - Math.max(offset, bounds.start));
-        sum.offset += offset;
+        const behind = bounds === undefined ? NaN : consumerLag(offset, bounds);
+        sum.offset += offset ?? 0;
         sum.lag += behind;
-        sum.lost += Math.max(0, (bounds?.start ?? 0) - offset);
+        if (offset !== null && offset >= 0) sum.lost += Math.max(0, (bounds?.start ?? 0) - offset);
         if (!each || copied === undefined) continue;
-        current.add([group.id, topic, partition], offset);
+        if (offset !== null) current.add([group.id, topic, partition], offset);
         if (bounds !== undefined) lag.add([group.id, topic, partition], behind);
       }
-      currentSum.add([group.id, topic], sum.offset);
+      if (ofTopic.some(({ offset }) => offset !== null)) currentSum.add([group.id, topic], sum.offset);
       if (!Number.isNaN(sum.lag)) lagSum.add([group.id, topic], sum.lag); // a partial sum would look like progress
       if (sum.lost > 0) lost.add([group.id, topic], sum.lost);
     }

@@ -18,7 +18,7 @@ export interface GroupRow {
   readonly state: string;
   readonly coordinator: number;
   readonly members: number;
-  /** The first three of those that it has offsets in. */
+  /** The first three of those that it is assigned or has offsets in. */
   readonly topics: readonly string[];
   readonly topicCount: number;
   /** Over the partitions whose leader answers; null if there is none. */

@@ -1,14 +1,13 @@
 /** Reads records and groups of a test cluster, as a client would get them. */
+import { assignedTopics } from "../../broker/groups/consumer/embedded-protocol.js";
 import type { GroupCoordinator } from "../../broker/groups/coordinator.js";
 import type { ListedGroup } from "../../broker/groups/describe.js";
 import { OFFSETS_TOPIC } from "../../broker/groups/offsets-topic.js";
 import type { Outcome } from "../../broker/shards/runtime.js";
 import { AbortedRecords } from "../../protocol/records/aborted.js";
 import { asBuffer, readBatchHeader } from "../../protocol/records/batch.js";
+import { consumerLag } from "../../protocol/records/consumer-lag.js";
 import { readRecords, type RecordView } from "../../protocol/records/record.js";
-import { ProtocolError } from "../../protocol/wire/frame.js";
-import { ConsumerProtocolAssignment } from "../../protocol/wire/internal/consumer-protocol.js";
-import { decodeVersioned } from "../../protocol/wire/internal/prefix.js";
 import { leaderOf } from "./content.js";
 import type { PartitionContent } from "./exchange.js";
 import { partitionsOf } from "./health.js";
@@ -80,6 +79,8 @@ export async function readGroups(nodes: Nodes): Promise<TestGroup[]> {
 async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: ListedGroup): Promise<TestGroup> {
   if (listed.type === "share") return readShareGroup(coordinator, listed);
   const id = listed.groupId;
+  // Read before the offsets, so that a partition whose first commit arrives in between is not missed.
+  const uncommitted = [...(coordinator.summary(id)?.uncommitted ?? [])];
   const [members, committed] = await Promise.all([
     membersOf(coordinator, listed),
     coordinator.fetchOffsets(id, null, ANY_OFFSETS),
@@ -87,9 +88,7 @@ async function readGroup(nodes: Nodes, coordinator: GroupCoordinator, listed: Li
   const known = new Map<string, GroupOffset>();
   const note = (topic: string, partition: number, offset: number | null) =>
     known.set(`${topic}-${partition}`, { topic, partition, offset, lag: lagOf(nodes, topic, partition, offset) });
-  for (const { assignment } of members)
-    for (const [topic, partitions] of Object.entries(assignment))
-      for (const partition of partitions) note(topic, partition, null);
+  for (const { topic, partition } of uncommitted) note(topic, partition, null);
   for (const { topic, offsets } of valueOf(committed))
     for (const { partition, offset } of offsets) note(topic, partition, Number(offset));
   return groupOf(coordinator, listed, members, [...known.values()]);
@@ -121,11 +120,10 @@ function groupOf(
   return { id, state, coordinator: nodeId, members, offsets, lag };
 }
 
-/** Records that retention has deleted do not count. */
 function lagOf(nodes: Nodes, topic: string, index: number, offset: number | null): number | null {
   const partition = nodes.image.topic(topic)?.partition(index) ?? null;
   const replica = partition === null ? undefined : leaderOf(nodes, partition)?.replica;
-  return replica === undefined ? null : Math.max(0, replica.highWatermark - Math.max(offset ?? 0, replica.log.start));
+  return replica === undefined ? null : consumerLag(offset, { start: replica.log.start, end: replica.highWatermark });
 }
 
 interface AssignedMember {
@@ -156,19 +154,11 @@ async function membersOf(coordinator: GroupCoordinator, group: ListedGroup): Pro
     member(
       described.memberId,
       described.clientId,
-      group.protocolType === "consumer" ? assigned(described.assignment) : [],
+      group.protocolType === "consumer"
+        ? assignedTopics(described.assignment).map(({ topic, partitions }) => [topic, partitions])
+        : [],
     ),
   );
-}
-
-function assigned(bytes: Uint8Array): readonly (readonly [string, readonly number[]])[] {
-  try {
-    const { assignedPartitions } = decodeVersioned(ConsumerProtocolAssignment, bytes, "read-last");
-    return assignedPartitions.map(({ topic, partitions }) => [topic, partitions]);
-  } catch (error) {
-    if (error instanceof ProtocolError) return []; // there is none during a rebalance
-    throw error;
-  }
 }
 
 function valueOf<Value>(outcome: Outcome<Value>): Value {

@@ -5,7 +5,7 @@ import { someNames } from "../../platform/format/lists.js";
 import type { Finding } from "../../protocol/reports/explanation.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { commandOn } from "../common/advice.js";
-import { diagnoseMembers, lagLines, lagOf, totalLag } from "./diagnose-members.js";
+import { diagnoseMembers, lagLines, lagOf, maybeSkippedIn, totalLag } from "./diagnose-members.js";
 import { damage, diagnosePartition, noQuorum, openTransaction, stalled, unreadable } from "./diagnose-partition.js";
 import { diagnoseQueue, givenUp } from "./diagnose-queue.js";
 import { frequentRebalances, lastRebalance, rebalanceNow, stopsAll } from "./diagnose-rebalances.js";
@@ -238,7 +238,8 @@ function unassigned({ group, membership }: GroupFacts, readings: readonly Readin
 function healthy(facts: GroupFacts): Finding {
   const { group, membership, readings } = facts;
   const members = membership?.members.length ?? 0;
-  const lag = totalLag(readings);
+  const skipped = maybeSkippedIn(readings);
+  const lag = totalLag(readings) - skipped;
   const uncommitted = readings.filter(({ committed }) => committed === null).length;
   const who = members === 0 ? "no members" : counted(members, "member");
   const how =
@@ -248,8 +249,11 @@ function healthy(facts: GroupFacts): Finding {
   return {
     cause: "healthy",
     severity: "ok",
-    summary: `${group} is healthy: it has ${who}, and ${how}`,
-    brief: lag === 0 ? "no lag" : "keeping up",
+    summary:
+      skipped > 0
+        ? `${group} is healthy if its consumers started at the latest offset: of its lag of up to ${records(lag + skipped)}, ${thousands(skipped)} arrived before they joined, in partitions with no committed offset`
+        : `${group} is healthy: it has ${who}, and ${how}`,
+    brief: skipped > 0 ? "keeping up, if it started at the latest offset" : lag === 0 ? "no lag" : "keeping up",
     evidence: [
       ...(uncommitted === 0
         ? []

@@ -7,6 +7,7 @@ import { groupBy } from "../../platform/base/group-by.js";
 import type { Cause, Finding, Remedy } from "../../protocol/reports/explanation.js";
 import type { MemberActivity } from "../../protocol/reports/rebalances.js";
 import { commandOn } from "../common/advice.js";
+import { isAssumed } from "../groups/lag.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
@@ -24,12 +25,17 @@ export const lagOf = ({ lag, mayHaveMarkers }: Reading): number => (lag === 1 &&
 
 export const totalLag = (readings: readonly Reading[]): number => sumOf(readings, lagOf);
 
+/** Whether a member is behind is judged without these records, because an idle partition may never get a commit. */
+export const maybeSkippedIn = (readings: readonly Reading[]): number =>
+  sumOf(readings, (one) => Math.min(one.maybeSkipped, lagOf(one)));
+
 /** Records that the group could read, and that are older than PATIENCE_MS. */
 export function overdueOf(reading: Reading): number {
-  const { offsets, committed, recentFrom } = reading;
-  if (offsets === null || committed === null) return 0;
-  const readableEnd = committed <= offsets.stable ? offsets.stable : offsets.end;
-  const overdue = Math.min(recentFrom ?? readableEnd, readableEnd) - Math.max(committed, offsets.start);
+  const { offsets, committed, recentFrom, maybeSkipped } = reading;
+  if (offsets === null) return 0;
+  const position = committed ?? offsets.start + maybeSkipped;
+  const readableEnd = position <= offsets.stable ? offsets.stable : offsets.end;
+  const overdue = Math.min(recentFrom ?? readableEnd, readableEnd) - Math.max(position, offsets.start);
   return Math.max(0, Math.min(lagOf(reading), overdue));
 }
 
@@ -39,7 +45,8 @@ export function lagLines(readings: readonly Reading[]): readonly string[] {
   const lagging = readings.filter((one) => lagOf(one) > 0).sort((a, b) => lagOf(b) - lagOf(a));
   return someLines(
     lagging.map(
-      (one) => `${partitionKey(one)}: lag ${thousands(lagOf(one))}, at offset ${thousands(one.committed ?? 0)}`,
+      (one) =>
+        `${partitionKey(one)}: lag ${thousands(lagOf(one))}, ${one.committed === null ? "no committed offset" : `at offset ${thousands(one.committed)}`}`,
     ),
   );
 }
@@ -77,12 +84,14 @@ function loadOf(
   const mayCommitRarely = intervalMs === 0 && !commitsInPlace && nowMs - sinceMs < RARE_COMMITS_MS;
   const betweenCommits = intervalMs > PATIENCE_MS / 2 ? (1.5 * (consuming ?? 0) * intervalMs) / 1_000 : 0;
   const isBehind =
-    overdue > betweenCommits || (consuming !== null && (lag - betweenCommits) * 1_000 > consuming * BACKLOG_MS);
+    overdue > betweenCommits ||
+    (consuming !== null && (lag - maybeSkippedIn(readings) - betweenCommits) * 1_000 > consuming * BACKLOG_MS);
   const isUnread = ({ committed, offsets }: Reading) =>
     committed === null && offsets !== null && offsets.stable > offsets.start;
+  const hasOffsets = readings.some(({ committed }) => committed !== null);
   const state = (): Load["state"] => {
     if (activity !== null && isSilent(activity, nowMs)) return "silent";
-    if (isIdle && overdue > 0 && !mayCommitRarely) return "stuck";
+    if (isIdle && hasOffsets && overdue > 0 && !mayCommitRarely) return "stuck";
     if (isIdle && activity?.lastCommitMs === null && readings.some(isUnread)) return "uncommitted";
     return isBehind ? "behind" : "keeps-up";
   };
@@ -122,7 +131,8 @@ const namesOf = (loads: readonly Load[]): string =>
     loads.map(({ name }) => name),
     2,
   );
-const lagsBy = ({ group, readings }: GroupFacts): string => `${group} lags by ${records(totalLag(readings))}`;
+const lagsBy = ({ group, readings }: GroupFacts): string =>
+  `${group} lags by ${readings.some(isAssumed) ? "up to " : ""}${records(totalLag(readings))}`;
 
 function memberLine({ name, activity, readings, lag, consuming, state }: Load, nowMs: number): string {
   const holds = `${name} has ${someNames(readings.map(partitionKey), 3)}: lag ${thousands(lag)}`;
@@ -181,7 +191,7 @@ function stuck(facts: GroupFacts, loads: readonly Load[]): Finding | null {
 function uncommitted(facts: GroupFacts, loads: readonly Load[]): Finding | null {
   if (loads.length === 0) return null;
   return finding(facts, "no-commits", loads, {
-    summary: `${facts.group} has an unknown lag, because ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
+    summary: `${lagsBy(facts)}, and ${namesOf(loads)} committed nothing in ${durationText(loads[0]?.idleMs ?? 0)}`,
     brief: "nothing committed",
     remedies: [
       remedy(

@@ -95,6 +95,8 @@ export interface Reading extends PartitionFacts {
   readonly owner: GroupMember | null;
   /** The first record that is younger than PATIENCE_MS by its timestamp, or the end. */
   readonly recentFrom: number | null;
+  /** The part of an assumed lag that predates all members, and that they skipped if they started at the latest offset. */
+  readonly maybeSkipped: number;
   /** Records a second: by these timestamps, or where none is that young, by watching the end for a moment. */
   readonly arriving: number;
   /** This user may not read the topic, so markers of transactions could not be taken out of the lag. */

@@ -16,7 +16,7 @@ import { retryFor } from "../../client/cluster/retry.js";
 import { visibleTopics } from "../../client/cluster/similar-names.js";
 import { partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { UnknownGroup } from "../groups/coordinator.js";
-import { progress } from "../groups/lag.js";
+import { assumptionNotes, isAssumed, progress } from "../groups/lag.js";
 import { lagWithoutMarkers } from "../groups/marker-lag.js";
 import { describeMetadata } from "../../client/admin/topics.js";
 import { type GroupFacts, type LocatedPartition, PATIENCE_MS, type Reading } from "./facts.js";
@@ -64,7 +64,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
   const located = await locate(survey, metadata, (place) => keys.has(partitionKey(place)));
   const inLog = (one: LocatedPartition) => ({
     ...{ topic: one.topic, partition: one.partition },
-    ...progress(positions.get(partitionKey(one))?.offset ?? null, one.offsets),
+    ...progress(positions.get(partitionKey(one))?.offset ?? null, one.offsets, membership.type),
   });
   const consumed = membership.type === "share" ? [] : located.map(inLog);
   const lagOf = await survey.ask("metadata", (broker) =>
@@ -79,7 +79,7 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     const { committed, lag } = progressOf(one);
     if (one.offsets === null) return Number.MAX_SAFE_INTEGER;
     return committed === null
-      ? one.offsets.end - one.offsets.stable
+      ? Math.max(lag ?? 0, one.offsets.end - one.offsets.stable)
       : (lag ?? 0) + Math.max(0, one.offsets.start - committed);
   };
   const troubled = located.filter((one) => weight(one) > 0).sort((a, b) => weight(b) - weight(a));
@@ -94,13 +94,17 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
     .map((topic) => ({ topic }));
   const hasRates = history?.members.some(({ recordsPerSecond }) => recordsPerSecond !== null) === true;
   const nowMs = history?.nowMs ?? survey.first.reach.clock.wallMs();
+  const joinedMs = history?.members.reduce((first, { sinceMs }) => Math.min(first, sinceMs), nowMs) ?? null;
   const [inspected, read] = await Promise.all([
     inspect(survey, { metadata, partitions: troubled.slice(0, INSPECTED_MAX), events }),
     gather(
       groupBy(troubled.slice(0, TIMED_MAX), (one) => one.leader),
       async ([leader, led]) => {
         const shared = membership.type === "share" ? group : null;
-        return (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, shared, hasRates }))) ?? [];
+        const assumed = led.filter((one) => isAssumed(progressOf(one)));
+        return (
+          (await survey.at(leader, (at) => fromLeader(at, led, { nowMs, shared, hasRates, assumed, joinedMs }))) ?? []
+        );
       },
     ),
   ]);
@@ -117,11 +121,13 @@ export async function groupFacts(survey: Survey, group: string, options: GroupOp
       owner: owners.get(key)?.at(-1) ?? null,
       ...(ofLeaders.get(key) ?? {
         recentFrom: untimed.has(one) ? 0 : null,
+        maybeSkipped: 0,
         arriving: 0,
         inFlight: null,
       }),
     };
   });
+  for (const note of assumptionNotes(readings)) survey.unknown.add(note);
   return { group, cluster: { ...inspected.cluster, nowMs }, membership, noCoordinator: null, history, readings };
 }
 
@@ -175,24 +181,32 @@ interface LeaderQuestion {
   readonly shared: string | null;
   /** The rates of members are known, so that those of producers matter. */
   readonly hasRates: boolean;
+  /** The partitions with records and no committed offset. */
+  readonly assumed: readonly LocatedPartition[];
+  /** When the oldest member joined. */
+  readonly joinedMs: number | null;
 }
 
 async function fromLeader(
   leader: KafkaClient,
   led: readonly LocatedPartition[],
-  { nowMs, shared, hasRates }: LeaderQuestion,
+  { nowMs, shared, hasRates, assumed, joinedMs }: LeaderQuestion,
 ) {
   const recent = await listKnownOffsets(leader, led, nowMs - PATIENCE_MS);
+  const joined = joinedMs === null || assumed.length === 0 ? null : await listKnownOffsets(leader, assumed, joinedMs);
   const old = led.filter((one) => hasRates && recent.get(partitionKey(one)) === -1);
   const watched = old.length === 0 ? null : await growthOf(leader, old);
   const inFlight = shared === null ? null : await describeHeld(leader, shared);
   const held = new Map(inFlight?.map((partition) => [partitionKey(partition), partition]));
   return led.map((one) => {
     const key = partitionKey(one);
-    const [from, end] = [recent.get(key), one.offsets?.end];
-    const recentFrom = from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
+    const { start = 0, end } = one.offsets ?? {};
+    const inLog = (from?: number) =>
+      from === undefined || end === undefined ? null : from < 0 ? end : Math.min(from, end);
+    const recentFrom = inLog(recent.get(key));
+    const maybeSkipped = (inLog(joined?.get(key)) ?? start) - start;
     const arriving = watched?.get(key) ?? (((end ?? 0) - (recentFrom ?? end ?? 0)) * 1_000) / PATIENCE_MS;
-    return [key, { recentFrom, arriving, inFlight: held.get(key) ?? null }] as const;
+    return [key, { recentFrom, maybeSkipped, arriving, inFlight: held.get(key) ?? null }] as const;
   });
 }
 

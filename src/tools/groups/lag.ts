@@ -1,5 +1,8 @@
 /** The lag of a group in a partition, and the offsets of the partition's log that it is measured against. */
+import { counted } from "../../platform/base/counted.js";
 import { groupBy } from "../../platform/base/group-by.js";
+import { consumerLag } from "../../protocol/records/consumer-lag.js";
+import type { GroupType } from "../../protocol/reports/groups.js";
 import { listTopicOffsets } from "../../client/admin/offsets.js";
 import { answered } from "../../client/cluster/errors.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
@@ -23,12 +26,33 @@ export interface Progress {
   readonly outOfRange: boolean;
 }
 
-export function progress(committed: number | null, bounds: Pick<Bounds, "start" | "end"> | null): Progress {
+/** @param offset null or negative if the group has none */
+export function progress(
+  offset: number | null,
+  bounds: Pick<Bounds, "start" | "end"> | null,
+  type: GroupType = "classic",
+): Progress {
+  const committed = offset === null || offset < 0 ? null : offset;
   const { start, end } = bounds ?? { start: null, end: null };
-  if (start === null || end === null || committed === null)
+  // The broker sets a share group's start offset at the first fetch, so there is nothing to assume.
+  if (start === null || end === null || (committed === null && type === "share"))
     return { committed, start, end, lag: null, outOfRange: false };
-  const lag = Math.max(0, end - Math.max(committed, start));
-  return { committed, start, end, lag, outOfRange: committed < start || committed > end };
+  const outOfRange = committed !== null && (committed < start || committed > end);
+  return { committed, start, end, lag: consumerLag(committed, { start, end }), outOfRange };
+}
+
+/** Whether the lag is only an upper bound. */
+export const isAssumed = ({ committed, lag }: Pick<Progress, "committed" | "lag">): boolean =>
+  committed === null && (lag ?? 0) > 0;
+
+/** States what the lag of these partitions assumes, if anything. */
+export function assumptionNotes(partitions: readonly Pick<Progress, "committed" | "lag">[]): readonly string[] {
+  const assumed = partitions.filter(isAssumed);
+  if (assumed.length === 0) return [];
+  const records = assumed.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+  return [
+    `the lag includes ${counted(records, "record")} in ${counted(assumed.length, "partition")} with no committed offset, counted from the log start: consumers that started at the latest offset have less to read`,
+  ];
 }
 
 /**

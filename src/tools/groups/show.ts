@@ -21,7 +21,7 @@ import { commandOn } from "../common/advice.js";
 import type { CommandResult } from "../common/result.js";
 import { settingsResult } from "./alter.js";
 import { type GroupState, lookUpGroup } from "./coordinator.js";
-import { knownBounds, type Progress, progress } from "./lag.js";
+import { assumptionNotes, knownBounds, type Progress, progress } from "./lag.js";
 import { lagWithoutMarkers } from "./marker-lag.js";
 import { membersData, membersTable } from "./members.js";
 import { type GroupSettings, ownSettings } from "./settings.js";
@@ -151,6 +151,7 @@ async function describePartitions(
     heading(group, membership),
     tables.join("\n\n"),
     ...(tasks.length === 0 ? [] : ["", table(["MEMBER", "ACTIVE TASKS", "STANDBY TASKS"], taskRows)]),
+    ...assumptionNotes(partitions).flatMap((note) => ["", `note: ${note}`]),
     ...outOfRangeNotes(group, partitions),
   ].join("\n");
   const data = { group, type, state, partitions: partitions.map(withReleasedName) };

@@ -11,6 +11,7 @@ import { describeGroup, listGroups } from "../../client/admin/groups.js";
 import { answered } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient } from "../../client/cluster/kafka-client.js";
+import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { lagReasons } from "../explain/explain.js";
 import { offsetsOfGroup } from "../groups/coordinator.js";
 import { progress } from "../groups/lag.js";
@@ -104,8 +105,7 @@ async function load(visit: Visit): Promise<Loaded<readonly GroupLag[]>> {
 function lagsOf({ name, partitions, offsets }: GroupOffsets["topics"][number], logs: Logs): readonly Lagging[] {
   const log = logs.get(name);
   return partitions.map((partition, i) => {
-    const offset = offsets[i] ?? -1;
-    const { end, lag } = progress(offset < 0 ? null : offset, log?.bounds(partition) ?? null);
+    const { end, lag } = progress(offsets[i] ?? null, log?.bounds(partition) ?? null);
     return { topic: name, partition, end, lag };
   });
 }
@@ -125,11 +125,14 @@ async function summariesAt(visit: Visit, coordinator: KafkaClient): Promise<read
 
 async function detailsOf(coordinator: KafkaClient, group: string, type: GroupType) {
   const committed = await offsetsOfGroup(coordinator, group, type);
+  const members = (await answered(describeGroup(coordinator, group)))?.members ?? [];
+  const assigned = members.flatMap(({ partitions }) => partitions.map((one) => ({ ...one, offset: -1 })));
+  const read = type === "share" ? committed.filter(({ offset }) => offset >= 0) : [...assigned, ...committed];
   const topics = Array.from(
-    groupBy(committed, ({ topic }) => topic),
+    groupBy(new Map(read.map((one) => [partitionKey(one), one])).values(), ({ topic }) => topic),
     ([name, some]) => ({ name, partitions: some.map((one) => one.partition), offsets: some.map((one) => one.offset) }),
   );
-  return { topics, members: (await answered(describeGroup(coordinator, group)))?.members.length ?? 0 };
+  return { topics, members: members.length };
 }
 
 /** Adds in a few words what `kontiki explain` finds, as far as the overview can wait for it. */

@@ -30,7 +30,7 @@ import { coordinatorOf } from "../../client/cluster/lookups.js";
 import { byPartition, partitionKey, partitionOf } from "../../client/cluster/topic-partition.js";
 import { offsetsByKey, UnknownGroup } from "../groups/coordinator.js";
 import { sumGivenUp } from "../groups/given-up.js";
-import { progress } from "../groups/lag.js";
+import { assumptionNotes, progress } from "../groups/lag.js";
 import { loadLogs, type Logs } from "./activity/logs.js";
 import { lagsInView } from "./activity/markers.js";
 import type { ViewMemory } from "./activity/memory.js";
@@ -93,8 +93,7 @@ export async function groupView(
       .map((place): GroupPartitionRow => {
         const key = partitionKey(place);
         const bounds = logs.value.get(place.topic)?.bounds(place.partition) ?? null;
-        const offset = committed.get(key) ?? -1;
-        const state = progress(offset < 0 ? null : offset, bounds);
+        const state = progress(committed.get(key) ?? null, bounds, membership.type);
         const members = (owners.get(key) ?? []).slice(0, LIMITS.owners).map((one) => one.name);
         const undone = share?.lags.get(key) ?? null;
         return {
@@ -107,6 +106,7 @@ export async function groupView(
     const { lagOf, costMs } = await lagsInView(visit, share === null ? measured : []);
     visit.spend(costMs);
     const rows = measured.map((one) => ({ ...one, lag: lagOf(one) }));
+    for (const note of assumptionNotes(rows)) visit.note(note);
     const topics = [...new Set(rows.map(({ topic }) => topic))];
     const lag = sumOfKnown(rows.map((one) => one.lag));
     const matches = matcher(query);
@@ -179,7 +179,7 @@ interface Measured {
 async function lagHistory(visit: Visit, group: Measured, logs: Logs, spanName: Span): Promise<Series> {
   const { name, lag } = group;
   const span = SPANS[spanName];
-  const read = group.rows.filter(({ committed }) => committed !== null);
+  const read = group.rows.filter((one) => one.committed !== null || one.lag !== null);
   const topics = [...new Set(read.map(({ topic }) => topic))];
   const asked = await visit.ask({ wantsTraffic: true, wantsGroups: true, group: name, topics, span: spanName });
   visit.spend(asked.costMs);

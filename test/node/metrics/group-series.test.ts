@@ -5,7 +5,7 @@ import { scrapeOf } from "./prometheus.js";
 
 const offsets = [0, 1].map((partition) => ({ topic: "t", partition, value: { offset: 4n } }));
 const groups = Object.entries({ abandoned: 0, idle: 0, active: 3 }).map(
-  ([id, members]) => ({ id, members, offsets }) as unknown as GroupSummary,
+  ([id, members]) => ({ id, members, offsets, uncommitted: [] }) as unknown as GroupSummary,
 );
 const ends = { find: () => Promise.resolve(new Map(["t/0", "t/1"].map((key) => [key, { start: 0, end: 9 }]))) };
 

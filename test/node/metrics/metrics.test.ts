@@ -117,8 +117,8 @@ test("a partition whose leader gives no answer has no lag, and neither has the s
   const offsets = (...values: readonly number[]) =>
     values.map((offset, partition) => ({ topic: "t", partition, value: { offset: BigInt(offset) } }));
   const groups = [
-    { id: "g", members: 2, offsets: offsets(5, 7) },
-    { id: "h", members: 0, offsets: offsets(12) },
+    { id: "g", members: 2, offsets: offsets(5, 7), uncommitted: [] },
+    { id: "h", members: 0, offsets: offsets(12), uncommitted: [] },
   ] as unknown as readonly GroupSummary[];
   const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 0, end: 9 }]])) } as unknown as EndOffsets;
   const samples = await scrapeOf((meter) =>
@@ -145,8 +145,8 @@ test("a partition whose leader gives no answer has no lag, and neither has the s
 test("records that are deleted are no lag, and are counted by themselves where a group had not read them", async () => {
   const at = (offset: bigint) => [{ topic: "t", partition: 0, value: { offset } }];
   const groups = [
-    { id: "before", members: 0, offsets: at(4n) },
-    { id: "behind", members: 0, offsets: at(12n) },
+    { id: "before", members: 0, offsets: at(4n), uncommitted: [] },
+    { id: "behind", members: 0, offsets: at(12n), uncommitted: [] },
   ] as unknown as readonly GroupSummary[];
   const ends = { find: () => Promise.resolve(new Map([["t/0", { start: 10, end: 13 }]])) } as unknown as EndOffsets;
   const samples = await scrapeOf((meter) =>

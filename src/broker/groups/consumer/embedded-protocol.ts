@@ -11,6 +11,11 @@ import { partitionsOf, type Partitions } from "./partitions.js";
 
 type Topics = Pick<MetadataImage, "topic" | "topicById">;
 
+export interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
 export interface EmbeddedSubscription {
   readonly topicNames: readonly string[];
   readonly owned: Partitions;
@@ -34,6 +39,12 @@ export function readAssignment(assignment: Uint8Array, topics: Topics): Partitio
   });
 }
 
+/** Empty during a rebalance, and for an unknown format. */
+export function assignedTopics(assignment: Uint8Array): readonly TopicPartitions[] {
+  if (assignment.length === 0) return [];
+  return read(() => decodeVersioned(ConsumerProtocolAssignment, assignment, "read-last").assignedPartitions) ?? [];
+}
+
 /** @param metadata of the member, which has its version */
 export function writeAssignment(partitions: Partitions, metadata: Uint8Array, topics: Topics): Uint8Array {
   const [first, last] = ConsumerProtocolAssignment.versions;
@@ -46,10 +57,7 @@ export function writeAssignment(partitions: Partitions, metadata: Uint8Array, to
   });
 }
 
-function byId(
-  named: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
-  topics: Topics,
-): Partitions {
+function byId(named: readonly TopicPartitions[], topics: Topics): Partitions {
   return partitionsOf(
     named.flatMap(({ topic, partitions }) => {
       const topicId: Uuid | undefined = topics.topic(topic)?.id;

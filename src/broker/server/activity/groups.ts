@@ -35,6 +35,10 @@ async function encodeGroups(walk: Walk, name: string | null, span: Span) {
       offsets.add(topic, partition, Number(value.offset));
       if (walk.visit()) await walk.pause();
     }
+    for (const { topic, partition } of group.uncommitted) {
+      offsets.add(topic, partition, -1);
+      if (walk.visit()) await walk.pause();
+    }
     const topics = offsets.shown(walk);
     const hasProgress = name !== null && topics.length === offsets.topics.size; // it would tell of hidden topics
     const { id, kind: type, state, members } = group;

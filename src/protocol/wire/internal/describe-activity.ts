@@ -73,7 +73,7 @@ export const DescribeActivityResponse = response(DESCRIBE_ACTIVITY, {
     topics: array(struct({
       name: string(),
       partitions: array(int32()),
-      offsets: numbers(), // of a share group: the start offset, plus the records above it that are done
+      offsets: numbers(), // -1: assigned, without a committed offset. Of a share group: the start offset, plus the records above it that are done
     })),
     progressSinceMs: float64(),
     progress: numbers(), // of a group that the request names: offsets committed, by step
