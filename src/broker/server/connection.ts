@@ -331,6 +331,7 @@ export class ClientConnection {
         this.#queue.admit(slot);
         if (!this.#isBeginning && this.#hasNext) world.clock.soon(this.#run);
       },
+      refusalLog: this.refusalLog,
       logRefusal: this.#logRefusal,
     });
     if (!(begun instanceof Later || "api" in begun)) return this.#complete(held, slot, begun, granted);

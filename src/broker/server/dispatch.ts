@@ -26,6 +26,7 @@ import { errorResponse, type WholeError } from "./error-answers.js";
 import { clientSettings } from "./foreign-protocols.js";
 import type { Handler } from "./handler.js";
 import { short } from "./quotas/accounts.js";
+import type { RefusalLog } from "./refusal-log.js";
 import type { HandlerResult, Reply } from "./reply.js";
 import { RequestContext, type RequestParts } from "./request-context.js";
 import type { Gate } from "./sasl/gate.js";
@@ -34,6 +35,7 @@ import { HANDLERS } from "./table.js";
 
 /** The parts of a connection that the handling of a request uses. */
 export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "held"> {
+  readonly refusalLog: RefusalLog;
   /** Logs why the connection is closed. */
   logRefusal(facts: RefusalFacts, message: string): void;
 }
@@ -41,6 +43,7 @@ export interface Arrival extends Pick<RequestParts, "connection" | "admit" | "he
 export interface RefusalFacts {
   readonly api: number | undefined;
   readonly version: number | undefined;
+  readonly clientId?: string;
   readonly detail?: string;
 }
 
@@ -77,7 +80,7 @@ export function dispatch(services: BrokerServices, frame: Uint8Array, arrival: A
     }
     if (header.apiKey === SaslHandshakeRequest.key) logUnexpectedSasl(header, arrival);
     const handler = HANDLERS.get(header.apiKey);
-    if (handler === undefined || !handler.speaks(header.apiVersion)) return unsupported(header, arrival);
+    if (handler === undefined || !handler.speaks(header.apiVersion)) return unsupported(services, header, arrival);
     return handle(services, handler, header, frame, arrival);
   } catch (error) {
     if (!(error instanceof ProtocolError)) throw error;
@@ -207,11 +210,37 @@ function illegalSaslState(api: ApiName): WholeError {
 }
 
 /** An unsupported version of ApiVersions gets a response (KIP-511). Any other API closes the connection. */
-function unsupported({ apiKey, apiVersion, correlationId }: RequestHeader, arrival: Arrival): Reply {
+function unsupported(services: BrokerServices, header: RequestHeader, arrival: Arrival): Reply {
+  const { apiKey, correlationId } = header;
   if (apiKey !== ApiVersionsRequest.key) {
-    arrival.logRefusal({ api: apiKey, version: apiVersion }, "connection closed: unsupported API or version");
+    reportUnsupported(services, header, arrival);
     return DROP;
   }
   const body = ApiVersionsResponse.encode(unsupportedApiVersions(), 0);
   return { parts: encodeResponseFrame(apiKey, 0, correlationId, body), release: null, drop: false, throttleMs: 0 };
+}
+
+/** The client sees only a closed connection. Unknown APIs get no warning, because newer builds probe for theirs. */
+function reportUnsupported({ world }: BrokerServices, header: RequestHeader, arrival: Arrival): void {
+  const { apiKey: api, apiVersion: version } = header;
+  const known = APIS.find(({ request }) => request.key === api);
+  const clientId = short(header.clientId ?? "");
+  if (known === undefined)
+    return arrival.logRefusal({ api, version, clientId }, "connection closed: unsupported API or version");
+  const { listener, remoteHost: client } = arrival.connection;
+  const [request, supported] = [known.name, known.request.versions];
+  world.events.noteLatest({
+    kind: "unsupported-version",
+    clientId,
+    clientHost: client,
+    api: request,
+    version,
+    supported,
+  });
+  if (!arrival.refusalLog.isDue(client, `unsupported ${request}`)) return;
+  const detail = `this broker supports ${request} versions ${supported.join(" to ")}: upgrade the client, or change the Kafka version in its configuration`;
+  world.logger.warn(
+    { event: "unsupported-version", client, clientId, listener, api, request, version, detail },
+    "connection closed: unsupported API version",
+  );
 }

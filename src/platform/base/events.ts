@@ -46,6 +46,15 @@ export type NodeFacts =
   | { readonly kind: "disk-has-room"; readonly path: string; readonly freeBytes: number }
   | { readonly kind: "disk-failed"; readonly path: string }
   | { readonly kind: "disk-replaced"; readonly path: string }
+  /** The last time that this client was disconnected. `supported`: the first and the last version. */
+  | {
+      readonly kind: "unsupported-version";
+      readonly clientId: string;
+      readonly clientHost: string;
+      readonly api: string;
+      readonly version: number;
+      readonly supported: readonly [number, number];
+    }
   | {
       readonly kind: "quorum-leader-lost";
       readonly leader: number;

@@ -6,7 +6,12 @@ import type { NodeFacts, PartitionFacts } from "../base/events.js";
 import type { Clock } from "./clock.js";
 
 /** For each kind. */
-export const RING_LIMITS = { nodeEntries: 200, partitionEntries: 5_000, partitions: 200_000 } as const;
+export const RING_LIMITS = {
+  nodeEntries: 200,
+  latestEntries: 10,
+  partitionEntries: 5_000,
+  partitions: 200_000,
+} as const;
 /** What is noted within so long counts as at once. */
 const AT_ONCE_MS = 100;
 /** In place of a partition. */
@@ -59,6 +64,14 @@ export class EventRing {
     this.#ofNodes.set(facts.kind, entries);
     entries.push({ atMs: this.clock.wallMs(), order: this.#order++, batch, facts, node });
     if (entries.length > RING_LIMITS.nodeEntries) entries.shift();
+  }
+
+  /** Replaces an equal entry. Events that clients can repeat would otherwise displace all others from a response. */
+  noteLatest(facts: NodeFacts): void {
+    const key = Object.values(facts).join(" ");
+    const others = this.#ofNodes.get(facts.kind)?.filter((one) => Object.values(one.facts).join(" ") !== key) ?? [];
+    this.#ofNodes.set(facts.kind, others.slice(1 - RING_LIMITS.latestEntries));
+    this.note(facts);
   }
 
   notePartition(

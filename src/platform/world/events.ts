@@ -52,6 +52,8 @@ export const EVENTS = {
   "dead-letters-blocked":
     "A share group cannot write to its dead-letter topic. The affected records remain pending, and delivery from the partition stops once its in-flight limit is reached.",
   "dead-letters-resumed": "Writes to a dead-letter topic have resumed after being blocked.",
+  "unsupported-version":
+    "The client `clientId` was disconnected, because the broker does not support its `version` of the API in `request`. Logged once per hour for each client address and API.",
   "access-denied": "A request was denied: its client is not authorized.",
   "access-denials-left-out":
     "Reports the number of additional requests that were denied within one second and not logged individually.",

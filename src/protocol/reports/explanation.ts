@@ -33,6 +33,7 @@ export type Cause =
   | "offset-beyond-end"
   | "unassigned"
   | "no-commits"
+  | "unsupported-version"
   | "silent-member"
   | "stuck-member"
   | "slow-member"

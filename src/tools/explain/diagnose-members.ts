@@ -3,6 +3,7 @@
  * Lag alone says nothing, since clients commit every few seconds: a member is behind once records have waited for longer than that explains.
  */
 import { counted, thousands } from "../../platform/base/counted.js";
+import type { ClusterEvent } from "../../platform/base/events.js";
 import { groupBy } from "../../platform/base/group-by.js";
 import type { Cause, Finding, Remedy } from "../../protocol/reports/explanation.js";
 import type { MemberActivity } from "../../protocol/reports/rebalances.js";
@@ -10,15 +11,24 @@ import { commandOn } from "../common/advice.js";
 import { isAssumed } from "../groups/lag.js";
 import { durationText } from "../../platform/format/durations.js";
 import { someNames } from "../../platform/format/lists.js";
+import { memberName } from "../../client/admin/groups.js";
 import { partitionKey } from "../../client/cluster/topic-partition.js";
 import { heartbeatText, isSilent, REVIVE_MEMBER } from "./diagnose-rebalances.js";
 import { type GroupFacts, PATIENCE_MS, type Reading } from "./facts.js";
-import { ago, rateText, records, remedy, someLines, sumOf } from "./words.js";
+import { ago, pastEvent, rateText, records, remedy, someLines, sumOf } from "./words.js";
 
 /** A member that needs longer for its lag is behind, however young the records are. */
 const BACKLOG_MS = 60_000;
 /** For a member whose interval is not known yet: Kafka Streams commits every 30 s, Connect every 60 s. */
 const RARE_COMMITS_MS = 70_000;
+/** A member can stay in its group while these requests fail. */
+const CONSUMER_APIS: ReadonlySet<string> = new Set([
+  "Fetch",
+  "ListOffsets",
+  "OffsetFetch",
+  "OffsetCommit",
+  "OffsetForLeaderEpoch",
+]);
 
 /** Without the marker behind a transaction, which some clients never commit. */
 export const lagOf = ({ lag, mayHaveMarkers }: Reading): number => (lag === 1 && mayHaveMarkers ? 0 : (lag ?? 0));
@@ -61,13 +71,15 @@ interface Load {
   readonly consuming: number | null;
   /** Since its offsets last rose. */
   readonly idleMs: number;
-  readonly state: "keeps-up" | "silent" | "uncommitted" | "stuck" | "behind";
+  /** The last time that it was disconnected for an unsupported API version. */
+  readonly rejection: ClusterEvent | undefined;
+  readonly state: "keeps-up" | "rejected" | "silent" | "uncommitted" | "stuck" | "behind";
 }
 
 function loadOf(
   readings: readonly Reading[],
   activity: MemberActivity | null,
-  { history, cluster: { nowMs } }: GroupFacts,
+  { history, cluster: { nowMs, events } }: GroupFacts,
 ): Load {
   const owner = readings[0]?.owner;
   const [lag, overdue] = [totalLag(readings), sumOf(readings, overdueOf)];
@@ -89,8 +101,17 @@ function loadOf(
   const isUnread = ({ committed, offsets }: Reading) =>
     committed === null && offsets !== null && offsets.stable > offsets.start;
   const hasOffsets = readings.some(({ committed }) => committed !== null);
+  const rejection = events.findLast(
+    (one) =>
+      one.kind === "unsupported-version" &&
+      CONSUMER_APIS.has(one.api) &&
+      one.atMs >= sinceMs &&
+      `${owner?.name} `.startsWith(`${memberName(one)} `), // the name may end with a part of the member id
+  );
   const state = (): Load["state"] => {
     if (activity !== null && isSilent(activity, nowMs)) return "silent";
+    // If it makes progress, the rejected client is another one with the same name.
+    if (rejection !== undefined && lag > 0 && (isIdle || activity?.lastProgressMs === null)) return "rejected";
     if (isIdle && hasOffsets && overdue > 0 && !mayCommitRarely) return "stuck";
     if (isIdle && activity?.lastCommitMs === null && readings.some(isUnread)) return "uncommitted";
     return isBehind ? "behind" : "keeps-up";
@@ -104,6 +125,7 @@ function loadOf(
     arriving: sumOf(readings, arrivalsOf),
     consuming,
     idleMs,
+    rejection,
     state: state(),
   };
 }
@@ -119,6 +141,7 @@ export function diagnoseMembers(facts: GroupFacts, readings: readonly Reading[])
     .sort((a, b) => b.lag - a.lag);
   const inState = (wanted: Load["state"]) => loads.filter(({ state }) => state === wanted);
   return [
+    rejected(facts, inState("rejected")),
     silent(facts, inState("silent")),
     stuck(facts, inState("stuck")),
     behind(facts, inState("behind"), inState("keeps-up")),
@@ -155,6 +178,22 @@ function finding(
 ): Finding {
   const evidence = [...someLines(loads.map((one) => memberLine(one, cluster.nowMs))), ...more];
   return { cause, severity: "warning", summary, brief, evidence, remedies };
+}
+
+function rejected(facts: GroupFacts, loads: readonly Load[]): Finding | null {
+  const rejection = loads[0]?.rejection;
+  if (rejection === undefined) return null;
+  const found = finding(facts, "unsupported-version", loads, {
+    summary: `${lagsBy(facts)}, because brokers disconnect ${namesOf(loads)} for using an unsupported API version`,
+    brief: `${namesOf(loads)}: unsupported API version`,
+    more: [pastEvent(rejection, facts.cluster.nowMs)],
+    remedies: [
+      remedy(
+        "upgrade the client, or set the Kafka version in its configuration to 2.1 or later (kafka_version in Telegraf, Config.Version in Sarama)",
+      ),
+    ],
+  });
+  return { ...found, severity: "error" };
 }
 
 function silent(facts: GroupFacts, loads: readonly Load[]): Finding | null {

@@ -28,6 +28,7 @@ const RECURRING: ReadonlySet<Kind> = new Set([
   "disk-slow",
   "leader-unreachable",
   "leader-reached",
+  "unsupported-version",
 ] as const);
 
 /** Since these partitions exist. @param names "named": each event of partitions says which */
