@@ -23,7 +23,7 @@ export interface CompactionBacklog {
   /** Behind them, and not to be compacted yet. */
   readonly heldBytes: number;
   readonly heldBy: HeldBy;
-  /** A tombstone or marker has expired, so a pass pays although nothing is dirty. Known for logs that were compacted since the start. */
+  /** A tombstone or marker has expired, so a pass pays although nothing is dirty. */
   readonly forgets: boolean;
   /** For how long a record has waited beyond max.compaction.lag.ms; 0 without one. */
   readonly overdueMs: number;
@@ -35,8 +35,6 @@ const RETRY_MS = 10 * 60_000;
 type View = SegmentView & { readonly segment: Segment };
 
 export class LogCompaction {
-  /** When the next tombstone or marker expires, by the wall clock. */
-  #dueMs = Infinity;
   /** Resolves when the last pass has ended. */
   idle: Promise<unknown> = Promise.resolve();
 
@@ -48,6 +46,7 @@ export class LogCompaction {
    */
   async loadTimes(): Promise<boolean> {
     const { state, checks } = this.parts;
+    this.#ensureDeadline();
     const { cuts } = state;
     const { minCompactionLagMs, maxCompactionLagMs } = state.settings;
     const dirtyFrom = this.#dirtyFrom();
@@ -86,16 +85,35 @@ export class LogCompaction {
     if (state.settings.minCompactionLagMs > 0 && !(await this.loadTimes())) return null;
     if (!state.settings.cleanupCompact || state.closed) return null;
     const dirtyFrom = this.#dirtyFrom();
-    const { segments } = this.#compactable(limits, dirtyFrom);
-    if ((segments.at(-1)?.next ?? 0) <= dirtyFrom && this.#dueMs > limits.nowMs) return null;
+    const { segments, heldBy } = this.#compactable(limits, dirtyFrom);
+    const end = segments.at(-1)?.next ?? state.segments[0]?.base ?? 0;
+    if (end <= dirtyFrom && this.#dueMs > limits.nowMs) return null;
+    // After a restart the high watermark may be stale. A pass that stops below it would miss tombstones, and lose their deadline.
+    if (end < dirtyFrom && heldBy !== "damage") return null;
+    // An interrupted pass may leave the log below the dirty ratio, with tombstones whose time is already running.
+    const retryMs = limits.nowMs + RETRY_MS;
+    services.checkpoints.recordCompactionDue(state.key, retryMs);
     const { cuts } = state;
     const pass = new CompactionPass(this.parts, { segments, dirtyFrom }, limits, tools).run();
     this.idle = pass.catch(() => undefined); // the caller has the failure
     const report = await pass;
-    this.#dueMs = report.awaited > 0 || report.ended !== null ? limits.nowMs + RETRY_MS : (report.dueMs ?? Infinity);
+    const dueMs = report.awaited > 0 ? retryMs : (report.dueMs ?? Infinity);
     if (report.ended === null && !state.closed && state.cuts === cuts)
-      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo)); // else a pass after a restart indexes more than it must
+      await ifRoom(() => services.checkpoints.saveCleaned(state.key, report.indexedTo, dueMs)); // else a pass after a restart indexes more than it must
     return report;
+  }
+
+  /** When the next tombstone or marker expires, by the wall clock. */
+  get #dueMs(): number {
+    return this.parts.services.checkpoints.compactionDueMs(this.parts.state.key) ?? Infinity;
+  }
+
+  /** Older builds stored no deadline. One pass, after all their tombstones have expired, avoids reading the log at startup. */
+  #ensureDeadline(): void {
+    const { key, closed, settings } = this.parts.state;
+    const { checkpoints, world } = this.parts.services;
+    if (!closed && (checkpoints.cleanedTo(key) ?? 0) > 0 && checkpoints.compactionDueMs(key) === null)
+      checkpoints.recordCompactionDue(key, world.clock.wallMs() + settings.deleteRetentionMs);
   }
 
   /** First offset that no pass has indexed. */

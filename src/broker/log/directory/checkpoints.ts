@@ -2,7 +2,7 @@
  * The checkpoint files of a log directory, and when they are written.
  *
  *   recovery-point-offset-checkpoint   durable end of each log, written a while after it has moved: recovery scans from there, and offsets missing below are a loss
- *   compacted-offset-checkpoint        up to where a log was compacted, written after each pass
+ *   compacted-offset-checkpoint        up to where a log was compacted and when its next tombstone expires, written after each pass
  *   log-start-offset-checkpoint        log start offsets that were raised, written at once: what was deleted must not come back
  *
  * What is to be durable throws DiskFault "full" if there is no room. The offsets in memory have changed then, and the file follows with the next checkpoint.
@@ -45,6 +45,13 @@ export async function readCheckpoints({ disk, logger }: World, path: string): Pr
   return { recoveryPoints, logStarts, cleaned };
 }
 
+/**
+ * A log's compaction deadline is an extra entry, which older builds keep as a partition that they do not have. Its name
+ * includes the compacted offset, so it no longer applies once such a build has compacted further.
+ */
+const DUE_PREFIX = /^~due@\d+:/;
+const NEVER_MS = Number.MAX_SAFE_INTEGER;
+
 export class Checkpoints {
   readonly #world: World;
   readonly #room: RoomWatch;
@@ -70,6 +77,8 @@ export class Checkpoints {
     this.#recoveryPoints = found.recoveryPoints ?? new Map<string, number>();
     this.#logStarts = found.logStarts ?? new Map<string, number>();
     this.#cleaned = found.cleaned ?? new Map<string, number>();
+    for (const name of this.#cleaned.keys())
+      if (DUE_PREFIX.test(name) && name !== this.#dueName(name.replace(DUE_PREFIX, ""))) this.#cleaned.delete(name);
     const saver = (name: string, offsets: ReadonlyMap<string, number>) => {
       const save: Coalesced = new Coalesced(async () => {
         try {
@@ -103,10 +112,33 @@ export class Checkpoints {
     return this.#cleaned.get(key) ?? null;
   }
 
+  /** The wall time at which the log needs a pass even if nothing is dirty; null if unknown. */
+  compactionDueMs(key: string): number | null {
+    return this.#cleaned.get(this.#dueName(key)) ?? null;
+  }
+
+  /** The deadline becomes durable with the next checkpoint. */
+  recordCompactionDue(key: string, dueMs: number): void {
+    this.#setDue(key, dueMs);
+    this.#owed.add(this.#saveCleaned);
+    this.#schedule();
+  }
+
   /** Durable when it resolves. */
-  async saveCleaned(key: string, to: number): Promise<void> {
+  async saveCleaned(key: string, to: number, dueMs: number | null = null): Promise<void> {
+    this.#cleaned.delete(this.#dueName(key));
     this.#cleaned.set(key, to);
+    if (dueMs !== null) this.#setDue(key, dueMs);
     await this.#saveCleaned.run();
+  }
+
+  #dueName(key: string): string {
+    return `~due@${this.cleanedTo(key) ?? 0}:${key}`;
+  }
+
+  /** Anything but digits would make the whole file unreadable. */
+  #setDue(key: string, dueMs: number): void {
+    this.#cleaned.set(this.#dueName(key), Math.min(Math.max(0, Math.ceil(dueMs)), NEVER_MS));
   }
 
   /** Sets a log's offset for the next checkpoint. */
@@ -157,7 +189,8 @@ export class Checkpoints {
   async forget(key: string): Promise<void> {
     this.#recoveryPoints.delete(key);
     this.#logStarts.delete(key);
-    const wasCleaned = this.#cleaned.delete(key);
+    const hadDeadline = this.#cleaned.delete(this.#dueName(key));
+    const wasCleaned = this.#cleaned.delete(key) || hadDeadline;
     const saves = [this.#saveRecoveryPoints, this.#saveLogStarts, ...(wasCleaned ? [this.#saveCleaned] : [])];
     await Promise.all(saves.map((save) => ifRoom(() => save.run())));
   }

@@ -190,7 +190,7 @@ export class LogMove {
         checkpoints.saveLogStart(log.key, log.start),
         (cleanedTo ?? checkpoints.cleanedTo(log.key)) === null
           ? null
-          : checkpoints.saveCleaned(log.key, cleanedTo ?? 0),
+          : checkpoints.saveCleaned(log.key, cleanedTo ?? 0, source.services.checkpoints.compactionDueMs(log.key)),
       ]),
     );
   }
