@@ -24,6 +24,9 @@ import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./replicas.js";
 import { Traffic } from "./traffic.js";
 
+/** As in Kafka. A broker that restarts more often than the check interval would otherwise never apply retention. */
+const FIRST_MAINTENANCE_MS = 30_000;
+
 /** The replica that leads a partition here, or why there is none and who leads instead. */
 export type FoundLeader =
   | { readonly ok: true; readonly replica: Replica }
@@ -80,11 +83,13 @@ export class LocalReplicas {
       () => settings.number("replica.high.watermark.checkpoint.interval.ms"),
       () => this.#writeHighWatermarks(),
     );
+    let delayMaxMs = FIRST_MAINTENANCE_MS;
     this.#maintainLater = new DeferredTask(
       world,
       "log maintenance",
-      () => settings.number("log.retention.check.interval.ms"),
+      () => Math.min(delayMaxMs, settings.number("log.retention.check.interval.ms")),
       async () => {
+        delayMaxMs = Infinity;
         await this.#maintain();
         if (this.#held.size > 0) this.#maintainLater.ask();
       },

@@ -10,6 +10,8 @@ import type { TransactionShard } from "./transaction-shard.js";
 const UNCOMMITTED_MAX = 2_000;
 const EARLY_EXPIRY_INTERVAL_MS = 30_000;
 const INTERVAL_LEAST_MS = 10;
+/** Restarts must not keep postponing the hourly check, but producers need time to return after an outage. */
+const FIRST_CHECK_MS = 600_000;
 
 export class Housekeeping {
   #closed = false;
@@ -65,8 +67,8 @@ export class Housekeeping {
   }
 
   async #repeat(intervalMs: number, work: () => Promise<void>): Promise<void> {
-    while (!this.#closed) {
-      await expiryOf(this.world).checks.sleep(intervalMs);
+    for (let delayMs = Math.min(intervalMs, FIRST_CHECK_MS); !this.#closed; delayMs = intervalMs) {
+      await expiryOf(this.world).checks.sleep(delayMs);
       await work();
     }
   }

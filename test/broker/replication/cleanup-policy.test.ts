@@ -84,3 +84,14 @@ test("committed offsets are not deleted with old records, though their topic was
   ]);
   await cluster.until(() => cluster.state(1, "__consumer_offsets").start > 0, "who asks for it gets it");
 });
+
+test("the first retention check does not wait for a whole interval, which each restart would begin again", async () => {
+  cluster = await HandCluster.make([1]);
+  const id = cluster.topic("t", { replicas: [1], settings: { "retention.ms": "1000" } });
+  await cluster.until(() => cluster.state(1).role === "leader", "leads");
+  for (const check of ["after 30 s", "not again after 60 s"]) {
+    await cluster.produce(1, id, ["value"]);
+    await cluster.sim.sleep(31_000);
+    expect(cluster.state(1).start, check).toBe(1);
+  }
+});

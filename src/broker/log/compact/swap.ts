@@ -28,6 +28,8 @@ export async function swapIn(
   const { base } = cleaned;
   const unique = ++state.swaps;
   const path = (kind: string, suffix = "") => files.path(`${segmentName(base, kind)}${suffix}`);
+  // A segment without timestamps ages from its file's modification time after a restart.
+  if (cleaned.segment.max == null) await disk.setModified?.(path("log", ".cleaned"), lastAppendOf(old));
   await disk.rename(path("log", ".cleaned"), path("log", ".swap"));
   await disk.syncDirectory(files.folder);
 
@@ -78,12 +80,15 @@ export async function swapIn(
   else await remove(false); // the next new segment needs their room
 }
 
+const lastAppendOf = (old: readonly Segment[]): number =>
+  old.reduce((latest, one) => Math.max(latest, one.lastAppendMs), -1);
+
 function segmentOf(file: Segment["file"], old: readonly Segment[], { segment, base }: CleanedSegment): Segment {
   const next = old.at(-1)?.next ?? segment.next;
   const fresh = new Segment(base, file, { next, bytes: segment.bytes });
   fresh.setIndexes(segment, segment.max ?? null); // in memory until their files have the final names
   fresh.firstTimestampMs = segment.firstTimestampMs;
-  fresh.lastAppendMs = old.reduce((latest, one) => Math.max(latest, one.lastAppendMs), -1);
+  fresh.lastAppendMs = lastAppendOf(old);
   fresh.aborted = segment.aborted;
   fresh.sealed = true;
   return fresh;

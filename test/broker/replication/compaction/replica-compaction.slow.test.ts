@@ -66,9 +66,9 @@ describe("brokers", () => {
       },
     });
 
-  async function put(topicId: Uuid, key: string, value: string | null): Promise<void> {
+  async function put(topicId: Uuid, key: string, value: string | null, timestamp = cluster.wallMs(1)): Promise<void> {
     const record = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value.padEnd(60)) };
-    const records = buildBatch([{ ...record, timestamp: cluster.wallMs(1) }]);
+    const records = buildBatch([{ ...record, timestamp }]);
     const options = { acks: -1, timeoutMs: 10_000, zstd: true, transactionalId: null, internalTopics: false } as const;
     const [outcome] = await cluster.broker(1).manager.produce([{ ref: { topicId, partition: 0 }, records }], options)
       .done;
@@ -143,6 +143,21 @@ describe("brokers", () => {
     const { last } = cluster.broker(1).manager.compaction;
     await cluster.sim.sleep(60_000);
     expect(cluster.broker(1).manager.compaction.last).toBe(last); // and then it rests
+  });
+
+  test("keep the age of a compacted segment without timestamps across a restart", async () => {
+    const topicId = compactedTopic();
+    await cluster.until(() => cluster.state(1).role === "leader", "leads");
+    for (let i = 0; i < 10; i++) await put(topicId, "k", `${i}`, -1);
+    const writtenMs = cluster.wallMs(2);
+    await cluster.sim.sleep(2_000);
+    cluster.write([{ kind: "feature-level", level: 2 }]);
+    await cluster.until(() => cluster.broker(2).manager.compaction.last !== null, "compacted");
+    cluster.kill(2);
+    cluster.fence(2);
+    await cluster.start(2);
+    await cluster.until(() => held(2) !== undefined, "the log is open");
+    expect(held(2)?.log.segments[0]?.lastAppendMs).toBeLessThanOrEqual(writtenMs);
   });
 
   test("tell of a damaged batch that a follower finds, and copy the log anew once nobody counts on that one", async () => {
