@@ -476,3 +476,11 @@ describe("what a group has set for itself", () => {
     expect(await one.beat()).toBe("NONE");
   });
 });
+
+test("assigned partitions count towards the lag before their first commit", async () => {
+  const { sim, one } = await started();
+  await one.beat();
+  await one.commit(1);
+  const uncommitted = [...(sim.groups.summary("g")?.uncommitted ?? [])];
+  expect(uncommitted).toEqual([0, 2].map((partition) => ({ topic: "t", partition })));
+});

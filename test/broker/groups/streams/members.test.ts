@@ -298,3 +298,10 @@ describe("offsets", () => {
     expect([await committed(sim), (await sim.describe()).groupState, a.active]).toEqual([7n, "Stable", ["1_0", "1_1"]]);
   });
 });
+
+test("the input partitions of active tasks count towards the lag before their first commit", async () => {
+  const { sim, a } = await started();
+  await settle(a);
+  const uncommitted = [...(sim.groups.summary("g")?.uncommitted ?? [])];
+  expect(uncommitted).toEqual([0, 1, 2].map((partition) => ({ topic: "t", partition })));
+});
