@@ -62,7 +62,7 @@ test("a group's members, what it has committed and how far behind it is", async 
     state: "Stable",
     partitions: [
       { topic: "sales-eu", partition: 0, committed: 1, start: 0, end: 3, lag: 2, outOfRange: false, member },
-      { topic: "sales-eu", partition: 1, committed: null, start: 0, end: 0, lag: null, outOfRange: false, member },
+      { topic: "sales-eu", partition: 1, committed: null, start: 0, end: 0, lag: 0, outOfRange: false, member },
     ],
   });
   expect(live.text).toMatch(
