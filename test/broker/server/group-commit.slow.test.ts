@@ -28,7 +28,7 @@ async function stage(roundTripMs: number, syncMs = 0.4) {
     new Client(await world.network.connect({ host: "n1", port: BROKER_PORT, timeoutMs: 1_000 }));
   const latencyMs = async (client: Client) => {
     const sentMs = sim.nowMs;
-    expect(await client.produce("t", 1_000)).toBe(0);
+    expect(await Promise.race([client.produce("t", 1_000), sim.sleep(5_000).then(() => "no response")])).toBe(0);
     return sim.nowMs - sentMs;
   };
   /** Sends 500 records/s. @returns their median latency */
