@@ -1,4 +1,5 @@
 /** Command lines of Kafka's scripts and of kcat, typed after `kontiki`. */
+import { Command as Parser } from "commander";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Command } from "../../src/cli/command-line.js";
@@ -15,7 +16,11 @@ function parse(line: string | readonly string[]): unknown {
   for (const command of all(program)) {
     command.configureOutput({ writeErr: () => undefined }).exitOverride();
     if (command.subcommands().length > 0) continue;
-    command.action(() => void (parsed = [command.path(), command.processedArgs, command.opts()]));
+    // Our own `action` would first read the client file.
+    Parser.prototype.action.call(
+      command,
+      () => void (parsed = [command.path(), command.processedArgs, command.opts()]),
+    );
   }
   try {
     program.parse(inOurWords(program, typeof line === "string" ? line.split(" ") : line), { from: "user" });
