@@ -24,8 +24,12 @@ import { keyOf, Replica, topicRules, type TopicRules } from "./replica.js";
 import type { PartitionRef } from "./replicas.js";
 import { Traffic } from "./traffic.js";
 
-/** As in Kafka. A broker that restarts more often than the check interval would otherwise never apply retention. */
-const FIRST_MAINTENANCE_MS = 30_000;
+/**
+ * As in Kafka, the first retention check comes early, or frequent restarts would postpone it indefinitely. Operators
+ * suspend retention by raising either setting above its default, so such a value is never shortened.
+ */
+const firstCheckMs = (initialMs: number, intervalMs: number): number =>
+  initialMs > 30_000 || intervalMs > 300_000 ? Math.max(initialMs, intervalMs) : Math.min(initialMs, intervalMs);
 
 /** The replica that leads a partition here, or why there is none and who leads instead. */
 export type FoundLeader =
@@ -83,13 +87,14 @@ export class LocalReplicas {
       () => settings.number("replica.high.watermark.checkpoint.interval.ms"),
       () => this.#writeHighWatermarks(),
     );
-    let delayMaxMs = FIRST_MAINTENANCE_MS;
+    let isFirst = true;
+    const intervalMs = () => settings.number("log.retention.check.interval.ms");
     this.#maintainLater = new DeferredTask(
       world,
       "log maintenance",
-      () => Math.min(delayMaxMs, settings.number("log.retention.check.interval.ms")),
+      () => (isFirst ? firstCheckMs(settings.number("log.initial.task.delay.ms"), intervalMs()) : intervalMs()),
       async () => {
-        delayMaxMs = Infinity;
+        isFirst = false;
         await this.#maintain();
         if (this.#held.size > 0) this.#maintainLater.ask();
       },

@@ -158,7 +158,7 @@ export const KAFKA_SETTINGS: readonly BrokerSetting[] = [
   { name: "log.flush.start.offset.checkpoint.interval.ms", type: "int", default: "60000", update: "read-only", use: "none", min: 0 },
   { name: "log.index.interval.bytes", type: "int", default: "4096", update: "cluster-wide", use: "applied", min: 0 },
   { name: "log.index.size.max.bytes", type: "int", default: "10485760", update: "cluster-wide", use: "applied", min: 4 },
-  { name: "log.initial.task.delay.ms", type: "long", default: "30000", update: "read-only", use: "none", min: 0 },
+  { name: "log.initial.task.delay.ms", type: "long", default: "30000", update: "read-only", use: "applied", min: 0 },
   { name: "log.local.retention.bytes", type: "long", default: "-2", update: "cluster-wide", use: "none", min: -2 },
   { name: "log.local.retention.ms", type: "long", default: "-2", update: "cluster-wide", use: "none", min: -2 },
   { name: "log.message.timestamp.after.max.ms", type: "long", default: "3600000", update: "cluster-wide", use: "applied", min: 0 },

@@ -95,3 +95,18 @@ test("the first retention check does not wait for a whole interval, which each r
     expect(cluster.state(1).start, check).toBe(1);
   }
 });
+
+test.each(["log.initial.task.delay.ms", "log.retention.check.interval.ms"])(
+  "a long %s suspends retention",
+  async (name) => {
+    cluster = await HandCluster.make([1]);
+    cluster.settings.set(name, 400_000);
+    const id = cluster.topic("t", { replicas: [1], settings: { "retention.ms": "1000" } });
+    await cluster.until(() => cluster.state(1).role === "leader", "leads");
+    await cluster.produce(1, id, ["value"]);
+    await cluster.sim.sleep(390_000);
+    expect(cluster.state(1).start).toBe(0);
+    await cluster.sim.sleep(20_000);
+    expect(cluster.state(1).start).toBe(1);
+  },
+);
