@@ -39,6 +39,7 @@ const STAGING = "bootstrap.servers=staging:9092";
 const ON_STAGING = { options: { bootstrap: "staging:9092" }, said: "" };
 const NODE = `node.id=1
 process.roles=broker
+log.dirs=/nowhere
 controller.listener.names=CONTROLLER
 controller.quorum.voters=2@controller:9093
 listeners=PLAINTEXT://:9092
@@ -58,12 +59,20 @@ test.each([
   expect(await run("status", content)).toMatchObject(ON_STAGING);
 });
 
+test("a node's file selects loopback on that node's machine", async () => {
+  writeFileSync(join(directory, "meta.properties"), "node.id=1");
+  const local = NODE.replace("/nowhere", directory.replaceAll("\\", "/"));
+  expect((await run("status", local)).options).toMatchObject({ bootstrap: "127.0.0.1:9092" });
+  expect(await run("status", local.replace("://:", "://staging:"))).toMatchObject(ON_STAGING);
+});
+
 test("a Connect worker's file is not a node's", async () => {
   expect((await run("status", `${STAGING}\nlisteners=http://:8083`)).options).toMatchObject(ON_STAGING.options);
 });
 
 test.each([
   "bootstrap.servers=",
+  "sasl.username=a\nbootstrap.servers=a:9092,\\\n  b:9092",
   "bootstrap.servers=${BROKERS}",
   'bootstrap.servers="staging"',
   "bootstrap.servers=staging:9092 # ours",

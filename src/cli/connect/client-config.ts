@@ -106,7 +106,7 @@ function serversOf(file: string, { values, spelling }: ClientSettings): string |
   }
   if (values.has("metadata.broker.list"))
     throw new UsageError(`${file}: bootstrap.servers and metadata.broker.list differ: remove one of them`);
-  if (/["'#$<{]/.test(servers)) throw unclear("bootstrap.servers");
+  if (/["'#$<{\\]/.test(servers)) throw unclear("bootstrap.servers");
   try {
     return addresses(servers).map(addressText).join(",");
   } catch (error) {

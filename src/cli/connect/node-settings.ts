@@ -1,5 +1,8 @@
 /** Takes address, protocol, trust and the administrator's login from a node's own settings, where --command-config names those instead of a client's file. */
 import type { ListenerConfig } from "../../node/config.js";
+import { isWildcard } from "../../node/addresses.js";
+import { readInputFile } from "../../platform/host/disk/input-file.js";
+import { otherNamesOf } from "../../platform/host/tls/subject.js";
 import { isInImage } from "../../platform/host/process/container.js";
 import { addressText } from "../../platform/world/address.js";
 import { addresses } from "../../tools/common/input-values.js";
@@ -22,17 +25,24 @@ export function isNodeFile(values: ReadonlyMap<string, string>, fileCount: numbe
 
 /** @param files as given to `kontiki node`. @throws SettingsError */
 export function nodeFile(files: readonly string[], environment: Readonly<Record<string, string | undefined>>) {
-  const { listeners } = processConfig(loadSettings(files, environment).settings);
+  const { listeners, dataDirectory } = processConfig(loadSettings(files, environment).settings);
   return {
     bootstrap(fallback: string): string {
       const listener = listenerAt(listeners, fallback === "" ? [] : addresses(fallback)) ?? listeners[0];
       // A container often cannot reach the address that its own broker advertises.
       if (listener === undefined || isInImage()) return fallback;
       const { advertised, bind } = listener;
-      return addressText(advertised.host === "" ? { host: "127.0.0.1", port: bind.port } : advertised);
+      // On the node's own machine, the advertised address may be behind NAT, or still lead to a previous cluster.
+      const isLocal = acceptsLoopback(listener) && !("wrong" in readInputFile(`${dataDirectory}/meta.properties`));
+      return addressText(advertised.host === "" || isLocal ? { host: "127.0.0.1", port: bind.port } : advertised);
     },
     security: (bootstrap: readonly Address[]) => securityOfNode(files.join(","), listeners, bootstrap),
   };
+}
+
+function acceptsLoopback({ bind: { host }, security: { tls } }: ListenerConfig): boolean {
+  if (!["", "127.0.0.1"].includes(host) && !isWildcard(host)) return false;
+  return tls?.checksNames !== true || otherNamesOf(tls.current().own?.chain ?? "", "127.0.0.1") === null;
 }
 
 function listenerAt(listeners: readonly ListenerConfig[], bootstrap: readonly Address[]): ListenerConfig | undefined {
