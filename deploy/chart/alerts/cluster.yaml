@@ -162,7 +162,7 @@ groups:
           runbook: 'kontiki voters shows the missing voter; start it before you stop any other node, since metadata cannot change without a majority.'
 
       - alert: KontikiGroupFallsBehind
-        expr: sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1000 and sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1.1 * sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"} offset 30m)
+        expr: sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1000 and sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"}) > 1.1 * sum by (consumergroup, topic) (kafka_consumergroup_lag_sum{job="kontiki"} offset 30m) and on (consumergroup, topic) kafka_consumergroup_current_offset_sum{job="kontiki"}
         for: 30m
         labels: {severity: warning}
         annotations:

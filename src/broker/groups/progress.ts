@@ -65,6 +65,7 @@ export function noteCommit(
   const { book } = group;
   const progress = (group.progress ??= { sinceMs: book.topics.size === 0 ? value.commitMs : loadedMs, moved: null });
   const before = committed(book, of.topic, of.partition);
+  if (before === null) progress.sinceMs = value.commitMs; // a first commit lowers the lag by an amount unknown here
   if (before === null || before.at > value.at || before.offset === value.offset) return;
   if (before.offset < 0n || value.offset < 0n) return; // stands for no offset
   progress.moved ??= movements.create();

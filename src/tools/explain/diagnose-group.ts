@@ -251,9 +251,9 @@ function healthy(facts: GroupFacts): Finding {
     severity: "ok",
     summary:
       skipped > 0
-        ? `${group} is healthy if its consumers started at the latest offset: of its lag of up to ${records(lag + skipped)}, ${thousands(skipped)} arrived before they joined, in partitions with no committed offset`
+        ? `${group} has an unknown lag of up to ${records(lag + skipped)}: ${thousands(skipped)} of them are older records in partitions with no committed offset. Its consumers have either skipped them (auto.offset.reset=latest), or not reached them yet`
         : `${group} is healthy: it has ${who}, and ${how}`,
-    brief: skipped > 0 ? "keeping up, if it started at the latest offset" : lag === 0 ? "no lag" : "keeping up",
+    brief: skipped > 0 ? "lag unknown in partitions with no committed offset" : lag === 0 ? "no lag" : "keeping up",
     evidence: [
       ...(uncommitted === 0
         ? []

@@ -37,9 +37,7 @@ test("commands, the console and metrics count an idle partition alike, and only 
   expect.soft(list.groups.rows).toMatchObject([{ lag: 500 }]);
   const idle = await stage.group();
   expectCauses(idle, "healthy");
-  expect
-    .soft(idle.summary)
-    .toMatch(/^billing is healthy if its consumers started at the latest offset: .* 500 records/);
+  expect.soft(idle.summary).toMatch(/^billing has an unknown lag of up to 500 records: .*auto.offset.reset=latest/);
 
   await stage.write("orders", 1, { partition: 1 });
   expectCauses(await stage.group(), "healthy");
