@@ -62,9 +62,12 @@ function numberForms(key: string): readonly Buffer[] {
 
 const JSON_START = /^\s*[{["]/;
 const JSON_ESCAPES = /\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])/g;
+/** Longer JSON is compared as it is stored, because rewriting it would block the event loop. */
+const REWRITE_MAX_LENGTH = 128 * 1024;
 
 /** Removes the whitespace outside strings. */
-const compactJson = (text: string): string => text.replace(/("[^"\\]*(?:\\.[^"\\]*)*"?)|\s+/g, "$1");
+const compactJson = (text: string): string =>
+  text.length > REWRITE_MAX_LENGTH ? text : text.replace(/("[^"\\]*(?:\\.[^"\\]*)*"?)|\s+/g, "$1");
 
 /** The page indents JSON, and producers escape different characters, so neither spacing nor escapes prevent a match. */
 function textMatcher(text: string): (content: string) => boolean {
@@ -75,7 +78,8 @@ function textMatcher(text: string): (content: string) => boolean {
   const unescaped = (json: string) => json.replace(JSON_ESCAPES, (escape) => JSON.parse(`"${escape}"`) as string);
   return (content) =>
     JSON_START.test(content)
-      ? inJson.test(content) || (content.includes("\\") && inJson.test(unescaped(content)))
+      ? inJson.test(content) ||
+        (content.length <= REWRITE_MAX_LENGTH && content.includes("\\") && inJson.test(unescaped(content)))
       : exact.test(content);
 }
 
