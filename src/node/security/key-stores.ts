@@ -12,6 +12,7 @@ import {
   sameSource,
   type SettingText,
   type TlsSource,
+  truncation,
 } from "./tls-material.js";
 
 /** How often files are checked for changes. */
@@ -54,7 +55,7 @@ export class KeyStores {
     try {
       await decryptStores(world, source);
       const material = materialOf(source, wallMs());
-      const reason = await test(material);
+      const reason = truncation(this.#source, source) ?? (await test(material));
       if (reason === null) this.#accept(source, material);
       else this.#reject(source, reason);
     } catch (error) {

@@ -87,6 +87,19 @@ export async function decryptStores(world: Pick<World, "worker">, { own, trusted
       });
 }
 
+/**
+ * Detects a changed PEM file that ends within a block. The parser skips such a block, which would silently drop a CA.
+ * @returns the reason to reject `next`, or null
+ */
+export function truncation(previous: TlsSource, next: TlsSource): string | null {
+  const isTruncated = (source: Source | null) => {
+    const text = Buffer.from(source?.bytes ?? []).toString("latin1");
+    return text.split("-----BEGIN ").length - 1 > (text.match(BLOCK)?.length ?? 0);
+  };
+  const store = (["own", "trusted"] as const).find((one) => isTruncated(next[one]) && !isTruncated(previous[one]));
+  return store === undefined ? null : `${next[store]?.at} has a PEM block without an END line: copy the file again`;
+}
+
 /** @param pem a chain or the authorities of a `TlsMaterial` */
 export const parseCertificates = (pem: string | null): readonly X509Certificate[] =>
   pemBlocks(pem ?? "").map(({ text }) => new X509Certificate(text));

@@ -171,6 +171,13 @@ describe("a renewal", () => {
     expect(node.serving(next)).toEqual(["CLIENT"]);
   });
 
+  test("of a trust store whose last CA is truncated is rejected", async () => {
+    const node = await start(issue());
+    writeFileSync(trustStore, authority.certificate + Authority.create("Next").certificate.slice(0, 300));
+    await node.poll();
+    expect(node.codes("CONTROLLER")).toEqual(["rejected!"]);
+  });
+
   test("is accepted once its validity has begun", async () => {
     const next = issue();
     const node = await start(issue({ fromHours: -3 }));
