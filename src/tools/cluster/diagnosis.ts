@@ -5,6 +5,7 @@
 import { counted } from "../../platform/base/counted.js";
 import { someNames } from "../../platform/format/lists.js";
 import type { ClusterConnections } from "../../client/cluster/cluster-client.js";
+import { answered } from "../../client/cluster/errors.js";
 import { gather } from "../../client/cluster/gather.js";
 import type { KafkaClient, ReportedState } from "../../client/cluster/kafka-client.js";
 import { type Adviser, adviserFor } from "../common/advice.js";
@@ -164,7 +165,10 @@ export type SettingFindings = Awaited<ReturnType<typeof settingFindings>>;
 
 /** What is wrong with the brokers' settings. */
 export async function settingFindings(clients: ReadonlyMap<number, KafkaClient>, { internal, brokers }: Assessment) {
+  const [first] = clients.values();
   return {
+    /** Brokers report no problems of their own to this user. */
+    isRestricted: first !== undefined && (await answered(first.may("describe"))) === false,
     missing: [
       ...(await uncreatableTopics(clients, new Set(internal), brokers.length)),
       ...(await tooFewRacks(clients, brokers)),
@@ -251,6 +255,9 @@ export function diagnose(assessment: Assessment, reports: Reports) {
     ...(shortened.length === 0 ? [] : [`records of ${someNames(shortened, 3)} were deleted early to free disk space`]),
     ...(shared.length === 0 ? [] : [sharedRacksText(shared.length)]),
     ...(criticalRack === null ? [] : [`the quorum depends on rack ${criticalRack.rack}`]),
+    ...(settings.isRestricted
+      ? ["the quorum, disks and certificates were not checked (this requires Describe on the cluster)"]
+      : []),
     ...overriddenCaveats(overridden),
     ...certificateCaveats(certificates),
   ];

@@ -102,6 +102,7 @@ test("the printed remedies bring a cluster to exit code 0", async () => {
 
 test("a check that lacks a permission is unknown, and not passed", async () => {
   await run("users", "add", "guest", "--insecure-password", "a long secret");
+  expect((await as("guest", "status")).stdout).toContain("but the quorum, disks and certificates were not checked");
   const { code, results } = await production("guest");
   expect(code).toBe(2);
   for (const name of ["health", "racks", "topics", "durability", "certificates", "authentication", "overrides"])
