@@ -51,12 +51,14 @@ export const CHECKLIST: readonly Item[] = [
   { name: "authorization", requires: "ACLs are enforced", verify: authorization },
   { name: "overrides", requires: "No stored value overrides a configuration file", verify: overrides },
   { name: "hosts", requires: "Linux, a maintained Node.js, and enough open files", verify: hosts },
-  { name: "storage", requires: "No log directory is under /tmp", verify: storage },
+  { name: "storage", requires: "No log directory is in a temporary directory", verify: storage },
   { name: "metrics", requires: "Every broker serves metrics", verify: metrics },
 ];
 
 function health(facts: ProductionFacts, { offer }: Adviser) {
-  const problems = facts.status.problems.map((problem) => `${problem}. See ${offer("kontiki status")}`);
+  const problems = facts.status.problems.map(
+    (problem) => `${problem}. Repair this before you restart any node: see ${offer("kontiki status")}`,
+  );
   return [...found("failed", problems), ...hiddenState(facts)];
 }
 
@@ -281,8 +283,9 @@ function onTopics(
   const [first] = affected;
   if (first === undefined) return [];
   const names = affected.map(({ name }) => name);
+  const others = names.length > 1 ? ". The same applies to each of these topics; --json lists all of them" : "";
   const which = `${names.length === 1 ? "topic" : "topics"} ${someNames(names)}`;
-  return [{ level, text: `${which}: ${problem}. ${remedy(first)}`, topics: names }];
+  return [{ level, text: `${which}: ${problem}. ${remedy(first)}${others}`, topics: names }];
 }
 
 /** Brokers omit their problems, and the topics that a user may not describe, without an error. */
