@@ -49,7 +49,7 @@ const isNeeded = (path, root, name) => {
   return !(lstatSync(path).isDirectory() ? FOLDERS : FILES).test(basename(path));
 };
 
-/** The files of .ci/forward.mjs serve programs that import the package by former paths, and none runs in the image. */
+/** Forwarding files (.ci/compat) only serve programs that import the package, so the image omits them. */
 function onlyForwards(path) {
   if (lstatSync(path).isDirectory()) return readdirSync(path).every((name) => onlyForwards(join(path, name)));
   return path.endsWith(".d.ts") || /^module\.exports = require\("[^"]+"\);\n$/.test(readFileSync(path, "utf8"));

@@ -60,4 +60,4 @@ jobs:
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:
           TOKEN: ${{ github.token }}
-      - run: .ci/publish release "ghcr.io/$GITHUB_REPOSITORY_OWNER" https://registry.npmjs.org
+      - run: .ci/release/publish release "ghcr.io/$GITHUB_REPOSITORY_OWNER" https://registry.npmjs.org

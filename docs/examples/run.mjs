@@ -35,7 +35,7 @@ async function run(command, args, options) {
 }
 
 // A clone must be built first. An installed package is already built, and lacks this script.
-const prepare = join(kontiki, ".ci/prepare.mjs");
+const prepare = join(kontiki, ".ci/build/prepare.mjs");
 if (existsSync(prepare)) await run(process.execPath, [prepare, "--to-run"]);
 
 const source = join(examples, name);

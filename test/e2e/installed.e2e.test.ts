@@ -36,8 +36,8 @@ test("an installation without the tools of developers does not ask for them", ()
   const folder = join(work, "omit-dev");
   mkdirSync(folder);
   copyFileSync(join(REPOSITORY, "package.json"), join(folder, "package.json"));
-  mkdirSync(join(folder, ".ci"));
-  writeFileSync(join(folder, ".ci/build.mjs"), 'console.log("the build ran");');
+  mkdirSync(join(folder, ".ci/build"), { recursive: true });
+  writeFileSync(join(folder, ".ci/build/build.mjs"), 'console.log("the build ran");');
   expect(npm(folder, "run", "prepare")).not.toContain("the build ran"); // as `npm ci --omit=dev` does
   expect(readdirSync(folder).sort()).toEqual([".ci", "package.json"]);
   mkdirSync(join(folder, "node_modules"));

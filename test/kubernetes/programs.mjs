@@ -8,7 +8,7 @@ import { mkdirSync, renameSync, symlinkSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 
-const CONDA_PACKAGE = join(import.meta.dirname, "../../.ci/conda-package");
+const CONDA_PACKAGE = join(import.meta.dirname, "../../.ci/checks/conda-package");
 const PACKAGES = [
   {
     file: "kubernetes-server-1.34.3-h6950dcc_0",

@@ -5,7 +5,7 @@
  *   kit/       what all views are made of: requests, polling, tables, charts, colours
  *   the rest   a folder for each subject
  *
- * .ci/page.mjs bundles it, and joins all style sheets below this folder.
+ * .ci/build/page.mjs bundles it, and joins all style sheets below this folder.
  */
 import { render } from "preact";
 import { App } from "./shell/app.js";

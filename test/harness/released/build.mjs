@@ -16,10 +16,15 @@ export function builtClone(commit) {
   execFileSync("git", ["clone", "-q", "--no-checkout", repository, folder]);
   execFileSync("git", ["checkout", "-q", commit], there);
   execSync("npm ci --ignore-scripts --no-audit --no-fund --loglevel=error", there);
-  if (existsSync(join(folder, ".ci/build.mjs"))) execSync("npm run -s build", there);
+  if ([".ci/build/build.mjs", ".ci/build.mjs"].some((path) => existsSync(join(folder, path))))
+    execSync("npm run -s build", there);
   else {
     // The build of such a commit checks types for two minutes. Ours writes the same JavaScript in seconds.
-    execFileSync(process.execPath, [join(repository, ".ci/tsc.mjs"), "-p", "tsconfig.build.json", "--noCheck"], there);
+    execFileSync(
+      process.execPath,
+      [join(repository, ".ci/build/tsc.mjs"), "-p", "tsconfig.build.json", "--noCheck"],
+      there,
+    );
     if (existsSync(join(folder, ".ci/bundle.mjs"))) execFileSync(process.execPath, [".ci/bundle.mjs"], there);
   }
   return folder;

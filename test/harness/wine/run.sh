@@ -9,7 +9,7 @@ for program in wine wineserver ld; do
   command -v $program >/dev/null || { echo "$program is missing: apt-get install wine wine64 binutils" >&2; exit 1; }
 done
 sha256=cfc634e30f0a8346eff67d9f49590c41d906907bb0cf34b8ef92a28b65c7c72a
-node=$(bash .ci/conda-package win-64/nodejs-22.22.2-h80d1838_0 $sha256)/node.exe
+node=$(bash .ci/checks/conda-package win-64/nodejs-22.22.2-h80d1838_0 $sha256)/node.exe
 npm run -s build
 
 work=$(mktemp -d)

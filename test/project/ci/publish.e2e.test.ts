@@ -1,4 +1,4 @@
-/** `.ci/publish`, with stand-ins for npm, skopeo and Helm. */
+/** `.ci/release/publish`, with stand-ins for npm, skopeo and Helm. */
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -29,7 +29,7 @@ function publish({ version = "1.2.3", cases = "", before = ":", env = {} }) {
   const script = `touch calls; tar -czf npm/kontiki-${version}.tgz package; tar -czf chart/kontiki-${version}.tgz kontiki
     sha256sum npm/* chart/* >SHA256SUMS; ${before}
     PATH=$PWD/bin:$PATH bash "$0" . 127.0.0.1:1/Owner ${NPM}`;
-  const result = spawnSync("bash", ["-c", script, join(ROOT, ".ci/publish")], {
+  const result = spawnSync("bash", ["-c", script, join(ROOT, ".ci/release/publish")], {
     cwd,
     encoding: "utf8",
     env: { PATH: process.env["PATH"], ...env },

@@ -33,7 +33,7 @@ const run = (scripts: Scripts = {}, ...more: TestFile[]) => runWith([], scripts,
 function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly TestFile[] = [], env = {}) {
   const root = mkdtempSync(join(tmpdir(), "ci-run-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const name of ["run", "summary.mjs", "skips.mjs", "full-only.txt", "../test/node-logs.mjs"])
+  for (const name of ["run", "checks/summary.mjs", "checks/skips.mjs", "checks/full-only.txt", "../test/node-logs.mjs"])
     cpSync(join(__dirname, "../../../.ci", name), join(root, ".ci", name));
   const standIns = {
     "bin/npm": `${NOTE_CALL}; ${VITEST}`,
@@ -43,7 +43,7 @@ function runWith(words: readonly string[], scripts: Scripts = {}, more: readonly
     "bin/promtool": "",
     ".ci/newest-node": "echo node",
     "test/harness/foreign/lib.sh": "have() { :; }",
-    ".ci/actionlint": NOTE_CALL,
+    ".ci/checks/actionlint": NOTE_CALL,
     "test/harness/foreign/run.sh": `echo "foreign $*" >>"$CALLS"; ${ONE_CHECK}`,
     "test/harness/container/run.sh": ONE_CHECK,
     "test/harness/released/run.sh": `echo "released $*" >>"$CALLS"; ${ONE_CHECK}`,
@@ -119,7 +119,7 @@ test("a listed test may be skipped, but no more often than listed, and no other"
   for (const another of [listed, testFile("e2e/clients.e2e.test.ts", 1, "skipped")]) {
     const { status, stdout, last } = run({}, listed, another);
     expect([status, last]).toEqual([1, "35 passed, 1 failed, 2 skipped"]);
-    expect(stdout).toContain("FAILED: skipped, and not listed in .ci/skips.mjs: test/e2e/clients.e2e.test.ts: ");
+    expect(stdout).toContain("FAILED: skipped, and not listed in .ci/checks/skips.mjs: test/e2e/clients.e2e.test.ts: ");
   }
 });
 
@@ -127,7 +127,7 @@ test("a foreign client that could not be installed fails the run", () => {
   const script = 'echo "skipped: kcat: not here"; echo "1 0 1" >>"$KONTIKI_CI_COUNTS"';
   const { status, stdout } = run({ "test/harness/foreign/run.sh": script });
   expect(status).toBe(1);
-  expect(stdout).toContain("not listed in .ci/skips.mjs: foreign-clients: skipped: kcat: not here\n");
+  expect(stdout).toContain("not listed in .ci/checks/skips.mjs: foreign-clients: skipped: kcat: not here\n");
 });
 
 test("--full runs every step without a filter, and so all that the gate leaves out", () => {

@@ -28,7 +28,7 @@ test("every part stands in one page", () => {
 });
 
 test("the package, the program, the chart and the pages have one version", async () => {
-  const { VERSIONED } = (await import(pathToFileURL(join(ROOT, ".ci/version.mjs")).href)) as {
+  const { VERSIONED } = (await import(pathToFileURL(join(ROOT, ".ci/release/set-version.mjs")).href)) as {
     readonly VERSIONED: readonly string[];
   };
   const { version } = JSON.parse(text("package.json")) as { readonly version: string };

@@ -84,7 +84,7 @@ interface Forwarding {
 
 /** Lists the modules of bcfcd22 that have no forwarding file, by their folder in dist/. */
 async function mergedModules(): Promise<string> {
-  const forwarding = (await import(pathToFileURL(join(ROOT, ".ci/forward.mjs")).href)) as Forwarding;
+  const forwarding = (await import(pathToFileURL(join(ROOT, ".ci/compat/forward.mjs")).href)) as Forwarding;
   const merged = forwarding.releasedModules().flatMap(({ from, to }) => (to === null ? [from] : []));
   const lines = [...new Set(merged.map((module) => posix.dirname(module)))].sort().map((folder) => {
     const names = merged.filter((module) => posix.dirname(module) === folder).map((module) => posix.basename(module));

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 const REPOSITORY = resolve(__dirname, "../../..");
 const TOOLS = ["typescript", "@typescript", "@types", "rolldown", "preact", "@bokuweb"];
 const FILES = {
-  ".ci/released-modules.txt": "base/assert\n",
+  ".ci/compat/released-modules.txt": "base/assert\n",
   "src/platform/base/assert.ts": "export const answer = [42].map(String);\n",
   "src/testing.ts": 'export { answer } from "./platform/base/assert.js";\n',
   "src/queue.ts": "export const wrong: string = 1;\n",
@@ -27,9 +27,9 @@ function project(tools: readonly string[]) {
     fs.mkdirSync(dirname(at(path)), { recursive: true });
     fs.writeFileSync(at(path), text);
   };
-  const scripts = fs.readdirSync(join(REPOSITORY, ".ci")).filter((name) => name.endsWith(".mjs"));
   const configs = ["package.json", "tsconfig.json", "tsconfig.build.json", "src/console/page/tsconfig.json"];
-  for (const path of [...configs, ...scripts.map((name) => `.ci/${name}`)]) fs.cpSync(join(REPOSITORY, path), at(path));
+  for (const path of [...configs, ".ci/build", ".ci/compat"])
+    fs.cpSync(join(REPOSITORY, path), at(path), { recursive: true });
   for (const [path, text] of Object.entries(FILES)) write(path, text);
   fs.mkdirSync(at("node_modules"));
   for (const name of tools) fs.symlinkSync(join(REPOSITORY, "node_modules", name), at(`node_modules/${name}`), "dir");
@@ -37,7 +37,7 @@ function project(tools: readonly string[]) {
     at,
     write,
     read: (path: string) => fs.readFileSync(at(path), "utf8"),
-    build: () => spawnSync(process.execPath, [".ci/build.mjs"], { cwd: root, encoding: "utf8" }),
+    build: () => spawnSync(process.execPath, [".ci/build/build.mjs"], { cwd: root, encoding: "utf8" }),
     built: () =>
       fs
         .readdirSync(at("dist"), { recursive: true, encoding: "utf8" })

@@ -18,7 +18,7 @@ const run = (program: string): unknown =>
   JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: ROOT, encoding: "utf8" }));
 
 const modules = run(`
-  import { releasedModules } from "./.ci/forward.mjs";
+  import { releasedModules } from "./.ci/compat/forward.mjs";
   console.log(JSON.stringify(releasedModules()));
 `) as readonly { readonly from: string; readonly to: string | null }[];
 const kept = modules.filter(({ to }) => to !== null);
@@ -26,7 +26,7 @@ const kept = modules.filter(({ to }) => to !== null);
 test("an old path gives the same module as the new one, to require and to import", () => {
   const wrong = run(`
     import { createRequire } from "node:module";
-    import { releasedModules } from "./.ci/forward.mjs";
+    import { releasedModules } from "./.ci/compat/forward.mjs";
     const require = createRequire(import.meta.url);
     const wrong = [];
     for (const { from, to } of releasedModules()) {

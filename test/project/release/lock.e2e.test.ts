@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 
-const SCRIPT = `import { lockUntilExit } from "${pathToFileURL(join(__dirname, "../../../.ci/lock.mjs")).href}";
+const SCRIPT = `import { lockUntilExit } from "${pathToFileURL(join(__dirname, "../../../.ci/build/lock.mjs")).href}";
 await lockUntilExit("lock");
 console.log("locked");
 process.stdin.resume();`;

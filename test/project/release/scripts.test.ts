@@ -10,7 +10,7 @@ const NOT_CHECKED = /^test\/harness\/(runners|released\/[0-9a-f]{7,})\//;
 /** A path in dist/ begins with one of these folders, of today or of the released builds. */
 const FOLDERS = new Set([
   ...readdirSync(join(ROOT, "src")),
-  ...(readFileSync(join(ROOT, ".ci/released-modules.txt"), "utf8").match(/^[\w-]+(?=\/)/gm) ?? []),
+  ...(readFileSync(join(ROOT, ".ci/compat/released-modules.txt"), "utf8").match(/^[\w-]+(?=\/)/gm) ?? []),
 ]);
 
 interface Load {

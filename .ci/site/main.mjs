@@ -15,9 +15,9 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { NPM_CI, run, say } from "./release/run.mjs";
+import { NPM_CI, run, say } from "../release/run.mjs";
 
-const ROOT = resolve(import.meta.dirname, "..");
+const ROOT = resolve(import.meta.dirname, "../..");
 const GENERATOR = join(ROOT, ".ci/site");
 const OUTPUT = join(ROOT, "site");
 /** Pages link only to these, because the npm package contains nothing else. */
@@ -52,7 +52,7 @@ async function main() {
   });
   const base = `/${values.base}/`.replaceAll(/\/+/g, "/");
   installGenerator();
-  const { build, serve } = await import("./site/generator.mjs");
+  const { build, serve } = await import("./generator.mjs");
   const directory = realpathSync(mkdtempSync(join(tmpdir(), "kontiki-site-")));
   try {
     copySources(directory);

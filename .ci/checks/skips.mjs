@@ -10,7 +10,7 @@ import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import zlib from "node:zlib";
 
-const root = join(import.meta.dirname, "..");
+const root = join(import.meta.dirname, "../..");
 const output = (line) => spawnSync("sh", ["-c", line], { cwd: root, encoding: "utf8" }).stdout?.trim() ?? "";
 const lacks = (program) => output(`command -v ${program}`) === "";
 const isRoot = process.getuid?.() === 0;

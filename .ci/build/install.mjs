@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
-const root = resolve(import.meta.dirname, "..");
+const root = resolve(import.meta.dirname, "../..");
 /** npm hands its own options on to scripts: those of `npm pack --dry-run --json`, or NODE_ENV=production, must not decide here. */
 const OPTIONS = "--ignore-scripts --include=dev --no-dry-run --no-audit --no-fund --no-progress --loglevel=error";
 export const TO_BUILD = ["rolldown", "preact"];

@@ -12,9 +12,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { releasedModules, writeForwarders } from "./forward.mjs";
+import { releasedModules, writeForwarders } from "../compat/forward.mjs";
 
-const root = resolve(import.meta.dirname, "..");
+const root = resolve(import.meta.dirname, "../..");
 const dist = join(root, "dist");
 /** It lies outside dist/, all of which is published. */
 const STAMP_FILE = join(root, "node_modules/.cache/build-stamp");
@@ -31,14 +31,11 @@ export function filesIn(folder) {
 
 /** A hash of all that a build reads. Taken before the build, it does not cover a file that is saved meanwhile. */
 export function hashOfInputs(kind) {
-  const sources = filesIn(join(root, "src")).filter((name) => !/(^|\/)\./.test(name)); // editors leave such files
-  const scripts = readdirSync(join(root, ".ci")).filter((name) => /\.(mjs|txt)$/.test(name));
+  const sources = ["src", ".ci/build", ".ci/compat"]
+    .flatMap((directory) => filesIn(join(root, directory)).map((name) => `${directory}/${name}`))
+    .filter((path) => !path.includes("/.")); // editors leave hidden files
   const hash = createHash("sha256").update(kind);
-  for (const name of [
-    ...sources.map((name) => `src/${name}`),
-    ...scripts.map((name) => `.ci/${name}`),
-    ...["package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
-  ])
+  for (const name of [...sources, "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"])
     if (existsSync(join(root, name))) hash.update(`\0${name}\0`).update(readFileSync(join(root, name)));
   return hash.digest("hex");
 }

@@ -3,12 +3,12 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, posix, resolve } from "node:path";
 import { movedTo } from "./moves.mjs";
 
-const root = resolve(import.meta.dirname, "..");
+const root = resolve(import.meta.dirname, "../..");
 const hasSource = (module) => existsSync(join(root, "src", `${module}.ts`));
 
 /** The modules of commit bcfcd22, the last build that did not call its paths internal. `to` is null for one that was merged away. */
 export function releasedModules() {
-  return readFileSync(join(root, ".ci/released-modules.txt"), "utf8")
+  return readFileSync(join(root, ".ci/compat/released-modules.txt"), "utf8")
     .trimEnd()
     .split(/\r?\n/)
     .map((from) => ({ from, to: hasSource(movedTo(from)) ? movedTo(from) : null }));

@@ -1,5 +1,5 @@
-// Runs the TypeScript compiler: `node .ci/tsc.mjs -p tsconfig.json`. Version 7 is native, and takes a fifth of the time.
-// Version 6 stands in where 7 has no binary. The linter and some tests need its API anyway.
+// Runs the TypeScript compiler: `node .ci/build/tsc.mjs -p tsconfig.json`. Version 7 is native, and takes a fifth of
+// the time. Version 6 stands in where 7 has no binary. The linter and some tests need its API anyway.
 import { spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";

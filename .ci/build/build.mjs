@@ -6,13 +6,13 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { filesIn, hashOfInputs, isBuiltFrom, markBuiltFrom, replaceDist } from "./dist.mjs";
 
-const root = resolve(import.meta.dirname, "..");
+const root = resolve(import.meta.dirname, "../..");
 
 /** @returns a map from path to text, or null if the compiler has reported errors */
 function compile() {
   const folder = mkdtempSync(join(tmpdir(), "kontiki-build-"));
   try {
-    const command = [".ci/tsc.mjs", "-p", "tsconfig.build.json", "--noCheck", "--outDir", folder];
+    const command = [".ci/build/tsc.mjs", "-p", "tsconfig.build.json", "--noCheck", "--outDir", folder];
     // The standard output of `npm pack` is the name of the package, so errors go to standard error.
     if (spawnSync(process.execPath, command, { cwd: root, stdio: ["ignore", 2, 2] }).status !== 0) return null;
     return new Map(filesIn(folder).map((name) => [name, readFileSync(join(folder, name), "utf8")]));

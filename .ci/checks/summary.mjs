@@ -1,10 +1,10 @@
 // Ends `.ci/run`: reads what its steps have left in a folder, and prints their times, the slowest test files, what was
 // skipped, what failed, and the counts. The exit code is that of the whole run.
 //
-//   node .ci/summary.mjs FOLDER
+//   node .ci/checks/summary.mjs FOLDER
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { logReport } from "../test/node-logs.mjs";
+import { logReport } from "../../test/node-logs.mjs";
 import { SKIPS } from "./skips.mjs";
 
 const SLOWEST = 20;
@@ -96,11 +96,11 @@ const tests = files.flatMap((file) =>
 const withStatus = (wanted) => tests.filter(({ status }) => status === wanted).length;
 const skippedTests = tests.filter(({ status }) => status !== "passed" && status !== "failed");
 const { listed, unlisted } = matchSkips([...skippedTests, ...steps.flatMap(skippedChecks)]);
-console.log("skipped, as .ci/skips.mjs lists:");
+console.log("skipped, as .ci/checks/skips.mjs lists:");
 for (const [skip, count] of listed) console.log(`${String(count).padStart(6)} in ${skip.in}: ${skip.why}`);
 
 // What is wrong stands at the end, where nobody has to look for it.
-for (const line of unlisted) console.log(`FAILED: skipped, and not listed in .ci/skips.mjs: ${line}`);
+for (const line of unlisted) console.log(`FAILED: skipped, and not listed in .ci/checks/skips.mjs: ${line}`);
 const broken = steps.filter((step) => !step.ok);
 broken.forEach(printNodeLogs);
 if (broken.length + unlisted.length > 0) console.log(`the reports are kept in ${folder}`);

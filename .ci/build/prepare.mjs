@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { installAll, installRest, installToRun, run, step, TO_BUILD } from "./install.mjs";
 import { lockUntilExit } from "./lock.mjs";
 
-const at = (file) => resolve(import.meta.dirname, "..", file);
+const at = (file) => resolve(import.meta.dirname, "../..", file);
 const changedAt = (file) => statSync(at(file), { throwIfNoEntry: false })?.mtimeMs ?? -Infinity;
 
 /** npm writes it last, so an interrupted installation does not count. */
@@ -38,7 +38,7 @@ async function prepare(mode) {
   }
   if (mode === "--to-run" && !has("typescript") && (await prepareToRun())) return;
   await installTools();
-  await step("building", () => run("node .ci/build.mjs"));
+  await step("building", () => run("node .ci/build/build.mjs"));
 }
 
 try {

@@ -9,7 +9,7 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { build } from "rolldown";
 
 const require = createRequire(import.meta.url);
-const NATIVE_PACKAGES = Object.keys(require("../package.json").optionalDependencies);
+const NATIVE_PACKAGES = Object.keys(require("../../package.json").optionalDependencies);
 const ZSTD_PACKAGE = "@bokuweb/zstd-wasm";
 const ZSTD_FILE = "zstd-wasm.js";
 
@@ -27,7 +27,8 @@ async function embeddedZstd() {
   const input = require.resolve(ZSTD_PACKAGE);
   const { output } = await build({ input, platform: "node", write: false, output: { format: "cjs", comments: false } });
   const parts = output[0].code.split('readFile(resolve(__dirname, "./zstd.wasm"))');
-  if (parts.length !== 2) throw new Error(`${ZSTD_PACKAGE} has changed how it loads zstd.wasm: update .ci/bundle.mjs`);
+  if (parts.length !== 2)
+    throw new Error(`${ZSTD_PACKAGE} has changed how it loads zstd.wasm: update .ci/build/bundle.mjs`);
   const notice = `/*! ${ZSTD_PACKAGE}: (c) bokuweb, MIT. Zstandard: (c) Meta Platforms, Inc. and affiliates, BSD-3-Clause. */`;
   const wasm = readFileSync(join(dirname(input), "zstd.wasm"), "base64");
   return `${notice}\n${parts.join(`Buffer.from("${wasm}", "base64")`)}`;
@@ -38,7 +39,7 @@ export async function bundles() {
   const files = new Map([[ZSTD_FILE, await embeddedZstd()]]);
   for (const entry of ["testing", "queue"]) {
     const { output } = await build({
-      cwd: resolve(import.meta.dirname, ".."),
+      cwd: resolve(import.meta.dirname, "../.."),
       input: `src/${entry}.ts`,
       platform: "node",
       external: (name, importer) => importer !== undefined && !name.startsWith(".") && !isAbsolute(name),

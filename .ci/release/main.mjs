@@ -1,16 +1,16 @@
 // Makes everything that is published, from the last commit, and publishes nothing. docs/internals/development.md#releases
 //
 //   npm run release [-- FOLDER]     by default into release/
-//   npm run release -- --pin        writes today's versions of the image's packages to release/pins.json beside this file
+//   npm run release -- --pin        writes today's versions of the image's packages to .ci/release/pins.json
 //
 // This file only exports the commit. The rest runs from that export, so nothing else in the work tree can change a byte.
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { NPM_CI, Refusal, run, say } from "./release/run.mjs";
+import { NPM_CI, Refusal, run, say } from "./run.mjs";
 
-const repository = resolve(import.meta.dirname, "..");
+const repository = resolve(import.meta.dirname, "../..");
 const git = (...words) => run("git", words, { cwd: repository }).toString().trim();
 
 async function release(out, work) {
@@ -47,7 +47,7 @@ const work = mkdtempSync(join(tmpdir(), "kontiki-release-"));
 process.on("exit", () => rmSync(work, { recursive: true, force: true }));
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 try {
-  if (given === "--pin") (await import("./release/pins.mjs")).writePins(work);
+  if (given === "--pin") (await import("./pins.mjs")).writePins(work);
   else await release(folderFor(given), work);
 } catch (error) {
   if (error.name !== "Refusal" && error.syscall === undefined) throw error;

@@ -5,7 +5,7 @@ import { build } from "rolldown";
 import { filesIn, hashOfInputs, isBuiltFrom, markBuiltFrom, replaceDist } from "./dist.mjs";
 import { page } from "./page.mjs";
 
-const root = resolve(import.meta.dirname, "..");
+const root = resolve(import.meta.dirname, "../..");
 const inputs = hashOfInputs("transpiled");
 
 export const isBuilt = () => isBuiltFrom(inputs);
