@@ -16,10 +16,26 @@ export interface LeaderAppend {
   readonly header?: BatchHeader;
   /** For the first batch of a transaction here: `beginVerification`. */
   readonly guard?: VerificationGuard | null;
-  /** The first sequence of the batch's producer that was refused here recently, and will be retried. */
-  readonly refused?: number | null;
+  /** A function, because few batches need these facts. If omitted, no earlier batch can be in flight. */
+  readonly orderFacts?: () => OrderFacts;
   /** The caller asks for a sync, and nobody counts on the batch before that: until then it need not outlive the process. */
   readonly awaitsSync?: boolean;
+}
+
+/** What the leader knows about a producer's batches that are not in the log (producers/batch-admission.ts). */
+export interface OrderFacts {
+  /** The first rejected sequence whose successors may still be in flight. */
+  readonly rejected: number | null;
+  /** The first sequence that was rejected so recently that the client is expected to retry it. */
+  readonly recentlyRejected: number | null;
+  /** The rejected batch arrived on a newer connection than this batch. */
+  readonly isConnectionReplaced: boolean;
+  /** The broker has rejected more batches than it can remember. */
+  readonly isIncomplete: boolean;
+  /** Batches may still be in flight to the previous leader. */
+  readonly isNewLeader: boolean;
+  /** The client safely retries one partition's batches in sequence order, which KafkaJS does not. */
+  readonly retriesInOrder: boolean;
 }
 
 export interface VerifiedProducer {
@@ -80,14 +96,20 @@ export type AppendResult =
     }
   | {
       readonly ok: false;
-      readonly error:
-        | "OUT_OF_ORDER_SEQUENCE_NUMBER"
-        | "INVALID_PRODUCER_EPOCH"
-        | "INVALID_TXN_STATE"
-        | "TRANSACTION_COORDINATOR_FENCED"
-        | "RECORD_LIST_TOO_LARGE";
+      readonly error: AppendError;
       readonly message: string;
+      /** The retry is accepted only if the caller remembers this rejection and reports it in `orderFacts`. */
+      readonly isPrecaution?: boolean;
     };
+
+export type AppendError =
+  | "OUT_OF_ORDER_SEQUENCE_NUMBER"
+  | "INVALID_PRODUCER_EPOCH"
+  | "INVALID_TXN_STATE"
+  | "TRANSACTION_COORDINATOR_FENCED"
+  | "RECORD_LIST_TOO_LARGE"
+  | "NOT_ENOUGH_REPLICAS"
+  | "NOT_LEADER_OR_FOLLOWER";
 
 export interface FileRange {
   readonly file: DiskFile;

@@ -12,6 +12,7 @@ import type { TransactionVerifier } from "../../../src/broker/replication/transa
 import { Simulation } from "../../../src/testing/sim-host/simulation.js";
 import type { SimWorld } from "../../../src/testing/sim-host/world.js";
 import type { Clock } from "../../../src/platform/world/clock.js";
+import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
 
 /** More than a chain of yields takes, and less than anything that a coordinator waits for. */
 const MOMENT_MS = 1;
@@ -164,11 +165,12 @@ export class Partition {
       append(batch, guard = null) {
         const error = refusal();
         if (error !== null) return { ok: false, error };
-        const verdict = partition.#producers.judge(readBatchHeader(batch), {
-          origin: "coordinator",
-          guard,
-          refused: null,
-        });
+        const verdict = decideBatch(
+          readBatchHeader(batch),
+          partition.#producers,
+          { origin: "coordinator", guard },
+          Infinity,
+        );
         if (verdict.kind === "refused") return { ok: false, error: verdict.error };
         return append(batch, (end) => this.committed(end));
       },

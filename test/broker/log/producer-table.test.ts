@@ -11,6 +11,7 @@ import { Producers } from "../../../src/broker/log/producers/producer-state.js";
 import { VerificationGuards } from "../../../src/broker/log/producers/verification-guards.js";
 import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
+import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
 
 const HEADER = readBatchHeader(buildBatch([{ key: null, value: null, timestamp: 5 }]));
 const idOf = (i: number) => BigInt(i) + (i % 3 === 0 ? 2n ** 62n : 0n);
@@ -31,7 +32,10 @@ function filled(count: number): Producers {
 }
 
 test("the oldest of more than 100,000 producers is still deduplicated", () => {
-  expect(filled(100_010).judge(header(0), { origin: "client" })).toMatchObject({ kind: "duplicate", base: 0 });
+  expect(decideBatch(header(0), filled(100_010), { origin: "client" }, Infinity)).toMatchObject({
+    kind: "duplicate",
+    base: 0,
+  });
 });
 
 test("loading a snapshot does not renew expiry", () => {

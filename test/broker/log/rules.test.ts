@@ -18,7 +18,9 @@ import { SyncScheduler, type SyncTarget } from "../../../src/broker/log/append/s
 import { TimeIndex } from "../../../src/broker/log/read/time-index.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
 import { EventRing } from "../../../src/platform/world/event-ring.js";
+import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
 import { batch, turns } from "./world.js";
+import { orderFactsWith } from "./order-facts.js";
 
 const MAX = 0x7fffffff;
 
@@ -52,7 +54,8 @@ function told(
   let end = 0;
   return batches.map(([sequence, count, epoch]) => {
     const header = sent(sequence, count, epoch, end);
-    const verdict = producers.judge(header, { origin: "client", guard: null, refused });
+    const orderFacts = orderFactsWith({ recentlyRejected: refused });
+    const verdict = decideBatch(header, producers, { origin: "client", orderFacts }, Infinity);
     if (verdict.kind === "append") {
       producers.apply(header, null, 0);
       end += count;
@@ -207,16 +210,16 @@ describe("idempotence", () => {
   test("transactional batches need an open transaction, others must not come into one", () => {
     const producers = new Producers();
     expect(
-      producers.judge(sent(0, 1, 0, 0, { transactional: true }), { origin: "client", guard: null, refused: null }),
+      decideBatch(sent(0, 1, 0, 0, { transactional: true }), producers, { origin: "client" }, Infinity),
     ).toMatchObject({
       error: "INVALID_TXN_STATE",
     });
     producers.apply(sent(0, 1, 0, 0, { transactional: true }), null, 0); // as a follower takes it
     expect(producers.transactions.first).toBe(0);
-    expect(
-      producers.judge(sent(1, 1, 0, 1, { transactional: true }), { origin: "client", guard: null, refused: null }).kind,
-    ).toBe("append");
-    expect(producers.judge(sent(1, 1, 0, 1), { origin: "client", guard: null, refused: null })).toMatchObject({
+    expect(decideBatch(sent(1, 1, 0, 1, { transactional: true }), producers, { origin: "client" }, Infinity).kind).toBe(
+      "append",
+    );
+    expect(decideBatch(sent(1, 1, 0, 1), producers, { origin: "client" }, Infinity)).toMatchObject({
       error: "INVALID_TXN_STATE",
     });
     const aborted = producers.apply(
@@ -237,11 +240,9 @@ describe("idempotence", () => {
 
   test("what a coordinator writes has no sequence and is not judged", () => {
     const producers = new Producers();
-    expect(producers.judge(sent(-1, 1, 0, 0), { origin: "coordinator", guard: null, refused: null }).kind).toBe(
-      "append",
-    );
+    expect(decideBatch(sent(-1, 1, 0, 0), producers, { origin: "coordinator" }, Infinity).kind).toBe("append");
     producers.apply(sent(-1, 1, 0, 0), null, 0);
-    expect(producers.judge(sent(0, 1, 0, 1), { origin: "client", guard: null, refused: null }).kind).toBe("append");
+    expect(decideBatch(sent(0, 1, 0, 1), producers, { origin: "client" }, Infinity).kind).toBe("append");
   });
 
   test("producers expire after disuse, not while a transaction is open", () => {

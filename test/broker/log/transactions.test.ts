@@ -15,7 +15,9 @@ import {
 import { Producers } from "../../../src/broker/log/producers/producer-state.js";
 import { abortedIn, type AbortedTransaction } from "../../../src/broker/log/producers/transactions.js";
 import { readBatchHeader, type BatchHeader } from "../../../src/protocol/records/batch.js";
+import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
 import { batch, drawsFrom } from "./world.js";
+import { orderFactsWith } from "./order-facts.js";
 
 const TEMPLATE = readBatchHeader(batch({ count: 1 }));
 
@@ -156,8 +158,11 @@ test("whatever comes in whatever order, batches, markers, stable offset and abor
       };
       const judge = (entry: Entry, origin: "client" | "coordinator", which: number, refused: number | null = null) => {
         const guard = guards.findLast((one) => one.producerId === entry.producerId || which === 0) ?? null;
-        const verdict = producers.judge(headerOf(entry), { origin, guard, refused });
-        const told = verdict.kind === "refused" ? verdict.error : verdict.kind;
+        const orderFacts = orderFactsWith({ recentlyRejected: refused });
+        const verdict = decideBatch(headerOf(entry), producers, { origin, guard, orderFacts }, Infinity);
+        const result = verdict.kind === "refused" ? verdict.error : verdict.kind;
+        // A client whose guard has ended gets a retriable error for the same objection.
+        const told = result === "NOT_ENOUGH_REPLICAS" && guard !== null ? "INVALID_TXN_STATE" : result;
         const objections = history.objections(entry, guard, { origin, refused });
         note(told);
         if (objections.size === 0) expect(told).toBe("append");
@@ -272,7 +277,7 @@ test("a guard that nobody comes back for is forgotten, and the longest waiting m
   const told = (guard: VerificationGuard) => {
     const { producerId } = guard;
     const entry = { producerId, epoch: 0, base: 5, last: 5, transactional: true, sequence: 0, end: null };
-    return producers.judge(headerOf(entry), { origin: "client", guard, refused: null }).kind;
+    return decideBatch(headerOf(entry), producers, { origin: "client", guard }, Infinity).kind;
   };
   const [first, second] = [ask(0, 0), ask(1, 500_000)];
   producers.expire(600_000, 86_400_000);

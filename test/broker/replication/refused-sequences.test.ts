@@ -2,9 +2,7 @@
 import { afterEach, expect, test } from "vitest";
 import { NO_UUID, nodeId, type NodeId, uuid, type Uuid } from "../../../src/platform/base/ids.js";
 import {
-  idempotentHeader,
   IN_FLIGHT_MS,
-  mayOvertake,
   REMEMBERED_MAX,
   REMEMBERED_MS,
   RefusedSequences,
@@ -13,6 +11,9 @@ import type { PartitionRef, ProduceItem } from "../../../src/broker/replication/
 import { retriesInOrder } from "../../../src/broker/server/api/00-produce.js";
 import { buildBatch } from "../../../src/protocol/records/builder.js";
 import { requestContext } from "../server/request-context.js";
+import { decideBatch } from "../../../src/broker/log/producers/batch-admission.js";
+import { Producers } from "../../../src/broker/log/producers/producer-state.js";
+import { readBatchHeader } from "../../../src/protocol/records/batch.js";
 import { HandCluster } from "./brokers.js";
 import { batchOf } from "./transactional-clients.js";
 
@@ -110,8 +111,8 @@ test("after a leader change, an expired producer continues with one retry and a 
 });
 
 test("a leader expects batches in flight to its predecessor for a limited time", () => {
-  const header = idempotentHeader(batchOf({ sequence: 1, transactional: false }));
-  const after = (ms: number) => header !== null && mayOvertake(header, { since: 1, sinceMs: 0 }, { nowMs: () => ms });
+  const { refused, topicId, item } = remembering();
+  const after = (ms: number) => refused.orderFacts(item(1), topicId, { since: 1, sinceMs: -ms }, {}).isNewLeader;
   expect([-1, 0, 1].map((ms) => after(IN_FLIGHT_MS + ms))).toEqual([true, false, false]);
 });
 
@@ -167,26 +168,26 @@ test("a rejected batch is not overtaken if the broker has too many to remember",
 });
 
 test("a rejection is remembered for as long as later batches can be in flight", () => {
-  const { refused, topicId, item, pass } = remembering();
+  const { refused, topicId, item, pass, requiresRetry } = remembering();
   refused.settle(item(4), topicId, "NOT_ENOUGH_REPLICAS");
   pass(IN_FLIGHT_MS - 1);
-  expect([3, 4, 5].map((at) => refused.requiresRetry(item(at), topicId, at))).toEqual([false, false, true]);
+  expect([3, 4, 5].map((at) => requiresRetry(at))).toEqual([false, false, true]);
   pass(1);
-  expect(refused.requiresRetry(item(5), topicId, 5)).toBe(false);
+  expect(requiresRetry(5)).toBe(false);
 });
 
 test.each([
   [1, 2],
   [2, 1],
 ])("copies of a batch on connections %i and %i do not count as a retry", (...connections) => {
-  const { refused, topicId, item, pass } = remembering();
+  const { refused, topicId, item, pass, requiresRetry } = remembering();
   refused.settle(item(4), topicId, "NOT_ENOUGH_REPLICAS", 2);
   pass(REMEMBERED_MS);
   for (const connectedMs of connections) {
-    expect(refused.requiresRetry(item(5), topicId, 5, { connectedMs })).toBe(true);
+    expect(requiresRetry(5, { connectedMs })).toBe(true);
     refused.settle(item(5), topicId, "NOT_ENOUGH_REPLICAS", connectedMs);
   }
-  expect(refused.requiresRetry(item(4), topicId, 4, { connectedMs: 3 })).toBe(false);
+  expect(requiresRetry(4, { connectedMs: 3 })).toBe(false);
 });
 
 test.each([
@@ -216,7 +217,12 @@ function remembering() {
     ref: { topic: "t", partition },
     records: batchOf({ sequence, producerId, epoch, transactional: false }),
   });
-  return { refused, topicId, item, pass: (ms: number) => (nowMs += ms) };
+  const requiresRetry = (sequence: number, options: { connectedMs?: number } = {}) => {
+    const header = readBatchHeader(batchOf({ sequence, transactional: false }));
+    const orderFacts = () => refused.orderFacts(item(sequence), topicId, { since: 0, sinceMs: 0 }, options);
+    return decideBatch(header, new Producers(), { origin: "client", orderFacts }, Infinity).kind === "retry";
+  };
+  return { refused, topicId, item, requiresRetry, pass: (ms: number) => (nowMs += ms) };
 }
 
 test("the first refused one is waited for, in its own partition, topic and epoch, until it is there or long over", () => {

@@ -16,6 +16,7 @@ import type { LogState } from "../log-state.js";
 import { LogError, type AppendResult, type FollowerAppend, type LeaderAppend, type TransactionEnd } from "../types.js";
 import { type Marker, readMarker } from "../producers/transactions.js";
 import { Segment } from "../segment.js";
+import { decideBatch } from "../producers/batch-admission.js";
 import { checkFetched } from "./fetched-batches.js";
 import type { LogWriter } from "./log-writer.js";
 
@@ -35,18 +36,13 @@ export class LogAppender {
   ) {}
 
   appendAsLeader(batch: Uint8Array, options: LeaderAppend): AppendResult {
-    this.#checkAppendable();
     const clientHeader = options.header ?? readBatchHeader(batch);
+    const check = decideBatch(clientHeader, this.state.producers, options, this.state.settings.segmentBytes);
+    if (check.kind === "retry")
+      return { ok: false, error: check.error, message: check.message, isPrecaution: check.isPrecaution };
+    this.#checkAppendable();
     assert(clientHeader.bytes === batch.length, "the leader appends one whole batch at a time");
     assert(options.epoch >= this.state.epochs.last, "a batch is not of an epoch older than the one that has begun");
-    if (options.origin === "client" && batch.length > this.state.settings.segmentBytes) {
-      return {
-        ok: false,
-        error: "RECORD_LIST_TOO_LARGE",
-        message: `a batch of ${batch.length} bytes exceeds segment.bytes (${this.state.settings.segmentBytes})`,
-      };
-    }
-    const check = this.state.producers.judge(clientHeader, options);
     if (check.kind === "refused") return { ok: false, error: check.error, message: check.message };
     if (check.kind === "duplicate")
       return {

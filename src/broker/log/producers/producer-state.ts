@@ -1,12 +1,12 @@
 /**
- * A partition's idempotent producers: the last five batches of each, so that a retry gets the same response
- * (KIP-98). Leader, follower and recovery all `apply` batches; only the leader calls `judge` first.
+ * A partition's idempotent producers: the last five batches of each, so that a retry gets the same response (KIP-98).
+ * Leaders, followers and recovery all `apply` batches. Only a leader checks them first (batch-admission.ts).
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { Slice } from "../../../platform/world/slices.js";
 import type { World } from "../../../platform/world/world.js";
 import type { BatchHeader } from "../../../protocol/records/batch.js";
-import type { LeaderAppend, LogSettings, ProducerState, TransactionEnd, VerificationGuard } from "../types.js";
+import type { AppendError, LogSettings, ProducerState, TransactionEnd } from "../types.js";
 import { OpenTransactions } from "./open-transactions.js";
 import {
   PARTITION_ENTRIES_MAX,
@@ -41,10 +41,7 @@ const SEQUENCE_MAX = 0x7fffffff;
 export type Verdict =
   | { readonly kind: "append" }
   | { readonly kind: "duplicate"; readonly base: number; readonly last: number; readonly timestampMs: number }
-  | { readonly kind: "refused"; readonly error: Refusal; readonly message: string };
-
-type Refusal =
-  "OUT_OF_ORDER_SEQUENCE_NUMBER" | "INVALID_PRODUCER_EPOCH" | "INVALID_TXN_STATE" | "TRANSACTION_COORDINATOR_FENCED";
+  | { readonly kind: "refused"; readonly error: AppendError; readonly message: string };
 
 const APPEND: Verdict = { kind: "append" };
 
@@ -104,16 +101,6 @@ export class Producers {
     return this.table.rows.has(producerKey(id));
   }
 
-  /** Whether there is no previous batch with which to compare the sequence of this idempotent batch. */
-  acceptsAnySequence({ producerId, producerEpoch }: BatchHeader): boolean {
-    if (producerId < 0n) return false;
-    const { table } = this;
-    const row = table.rows.get(producerKey(producerId));
-    if (row === undefined) return true;
-    const hasBatches = table.page(row).getUint8(table.position(row) + ROW.batchCount) > 0;
-    return !hasBatches && table.read(row).epoch === producerEpoch;
-  }
-
   /** A copy of the producer's state. */
   get(id: bigint): Producer | undefined {
     return this.table.get(producerKey(id));
@@ -137,78 +124,6 @@ export class Producers {
     const { table } = this;
     for (let row = 0; row < table.size; row++)
       if (table.lastOffset(row) < since) table.page(row).setUint8(table.position(row) + ROW.batchCount, 0);
-  }
-
-  /**
-   * Whether the leader may append this client's batch. Changes nothing.
-   *
-   * An unknown producer may have expired, or its topic was created anew: it may continue with any sequence. But if an earlier batch of it was refused recently, for instance while
-   * the partition was being created, that one will be retried, and could no longer be appended behind this one (KAFKA-15591). A producer known only by a marker is treated as
-   * unknown too, since a coordinator may repeat markers after a day; only where epochs rise must its next transaction begin at sequence 0.
-   */
-  judge(header: BatchHeader, { origin, guard = null, refused = null }: Omit<LeaderAppend, "epoch" | "nowMs">): Verdict {
-    if (header.producerId < 0n) return APPEND;
-    const known = this.get(header.producerId);
-    if (origin === "coordinator") return this.#judgeTransaction(header, known, guard);
-    if (known === undefined || (known.epoch === header.producerEpoch && known.batches.length === 0)) {
-      const verdict = this.#judgeTransaction(header, known, guard);
-      if (verdict.kind !== "append") return verdict;
-      if (refused !== null && precedes(refused, header.baseSequence))
-        return refusal(
-          "OUT_OF_ORDER_SEQUENCE_NUMBER",
-          `producer ${header.producerId} sent sequence ${header.baseSequence}, but sequence ${refused} was recently rejected and must be retried first`,
-        );
-      if (header.transactional && guard?.epochRises === true && header.baseSequence !== 0)
-        return refusal(
-          "OUT_OF_ORDER_SEQUENCE_NUMBER",
-          `producer ${header.producerId} started its transaction with sequence ${header.baseSequence}, expected 0`,
-        );
-      return APPEND;
-    }
-
-    if (header.producerEpoch === known.epoch) {
-      const lastSequence = addSequence(header.baseSequence, header.lastOffsetDelta);
-      const same = known.batches.find(
-        (batch) => batch.lastSequence === lastSequence && firstSequence(batch) === header.baseSequence,
-      );
-      if (same !== undefined)
-        return {
-          kind: "duplicate",
-          base: same.lastOffset - same.offsetDelta,
-          last: same.lastOffset,
-          timestampMs: same.timestampMs,
-        };
-      const previous = known.batches.at(-1)?.lastSequence ?? -1;
-      const expected = previous === -1 ? 0 : addSequence(previous, 1);
-      if (header.baseSequence !== expected) {
-        return refusal(
-          "OUT_OF_ORDER_SEQUENCE_NUMBER",
-          `producer ${header.producerId} sent sequence ${header.baseSequence}, expected ${expected}`,
-        );
-      }
-    } else if (header.producerEpoch > known.epoch && known.epoch >= 0 && header.baseSequence !== 0)
-      return refusal(
-        "OUT_OF_ORDER_SEQUENCE_NUMBER",
-        `producer ${header.producerId} started epoch ${header.producerEpoch} with sequence ${header.baseSequence}, expected 0`,
-      );
-    return this.#judgeTransaction(header, known, guard);
-  }
-
-  #judgeTransaction(header: BatchHeader, known: Producer | undefined, guard: VerificationGuard | null): Verdict {
-    const { producerId, producerEpoch } = header;
-    if (known !== undefined && producerEpoch < known.epoch)
-      return refusal(
-        "INVALID_PRODUCER_EPOCH",
-        `epoch ${producerEpoch} of producer ${producerId} is older than ${known.epoch}`,
-      );
-    const open = (known?.openSince ?? null) !== null;
-    if (!header.transactional)
-      return open
-        ? refusal("INVALID_TXN_STATE", `producer ${producerId} has an open transaction on this partition`)
-        : APPEND;
-    if (open && known?.epoch === producerEpoch) return APPEND;
-    if (!open && this.guards.holds(guard, header)) return APPEND;
-    return refusal("INVALID_TXN_STATE", `producer ${producerId} has no verified transaction on this partition`);
   }
 
   isInTransaction(producerId: bigint, producerEpoch: number): boolean {
@@ -381,6 +296,6 @@ export function firstSequence(batch: CachedBatch): number {
     : SEQUENCE_MAX - (batch.offsetDelta - batch.lastSequence) + 1;
 }
 
-function refusal(error: Refusal, message: string): Verdict {
+function refusal(error: AppendError, message: string): Verdict {
   return { kind: "refused", error, message };
 }

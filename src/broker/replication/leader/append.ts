@@ -28,7 +28,7 @@ import { Isolation } from "./isolation.js";
 import { CONFIRM_MS } from "./read.js";
 import { failed, type Pending, rejected } from "./produce-outcome.js";
 import { ProducerAdmission } from "./producer-admission.js";
-import { idempotentHeader, mayOvertake, RefusedSequences } from "./refused-sequences.js";
+import { idempotentHeader, RefusedSequences } from "./refused-sequences.js";
 import { NEEDS_NO_GUARD, type Admission, type TransactionGate } from "./transaction-gate.js";
 
 export { failed };
@@ -193,18 +193,6 @@ export class Appender {
     return this.#producers.check(replica, header, sender.memoryClient);
   }
 
-  /** Rejects the batch of an unknown producer if it could overtake an earlier one. The client then retries in order. */
-  #checkOrder({ topicId, role }: Replica, item: ProduceItem, header: BatchHeader, options: ProduceOptions) {
-    const isNewLeader = role.name === "leader" && mayOvertake(header, role, this.world.clock);
-    const { retriesInOrder = false, connectedMs = 0 } = options;
-    const ifUntracked = retriesInOrder && (isNewLeader || this.#rejectedSequences.isIncomplete);
-    if (!this.#rejectedSequences.requiresRetry(item, topicId, header.baseSequence, { ifUntracked, connectedMs }))
-      return null;
-    return isNewLeader
-      ? rejected("NOT_LEADER_OR_FOLLOWER", "the leader changed and lacks this producer's earlier batches, retry")
-      : rejected("NOT_ENOUGH_REPLICAS", "an earlier batch of this producer may have been rejected, retry in sequence");
-  }
-
   #rules(replica: Replica, options: ProduceOptions): ProduceRules {
     const { rules } = replica;
     return {
@@ -274,10 +262,6 @@ export class Appender {
     const memoryError = this.#lacksMemory(replica, header, options);
     if (memoryError !== null) return rejected("NOT_ENOUGH_REPLICAS", memoryError);
     const { producers } = replica.log.parts.state;
-    const isUnordered = header.baseSequence > 0 && producers.acceptsAnySequence(header);
-    const refused = isUnordered ? this.#rejectedSequences.before(item, replica.topicId) : null;
-    const retry = isUnordered ? this.#checkOrder(replica, item, header, options) : null;
-    if (retry !== null) return retry;
     const countBefore = producers.size;
     const nowMs = this.world.clock.wallMs();
     const result = replica.log.appendAsLeader(batch, {
@@ -286,13 +270,11 @@ export class Appender {
       origin: "client",
       header,
       guard: admission.guard,
-      refused,
+      orderFacts: () => this.#rejectedSequences.orderFacts(item, replica.topicId, role, options),
       awaitsSync: replica.rules.durable && options.acks === -1,
     });
-    // A repeated marker or an eviction ended the guard while the request waited. The retry is verified again.
-    const { guard } = admission;
-    if (!result.ok && result.error === "INVALID_TXN_STATE" && guard !== null && !producers.guards.holds(guard, header))
-      return rejected("NOT_ENOUGH_REPLICAS", "the transaction must be verified again, retry");
+    if (!result.ok && result.isPrecaution === true)
+      this.#rejectedSequences.expectRetry(item, replica.topicId, header.baseSequence, options.connectedMs);
     if (!result.ok && (result.error === "OUT_OF_ORDER_SEQUENCE_NUMBER" || result.error === "INVALID_TXN_STATE"))
       return { ...rejected(result.error, result.message), conflict: { replica, role } };
     if (!result.ok) return rejected(result.error, result.message);

@@ -1,7 +1,6 @@
 /**
- * Keeps the order of an idempotent producer that is new to a partition, and has several batches in flight. If the first
- * is rejected and the second appended, the first can never be written (KAFKA-15591). librdkafka even reports it as
- * delivered, because it treats an acknowledgement as covering all earlier batches.
+ * Remembers the first sequence of each producer that a partition rejected with a retriable error.
+ * log/producers/batch-admission.ts uses it to keep later batches from overtaking the retry.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { precedes } from "../../log/producers/producer-state.js";
@@ -9,26 +8,15 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { HEADER_BYTES, MAGIC, readBatchHeader, type BatchHeader } from "../../../protocol/records/batch.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import { keyOf } from "../replica.js";
-import type { PartitionRef, ProduceItem } from "../replicas.js";
+import type { PartitionRef, ProduceItem, ProduceOptions } from "../replicas.js";
+import type { OrderFacts } from "../../log/types.js";
 
 /** For this long, later sequences are out of order. After that, the producer may have discarded the rejected batch. */
 export const REMEMBERED_MS = 5_000;
 /** For this long, later sequences have to be retried. It is the maximum of librdkafka's `socket.timeout.ms`. */
 export const IN_FLIGHT_MS = 300_000;
-/** Pairs of producer and partition. As many again are reserved for those that `requiresRetry` adds. */
+/** Pairs of producer and partition. As many again are reserved for those that `expectRetry` adds. */
 export const REMEMBERED_MAX = 10_000;
-
-/**
- * Whether an unknown producer's earlier batch may still be in flight to the previous leader.
- * @param since the first leader epoch of this broker's current leadership
- */
-export function mayOvertake(
-  { producerId, baseSequence }: BatchHeader,
-  { since, sinceMs }: { readonly since: number; readonly sinceMs: number },
-  clock: Pick<Clock, "nowMs">,
-): boolean {
-  return since > 0 && producerId >= 0n && baseSequence > 0 && clock.nowMs() - sinceMs < IN_FLIGHT_MS;
-}
 
 /** Errors after which clients retry the same batch. After others they reset their sequences, or drop the batch. */
 const RETRIED: ReadonlySet<ErrorName> = new Set([
@@ -80,28 +68,30 @@ export class RefusedSequences {
     return this.clock.nowMs() - this.#untrackedMs < IN_FLIGHT_MS;
   }
 
-  /**
-   * Whether an unknown producer has to retry this batch because an earlier one may be missing. Clients retry in
-   * sequence order, so a batch that does not follow the remembered sequence is the oldest that the client has.
-   * Within REMEMBERED_MS, the log rejects later sequences instead.
-   * @param ifUntracked the result if no rejection of this producer is remembered
-   */
-  requiresRetry(
+  /** @param leadership the leader epoch and the time at which this broker became the partition's leader */
+  orderFacts(
     item: ProduceItem,
     topicId: Uuid,
-    sequence: number,
-    { ifUntracked = false, connectedMs = 0 } = {},
-  ): boolean {
-    const rejected = this.before(item, topicId, IN_FLIGHT_MS);
-    const keys = this.#keysOf(item.ref, topicId, item.records);
-    if (rejected !== null)
-      return (
-        this.#isAbandoned(keys, connectedMs) || (precedes(rejected, sequence) && this.before(item, topicId) === null)
-      );
-    // The retry must be recognized even while the producers of unavailable partitions occupy all other entries.
-    if (ifUntracked && keys[0] !== undefined)
-      this.#add(keys[0], { sequence, atMs: this.clock.nowMs(), connectedMs }, 2 * REMEMBERED_MAX);
-    return ifUntracked;
+    leadership: { readonly since: number; readonly sinceMs: number },
+    { retriesInOrder = false, connectedMs = 0 }: Pick<ProduceOptions, "retriesInOrder" | "connectedMs">,
+  ): OrderFacts {
+    return {
+      rejected: this.before(item, topicId, IN_FLIGHT_MS),
+      recentlyRejected: this.before(item, topicId),
+      isConnectionReplaced: this.#isAbandoned(this.#keysOf(item.ref, topicId, item.records), connectedMs),
+      isIncomplete: this.isIncomplete,
+      isNewLeader: leadership.since > 0 && this.clock.nowMs() - leadership.sinceMs < IN_FLIGHT_MS,
+      retriesInOrder,
+    };
+  }
+
+  /**
+   * Remembers a batch that was rejected as a precaution. Its retry must be recognized even while the producers of
+   * unavailable partitions occupy all other entries.
+   */
+  expectRetry({ ref, records }: ProduceItem, topicId: Uuid, sequence: number, connectedMs = 0): void {
+    const [key] = this.#keysOf(ref, topicId, records);
+    if (key !== undefined) this.#add(key, { sequence, atMs: this.clock.nowMs(), connectedMs }, 2 * REMEMBERED_MAX);
   }
 
   /** @param topicId null while this broker does not know the topic: then it is remembered by name */

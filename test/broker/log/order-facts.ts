@@ -1,0 +1,12 @@
+import type { OrderFacts } from "../../../src/broker/log/types.js";
+
+/** A long-standing leader that has rejected nothing, except for `changes`. */
+export const orderFactsWith = (changes: Partial<OrderFacts>) => (): OrderFacts => ({
+  rejected: changes.recentlyRejected ?? null,
+  recentlyRejected: null,
+  isConnectionReplaced: false,
+  isIncomplete: false,
+  isNewLeader: false,
+  retriesInOrder: true,
+  ...changes,
+});
