@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { releasedModules, writeForwarders } from "../compat/forward.mjs";
+import { addForwarders } from "../compat/forward.mjs";
 
 const root = resolve(import.meta.dirname, "../..");
 const dist = join(root, "dist");
@@ -56,14 +56,10 @@ export function markBuiltFrom(inputs) {
 
 /** Leaves these files and the forwarding files in dist/, and no others. @param files a map from path to text */
 export function replaceDist(files) {
-  const forwarders = releasedModules()
-    .filter(({ from, to }) => to !== null && to !== from)
-    .flatMap(({ from }) => [`${from}.js`, `${from}.d.ts`]);
-  const wanted = new Set([...files.keys(), ...forwarders]);
+  addForwarders(files);
   // Old files go first: where names ignore case, one of them may be a new file under its former spelling.
-  for (const name of filesIn(dist)) if (!wanted.has(name)) remove(join(dist, name));
+  for (const name of filesIn(dist)) if (!files.has(name)) remove(join(dist, name));
   for (const [name, text] of files) write(join(dist, name), text);
-  writeForwarders();
 }
 
 function remove(file) {

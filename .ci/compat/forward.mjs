@@ -1,40 +1,52 @@
-// `exports` lets people import any file of dist/. So a module of a released build that has moved leaves a file at its old path, which forwards to the new one.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join, posix, resolve } from "node:path";
+// The package lets programs import any file in dist/, so the build keeps released paths and export names working.
+import { existsSync, readFileSync } from "node:fs";
+import { join, posix } from "node:path";
 import { movedTo } from "./moves.mjs";
 
-const root = resolve(import.meta.dirname, "../..");
-const hasSource = (module) => existsSync(join(root, "src", `${module}.ts`));
+const hasSource = (module) => existsSync(join(import.meta.dirname, `../../src/${module}.ts`));
 
-/** The modules of commit bcfcd22, the last build that did not call its paths internal. `to` is null for one that was merged away. */
+function readTable(name) {
+  const lines = readFileSync(join(import.meta.dirname, name), "utf8").match(/^[^#\s].*/gm) ?? [];
+  return lines.map((line) => line.split(" "));
+}
+
+const RENAMED_MODULES = readTable("renamed-modules.txt");
+const currentPath = (module) => RENAMED_MODULES.reduce((path, [from, to]) => (path === from ? to : path), module);
+
+/** The modules of 0.2.0, the last release whose paths were not internal. `to` is null if a module no longer exists. */
 export function releasedModules() {
-  return readFileSync(join(root, ".ci/compat/released-modules.txt"), "utf8")
-    .trimEnd()
-    .split(/\r?\n/)
-    .map((from) => ({ from, to: hasSource(movedTo(from)) ? movedTo(from) : null }));
+  return readTable("released-modules.txt").map(([from]) => {
+    const to = currentPath(movedTo(from));
+    return { from, to: hasSource(to) ? to : null };
+  });
 }
 
-/** Modules that were first released after bcfcd22 and have been renamed since. */
-const RENAMED = [
-  { from: "broker/log/journal/held-room", to: "broker/log/journal/space-reservation" },
-  { from: "controller/raft/core/patience", to: "controller/raft/core/timeouts" },
-];
-
-export function writeForwarders() {
-  for (const { from, to } of [...releasedModules(), ...RENAMED.filter(({ to }) => hasSource(to))]) {
+/** Adds forwarding files and former export names to a build. @param files a map from the path in dist/ to the text */
+export function addForwarders(files) {
+  const renamed = RENAMED_MODULES.map(([from]) => ({ from, to: currentPath(from) }));
+  for (const { from, to } of [...releasedModules(), ...renamed]) {
     if (to === from) continue;
-    if (hasSource(from))
-      throw new Error(`src/${from}.ts has the path of another module of a released build: rename it`);
-    if (to === null) continue;
+    if (hasSource(from)) throw new Error(`src/${from}.ts has the former path of another module: rename it`);
+    if (!files.has(`${to}.js`)) continue;
     const target = JSON.stringify(`./${posix.relative(posix.dirname(from), to)}.js`.replace("./../", "../"));
-    write(`${from}.js`, `module.exports = require(${target});\n`);
-    write(`${from}.d.ts`, `export * from ${target};\n`);
+    files.set(`${from}.js`, `module.exports = require(${target});\n`);
+    files.set(`${from}.d.ts`, `export * from ${target};\n`);
   }
+  // Newest first, so that an export can be renamed twice.
+  for (const [module, from, to] of readTable("renamed-exports.txt").reverse())
+    addAlias(files, currentPath(module), from, to);
 }
 
-function write(name, text) {
-  const file = join(root, "dist", name);
-  if (existsSync(file) && readFileSync(file, "utf8") === text) return;
-  mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, text);
+/** The alias goes into the compiled module itself, because a module that has not moved has no forwarding file. */
+function addAlias(files, module, from, to) {
+  const existingExport = new RegExp(`(exports\\.|\\(exports, "|^export (type|interface) )${from}\\b`, "m");
+  for (const [file, alias] of [
+    [`${module}.js`, `if ("${to}" in exports) exports.${from} = exports.${to};`], // a type has no value
+    [`${module}.d.ts`, `export { ${to} as ${from} } from "./${posix.basename(module)}.js";`],
+  ]) {
+    if (!files.has(file)) continue;
+    if (existingExport.test(files.get(file)))
+      throw new Error(`${module} already exports ${from}, which renamed-exports.txt lists as the former name of ${to}`);
+    files.set(file, `${files.get(file).trimEnd()}\n${alias}\n`);
+  }
 }

@@ -9,6 +9,8 @@ const REPOSITORY = resolve(__dirname, "../../..");
 const TOOLS = ["typescript", "@typescript", "@types", "rolldown", "preact", "@bokuweb"];
 const FILES = {
   ".ci/compat/released-modules.txt": "base/assert\n",
+  ".ci/compat/renamed-modules.txt": "",
+  ".ci/compat/renamed-exports.txt": "",
   "src/platform/base/assert.ts": "export const answer = [42].map(String);\n",
   "src/testing.ts": 'export { answer } from "./platform/base/assert.js";\n',
   "src/queue.ts": "export const wrong: string = 1;\n",
@@ -83,4 +85,32 @@ test("a machine without binaries of the compiler and the bundler gets all module
   expect(status).toBe(0);
   expect(built()).toEqual(MODULES);
   expect(read("dist/platform/base/assert.d.ts")).toContain("answer: string[]");
+});
+
+test("renamed modules, values and types keep their former names, which cannot be reused", () => {
+  const { at, write, build } = project(TOOLS);
+  const node = (...args: string[]) => spawnSync(process.execPath, args, { cwd: at("."), encoding: "utf8" });
+  for (const module of ["platform/base/new", "unmoved"])
+    write(`src/${module}.ts`, "export const third = 3;\nexport type New<T> = T[];\n");
+  expect(build().status).toBe(0);
+
+  const renames = ["first second", "second third", "Old New"];
+  write(".ci/compat/released-modules.txt", "base/old\nunmoved\n");
+  write(".ci/compat/renamed-modules.txt", "platform/base/old platform/base/new\n");
+  write(".ci/compat/renamed-exports.txt", renames.map((r) => `platform/base/old ${r}\nunmoved ${r}\n`).join(""));
+  expect(build().status).toBe(0);
+
+  const program = ["base/old", "platform/base/old", "unmoved"].map(
+    (path, i) => `import { first as value${i}, type Old as Type${i} } from "./dist/${path}.js";
+      console.log(...([value${i}] satisfies Type${i}<3>));`,
+  );
+  for (const file of ["user.mts", "user.cts"]) write(file, program.join("\n"));
+  const compiled = node(".ci/build/tsc.mjs", "--ignoreConfig", "--module", "node20", "user.mts", "user.cts");
+  expect(compiled).toMatchObject({ status: 0, stdout: "" });
+  for (const file of ["user.mjs", "user.cjs"]) expect(node(file).stdout).toBe("3\n3\n3\n");
+
+  write("src/unmoved.ts", "export const third = 3;\nexport const first = 1;\n");
+  expect(build().stderr).toContain("unmoved already exports first");
+  write("src/platform/base/old.ts", "export {};\n");
+  expect(build().stderr).toContain("src/platform/base/old.ts has the former path of another module");
 });

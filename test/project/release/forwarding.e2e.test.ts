@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import ts from "typescript";
 import { expect, test } from "vitest";
 
 const ROOT = resolve(__dirname, "../../..");
@@ -15,7 +16,7 @@ const PROGRAMS = [
 ];
 
 const run = (program: string): unknown =>
-  JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: ROOT, encoding: "utf8" }));
+  JSON.parse(execFileSync(process.execPath, ["--input-type=module"], { input: program, cwd: ROOT, encoding: "utf8" }));
 
 const modules = run(`
   import { releasedModules } from "./.ci/compat/forward.mjs";
@@ -56,4 +57,46 @@ test("an old path has declarations, which lead to the new ones", () => {
 
 test("programs are at their old paths too", () => {
   expect(PROGRAMS.filter((name) => !existsSync(join(ROOT, `dist/${name}.js`)))).toEqual([]);
+});
+
+const released = readFileSync(join(__dirname, "released-exports.txt"), "utf8")
+  .split("\n")
+  .filter((line) => /^\w/.test(line))
+  .map((line) => {
+    const [path = "", ...names] = line.split(" ");
+    return { path, names };
+  });
+
+test("each recorded value of 0.2.0 is available to require and to import", () => {
+  const missing = run(`
+    import { createRequire } from "node:module";
+    const require = createRequire(import.meta.url);
+    const missing = [];
+    for (const { path, names } of ${JSON.stringify(released.filter(({ path }) => !PROGRAMS.includes(path)))}) {
+      const [required, imported] = [require("kontiki/dist/" + path), await import("kontiki/dist/" + path)];
+      for (const name of names.filter((name) => !name.startsWith("type:")))
+        if (required[name] === undefined || imported[name] === undefined) missing.push(path + " " + name);
+    }
+    console.log(JSON.stringify(missing));
+    process.exit();
+  `);
+  expect(released.length).toBeGreaterThan(1_400);
+  expect(missing).toEqual([]);
+});
+
+test("each recorded value and type of 0.2.0 has a declaration", () => {
+  const fileOf = (path: string) => join(ROOT, `dist/${path}.d.ts`);
+  const files = released.map(({ path }) => fileOf(path));
+  const program = ts.createProgram(files, { module: ts.ModuleKind.Node20, noLib: true, types: [] });
+  const checker = program.getTypeChecker();
+  const resolves = (symbol: ts.Symbol) =>
+    (symbol.flags & ts.SymbolFlags.Alias) === 0 || !checker.isUnknownSymbol(checker.getAliasedSymbol(symbol));
+  const missing = released.flatMap(({ path, names }) => {
+    const file = program.getSourceFile(fileOf(path));
+    const module = file && checker.getSymbolAtLocation(file);
+    if (module === undefined) return [path];
+    const declared = checker.getExportsOfModule(module).flatMap((symbol) => (resolves(symbol) ? [symbol.name] : []));
+    return names.filter((name) => !declared.includes(name.replace("type:", ""))).map((name) => `${path} ${name}`);
+  });
+  expect(missing).toEqual([]);
 });
