@@ -1,4 +1,4 @@
-/** Which offsets of a commit are stored. Whether the member may commit is up to the kind of group. */
+/** Validates the individual offsets of a commit. Each group type validates the committing member separately. */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { CommitItem } from "./group-store.js";
@@ -6,7 +6,7 @@ import type { TopicPartition } from "./offsets.js";
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: bigint;
-  readonly leaderEpoch: number; // of the last record that was read, -1 unknown
+  readonly leaderEpoch: number; // The leader epoch of the last consumed record, or -1 if unknown.
   readonly metadata: string;
 }
 
@@ -19,7 +19,7 @@ export interface CommitPlan {
 export interface CommitOptions {
   readonly wallMs: number;
   readonly expireMs: number; // -1 for the broker's own retention
-  /** Kafka's setting is named for bytes, but its brokers count UTF-16 code units, and so does this one. */
+  /** Kafka's setting is named for bytes, but Kafka counts UTF-16 code units, and so does Kontiki. */
   readonly metadataMaxLength: number;
 }
 
@@ -36,7 +36,7 @@ export function planCommit(
     if (metadata.length > options.metadataMaxLength) return "OFFSET_METADATA_TOO_LARGE";
     const { wallMs: commitMs, expireMs } = options;
     items.push({
-      topic: topic.name, // one string for all groups
+      topic: topic.name, // Shares the metadata image's string to save memory.
       partition,
       value: { offset, leaderEpoch, metadata, commitMs, expireMs, topicId: topic.id },
     });

@@ -1,18 +1,20 @@
 /**
- * The entry to `groups/`: the requests that a group coordinator serves, as plain data. The API files of `broker/` translate from and to Kafka's protocol.
- * Each request goes to the shard of its group; when its reply may leave is up to `shards/runtime.ts`.
+ * The group coordinator, and the entry point of `groups/`. It takes requests as plain data, which the broker's API
+ * handlers translate from and to Kafka's protocol. Each request goes to its group's shard (one partition of
+ * `__consumer_offsets`), and `shards/runtime.ts` determines when the response may be sent.
  *
- *   group-shard.ts           the groups of one partition, and what all kinds share: offsets, expiry, deletion
- *   classic/                 the classic protocol: rules over a group as plain data, and a driver for what they decide
- *   consumer/                the same for the consumer protocol (KIP-848), which group.ts there explains
- *   share/                   share groups (KIP-932), likewise
- *   streams/                 streams groups (KIP-1071), likewise
- *   modern/                  what all kinds but the classic one share, and how a kind plugs in
- *   history/                 rebalances with their causes, and what members have done last
- *   kinds.ts                 what the shared parts need of a group of any kind
- *   group-store.ts           the state of the groups in the log; group-records.ts has its format
+ *   group-shard.ts   the groups of one partition, and the logic for all group types: offsets, expiry, deletion
+ *   classic/         the state machine for classic groups, and a driver that performs its effects
+ *   consumer/        consumer groups (KIP-848), explained in consumer/group.ts
+ *   share/           share groups (KIP-932)
+ *   streams/         streams groups (KIP-1071)
+ *   modern/          common code of consumer, share and streams groups, and the interface for new types
+ *   history/         past rebalances with their causes, and recent member activity
+ *   kinds.ts         operations on a group of any type
+ *   group-store.ts   the persistent state of groups, in the format of group-records.ts
  *
- * An outcome is an error, or one for each item in the order of the request. The bytes of a request are only borrowed: what is kept is copied.
+ * A result is either one error code, or one code per item in request order. Request buffers are borrowed, so any
+ * retained bytes are copied.
  */
 import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
@@ -72,7 +74,7 @@ export interface ReadOptions {
   readonly member: { readonly memberId: string | null; readonly epoch: number };
 }
 
-/** One error for the group; if that is NONE, one for each item in the order of the request. */
+/** A group-level error code and, if that is NONE, one code per item in request order. */
 export interface GroupOutcome {
   readonly error: ErrorName;
   readonly each: readonly ErrorName[];
@@ -86,7 +88,10 @@ export interface GroupParts extends ShareParts {
 export class GroupCoordinator {
   readonly share: ShareGroupService;
   readonly streams: StreamsGroupService;
-  /** Limits the responses about many groups that are being built: sliced requests would all hold theirs at once. */
+  /**
+   * Limits how many large group listings are built concurrently. They yield, so all would otherwise be in memory
+   * together.
+   */
   readonly listings = new Semaphore(2);
   readonly #coordination: Coordination;
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
@@ -155,7 +160,7 @@ export class GroupCoordinator {
     );
   }
 
-  /** The broker that coordinates a group, on the listener that the client connected to. The first call creates the topic of groups. */
+  /** Returns the group's coordinator on the client's listener. The first call creates `__consumer_offsets`. */
   find(groupId: string, listener: string): CoordinatorLocation {
     const place = findCoordinator(this.#coordination.image, OFFSETS_TOPIC, groupId, listener);
     return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#offsetsTopic.begin());
@@ -168,7 +173,7 @@ export class GroupCoordinator {
 
   // ---- members
 
-  /** Enters the next generation of the group; resolves when that is complete. */
+  /** Handles JoinGroup. Resolves when the join phase of the rebalance is complete. */
   async join(groupId: string, member: JoiningMember, client: Client): Promise<JoinResponse> {
     const { memberId, instanceId, sessionTimeoutMs } = member;
     if (groupId === "") return joinError("INVALID_GROUP_ID", memberId);
@@ -185,7 +190,7 @@ export class GroupCoordinator {
     return await new Promise((resolve) => found.context.shard.join(groupId, request, resolve));
   }
 
-  /** Brings the leader's assignment; resolves with the member's own once it is committed. */
+  /** Handles SyncGroup. Resolves with the member's assignment once the leader's assignments are committed. */
   async sync(groupId: string, member: SyncingMember): Promise<SyncResponse> {
     if (groupId === "") return syncError("INVALID_GROUP_ID");
     const found = this.#runtime.find(groupId);
@@ -195,12 +200,12 @@ export class GroupCoordinator {
     return await new Promise((resolve) => found.context.shard.sync(groupId, member, resolve));
   }
 
-  /** Keeps a member's session; REBALANCE_IN_PROGRESS asks it to rejoin. */
+  /** Extends a member's session. REBALANCE_IN_PROGRESS means that the member must rejoin. */
   heartbeat(groupId: string, member: Caller): ErrorName {
     if (groupId === "") return "INVALID_GROUP_ID";
     const found = this.#runtime.find(groupId);
     if (found.ok) return found.context.shard.heartbeat(groupId, member);
-    // Sessions begin once the group is loaded, so no heartbeat can be late before.
+    // Session timers start only after loading, so the member cannot expire in the meantime.
     return found.error === "COORDINATOR_LOAD_IN_PROGRESS" ? "NONE" : found.error;
   }
 
@@ -212,8 +217,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * A member of the consumer protocol joins, stays or leaves.
-   * @param mayDescribe  which topics its patterns may match
+   * Handles ConsumerGroupHeartbeat.
+   * @param mayDescribe which topics the member's patterns may match
    */
   async consumerHeartbeat(
     groupId: string,
@@ -225,7 +230,10 @@ export class GroupCoordinator {
 
   // ---- offsets
 
-  /** Resolves when the offsets are committed. `retentionMs` is null for the broker's own; `notFound` is the error for a member of a group that does not exist. */
+  /**
+   * Resolves when the offsets are committed. `retentionMs` is null for the broker's default. `notFound` is the error to
+   * return to a member if its group does not exist.
+   */
   async commitOffsets(
     groupId: string,
     member: Caller,
@@ -244,8 +252,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * The same in a producer's transaction: resolves when the offsets are in the log. They take effect when it commits.
-   * @param addsGroup  the client leaves it to the broker to add the group to its transaction (KIP-890)
+   * Handles TxnOffsetCommit. Resolves when the offsets are in the log. They take effect when the transaction commits.
+   * @param addsGroup whether the broker adds the group to the transaction on the client's behalf (KIP-890)
    */
   async commitInTransaction(
     groupId: string,
@@ -268,19 +276,23 @@ export class GroupCoordinator {
     const error = await new Promise<ErrorName>((resolve) =>
       context.shard.commitInTransaction(groupId, member, { items, transaction }, resolve),
     );
-    // A deposed coordinator lacks its successor's markers and generations, so its errors could abort a valid transaction.
+    // A deposed coordinator lacks its successor's markers and generations, so its errors could abort a valid
+    // transaction.
     return all(error === "NONE" ? error : ((await this.#runtime.confirmLeadership(context)) ?? error));
   }
 
   #plan(offsets: readonly OffsetToCommit[], options: Pick<CommitOptions, "expireMs">): CommitPlan {
     return planCommit(offsets, this.#coordination.image, {
-      expireMs: Math.min(options.expireMs, Number.MAX_SAFE_INTEGER), // clients send the longest retention for "never"
+      expireMs: Math.min(options.expireMs, Number.MAX_SAFE_INTEGER), // Clients send the maximum to mean "never".
       wallMs: this.world.clock.wallMs(),
       metadataMaxLength: this.#metadataMaxLength,
     });
   }
 
-  /** `topics` is null for all that the group has. `requireStable` refuses offsets that an open transaction may still change. */
+  /**
+   * Handles OffsetFetch. `topics` is null for all topics. With `requireStable`, offsets that an open transaction may
+   * still change return an error.
+   */
   async fetchOffsets(
     groupId: string,
     topics: readonly TopicPartitions[] | null,
@@ -329,7 +341,7 @@ export class GroupCoordinator {
     return await this.#runtime.read(groupId, ({ consumer }) => consumer.describe(groupId));
   }
 
-  /** Null for a group that does not exist. Nothing rests on it, so it need not be confirmed. */
+  /** Returns null for an unknown group. The result is only diagnostic, so leadership is not confirmed. */
   history(groupId: string): Outcome<HistoryDescription | null> {
     const found = this.#runtime.find(groupId);
     return found.ok ? { ok: true, value: describeHistory(found.context.shard.watch, groupId) } : found;
@@ -348,10 +360,11 @@ export class GroupCoordinator {
     const { context } = found;
     if (context.shard.store.find(groupId)?.group.kind === "share") return await this.share.delete(groupId);
     const error = await new Promise<ErrorName>((resolve) => context.shard.delete(groupId, resolve));
-    return (await this.#runtime.confirm(context)) ?? error; // a refusal is a read too: it may rest on a deletion that is not committed yet
+    // An error also needs confirmation, because it may result from a deletion that is not committed yet.
+    return (await this.#runtime.confirm(context)) ?? error;
   }
 
-  /** Before the time of sessions jumps: the deadlines of members that are alive move along. */
+  /** Extends the deadlines of live members before the test kit advances the session clock. */
   postpone(postponement: Postponement): void {
     for (const context of this.#runtime.contexts())
       if (context.loaded && context.leading) context.shard.postpone(postponement);
@@ -359,7 +372,7 @@ export class GroupCoordinator {
 
   // ---- for metrics and status
 
-  /** Plain data, by partition led here. */
+  /** Returns diagnostic counters for each partition that this broker leads. */
   inspect(): readonly (ReturnType<GroupCoordinatorShard["inspect"]> & {
     readonly partition: number;
     readonly loaded: boolean;
@@ -373,13 +386,13 @@ export class GroupCoordinator {
       if (context.loaded && context.leading) yield* summariesOf(context.shard.store, this.#coordination.image);
   }
 
-  /** The memory that a group takes; 0 if it is not here. */
+  /** Returns a group's memory usage, or 0 if this broker does not have the group. */
   heldBytes(groupId: string): number {
     const found = this.#runtime.find(groupId);
     return found.ok ? (found.context.shard.store.find(groupId)?.heldBytes ?? 0) : 0;
   }
 
-  /** One of them; null if it is not here. */
+  /** Returns a group's summary, or null if this broker does not have the group. */
   summary(groupId: string): GroupSummary | null {
     const found = this.#runtime.find(groupId);
     const entry = found.ok ? found.context.shard.store.find(groupId) : null;

@@ -43,7 +43,7 @@ export class DeletedTopics {
     const slice = store.world.slices.task("offsets of deleted topics");
     while (this.#pending.size > 0) {
       const swept = store.topicDeletions;
-      if (store.groups.size > 0 && slice.isOver()) await slice.next(); // all shards start in the same turn
+      if (store.groups.size > 0 && slice.isOver()) await slice.next(); // All shards start sweeping together.
       for (const entry of store.groups.values()) {
         if (!store.log.leading) return;
         if (slice.isOver(this.#visit(entry))) await slice.next();
@@ -57,7 +57,7 @@ export class DeletedTopics {
     this.#isSweeping = false;
   }
 
-  /** @returns the number of steps taken */
+  /** Applies pending topic deletions to a group. @returns the work done, in time-slicing steps */
   #visit(entry: GroupEntry): number {
     const { book, topicDeletions: seen } = entry;
     if (seen === this.store.topicDeletions) return 1;

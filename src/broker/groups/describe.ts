@@ -21,7 +21,7 @@ export function describeGroup(store: GroupStore, groupId: string): GroupDescript
   const group = store.find(groupId)?.group ?? null;
   if (group?.kind !== "classic") return null;
   const { state, current, stored } = group;
-  const stable = state === "Stable" ? stored : null; // only then protocol and assignments are valid
+  const stable = state === "Stable" ? stored : null; // The protocol and assignments are valid only when Stable.
   return {
     state,
     protocolType: current.protocolType,
@@ -37,7 +37,7 @@ export function describeGroup(store: GroupStore, groupId: string): GroupDescript
   };
 }
 
-/** For metrics and the console: its newest record may not be committed yet. */
+/** A group's state for metrics and the console. It may reflect uncommitted records. */
 export interface GroupSummary {
   readonly id: string;
   readonly kind: AnyGroup["kind"];

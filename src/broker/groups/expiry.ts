@@ -1,6 +1,7 @@
 /**
- * Unused offsets expire after `offsets.retention.minutes` (KIP-211): counted from when the group became empty; for a group that never had members, from the last commit;
- * in a group with members, only for topics that it no longer subscribes to.
+ * Unused offsets expire after `offsets.retention.minutes` (KIP-211): counted from when the group became empty; for a
+ * group that never had members, from the last commit; in a group with members, only for topics that it no longer
+ * subscribes to.
  */
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { CoordinatorRuntime } from "../shards/runtime.js";
@@ -9,7 +10,7 @@ import type { GroupEntry } from "./group-store.js";
 import { expiryBase } from "./kinds.js";
 import { isOpen, type eachOffset, type TopicPartition } from "./offsets.js";
 
-/** Offsets checked before others get their turn: a group may have a million. */
+/** The number of offsets to check before yielding. A group may have a million. */
 const LOOKED_AT_MAX = 10_000;
 
 interface ExpiringShard extends CoordinatorShard {
@@ -39,7 +40,7 @@ async function expireGroups<Shard extends ExpiringShard>(
     if (!context.loaded) continue;
     for (const groupId of context.shard.store.groups.keys()) {
       if (!context.leading) break;
-      // If the log refuses the tombstones, the next round tries again.
+      // If the log rejects the tombstones, the next check retries.
       for (const steps of context.shard.expire(groupId, { wallMs: clock.wallMs(), retentionMs })) {
         if (slice.isOver(steps)) await slice.next();
         if (!context.leading) break;

@@ -1,25 +1,34 @@
-/** Accounts for the groups of one partition, and decides which of them may grow. The limits are in shards/memory.ts. */
+/**
+ * Tracks the memory of one partition's groups, and decides whether a group may grow. See shards/memory.ts for the
+ * limits.
+ */
 import type { MemoryClient } from "../../platform/world/memory.js";
 import { stringBytes, type ShardMemory } from "../shards/memory.js";
 import { groupBytes, type AnyGroup } from "./kinds.js";
 import type { OffsetBook } from "./offsets.js";
 
-/** An entry with an empty offset book and an empty history. */
+/** The size of a group entry without offsets or history. */
 const ENTRY_BYTES = 520;
-/** How far a group may exceed `grantedBytes` when others may not grow: by its own size, within these bounds. */
+/**
+ * When the budget for growth is exhausted, an existing group may still exceed `grantedBytes` by its own size, clamped
+ * to these bounds.
+ */
 const UPKEEP_BYTES = { min: 128 * 1024, max: 512 * 1024 };
 
 export interface Accounted {
   readonly group: AnyGroup;
   readonly book: OffsetBook;
-  /** What the shard has counted for this group, without its id; 0 before its first state. */
+  /** The memory charged to the shard for this group, excluding its id. Zero until the group has state. */
   heldBytes: number;
-  /** The largest size that was loaded, or admitted without the reserve for upkeep; 0 for a new group. */
+  /**
+   * The group's largest size when loaded or when admitted without the reserve for existing groups. Zero for a new
+   * group.
+   */
   grantedBytes: number;
 }
 
 export class GroupMemory {
-  /** Groups that are being deleted in several steps. They take no members or offsets meanwhile. */
+  /** Groups that are being deleted in several batches. They accept no new members or offsets meanwhile. */
   readonly deleting = new Set<Accounted>();
 
   constructor(readonly shard: ShardMemory) {}

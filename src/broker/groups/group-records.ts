@@ -1,6 +1,7 @@
 /**
- * The records of `__consumer_offsets`: committed offsets, and classic groups. They are written as by Kafka 4.3: offsets as value version 4 (1 where an old client sets an
- * expiry), groups as version 3. Every older version is read. Layouts are declared in protocol/internal/; offsets are parsed by hand, in offset-records.ts.
+ * The records of `__consumer_offsets`: committed offsets, and classic groups. They are written as by Kafka 4.3: offsets
+ * as value version 4 (1 where an old client sets an expiry), groups as version 3. Every older version is read. Layouts
+ * are declared in protocol/internal/; offsets are parsed by hand, in offset-records.ts.
  */
 import { NO_UUID } from "../../platform/base/ids.js";
 import { GroupMetadataKey, GroupMetadataValue } from "../../protocol/wire/internal/group-metadata.js";
@@ -27,13 +28,13 @@ export type OffsetValue = Omit<Committed, "at">;
 export type GroupRecord =
   | { readonly kind: "group"; readonly group: string; readonly value: StoredGroup | null }
   | { readonly kind: ModernKindName; readonly group: string; readonly value: KeyedChange }
-  /** Of a newer Kafka. */
+  /** An unknown record type from a newer Kafka version. */
   | { readonly kind: "other"; readonly type: number };
 
 const OFFSET_VERSION = 4;
 const GROUP_VERSION = 3;
 
-/** Nothing of the bytes is kept. @throws ProtocolError on bytes that are neither a known record nor a newer kind */
+/** Keeps no reference to the buffers. @throws ProtocolError if the record is malformed */
 export function decodeGroupRecord(key: Uint8Array, value: Uint8Array | null): GroupRecord {
   const type = prefixOf(key);
   if (type === GROUP_METADATA_KEY)

@@ -1,6 +1,6 @@
 /**
- * All groups of one partition of `__consumer_offsets`. Members are handled by the kind of their group, offsets here. Everything is synchronous, so the requests of a
- * group are handled one at a time, in order.
+ * All groups of one partition of `__consumer_offsets`. This class handles offsets, and delegates membership to the
+ * driver for each group type. Everything is synchronous, so a group's requests are handled one at a time, in order.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -85,7 +85,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     this.#drivers = { consumer: this.consumer, share: this.share, streams: this.streams };
   }
 
-  // ---- members that speak the classic protocol, in classic groups and those of the consumer protocol
+  // ---- Classic protocol requests, for classic and consumer groups
 
   join(groupId: string, request: Omit<JoinRequest, "waiter">, reply: (answer: JoinResponse) => void): void {
     const sender = { memberId: request.memberId || request.newMemberId, reason: request.reason ?? null };
@@ -102,7 +102,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     reply(joinError("COORDINATOR_NOT_AVAILABLE", request.memberId));
   }
 
-  /** @returns false if the log refuses that */
+  /** Converts an empty group to a classic group. @returns false if the log rejects the tombstones */
   #becomeClassic(entry: GroupEntry): boolean {
     const { group } = entry;
     if (this.#writer.append(entry, isVacant(group) ? [] : tombstonesOf(group)).refusal !== null) return false;
@@ -150,7 +150,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   ): void {
     this.#commit(groupId, items, null, {
       caller,
-      notFound: caller.generation >= 0 ? notFound : null, // without one it comes from a simple consumer, whatever its member id
+      notFound: caller.generation >= 0 ? notFound : null, // No generation means a standalone consumer.
       check: ({ group }) =>
         group.kind === "classic"
           ? this.classic.checkCommit(groupId, caller)
@@ -159,7 +159,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     });
   }
 
-  /** The same in a producer's transaction: the offsets take effect when it commits. */
+  /** Commits offsets in a transaction. They take effect when the transaction commits. */
   commitInTransaction(
     groupId: string,
     caller: Caller,
@@ -187,7 +187,8 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   ): void {
     this.deletedTopics.catchUp(groupId);
     const waiting = this.store.find(groupId);
-    if (waiting !== null && waiting.queuedGroup > 0) this.store.log.flush(); // queued offsets may stay queued: no decision depends on them
+    // Queued offsets may stay queued: no decision depends on them.
+    if (waiting !== null && waiting.queuedGroup > 0) this.store.log.flush();
     let entry = this.store.find(groupId);
     if (entry === null) {
       if (on.notFound !== null) return on.reply(on.notFound);
@@ -210,7 +211,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     );
   }
 
-  /** One error for each item; the others are deleted together. */
+  /** Replies with one error code per item. The items without errors are deleted together. */
   deleteOffsets(
     groupId: string,
     items: readonly TopicPartition[],
@@ -285,7 +286,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
     };
   }
 
-  // ---- the log's side
+  // ---- Loading and replaying the log
 
   replay(record: StoredRecord, producerId: bigint | null): void {
     this.store.replay(record, producerId);
@@ -317,7 +318,7 @@ export class GroupCoordinatorShard implements CoordinatorShard {
   }
 }
 
-/** The error for a client whose offsets the log has refused. */
+/** Maps the error from appending offset records to the error for the client. */
 function commitError(error: ErrorName): ErrorName {
   const clientError = groupError(error);
   return clientError === "UNKNOWN_SERVER_ERROR" ? "INVALID_COMMIT_OFFSET_SIZE" : clientError;

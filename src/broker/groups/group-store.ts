@@ -1,5 +1,6 @@
 /**
- * The groups of one partition of `__consumer_offsets`, as its log has them. A change takes effect when its records are appended, never before.
+ * The persistent state of the groups in one partition of `__consumer_offsets`. A change takes effect when its records
+ * are appended, never before.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -45,24 +46,24 @@ export interface GroupEntry extends Accounted {
   readonly book: OffsetBook;
   queuedGroup: number; // queued writes, not yet appended, that change the group or delete offsets
   queuedOffsets: number;
-  end: number; // offset behind the newest record that this coordinator has appended for the group itself
-  history: GroupHistory | null; // from the first request of a member on
-  topicDeletions: number; // how many it has applied: deleted-topics.ts
-  progress: Progress | undefined; // from its first commit at this coordinator on
+  end: number; // The offset after the last group metadata record that this coordinator appended.
+  history: GroupHistory | null; // Null until the first request from a member.
+  topicDeletions: number; // The number of topic deletions applied to this group (deleted-topics.ts).
+  progress: Progress | undefined; // Undefined until the group's first commit on this coordinator.
 }
 
 export interface CommitItem extends TopicPartition {
   readonly value: OffsetValue;
 }
 
-/** Below the default max.message.bytes of a topic, with room for a header. */
+/** Leaves space for the batch header below the default `max.message.bytes`. */
 export const BATCH_MAX_BYTES = 1_000_000;
-/** A tombstone with the longest topic name, without its group id. */
+/** The size of a tombstone with the longest topic name, excluding the group id. */
 const TOMBSTONE_MAX_BYTES = 400;
-/** Steps of a slice to encode, append and apply a tombstone. */
+/** The cost of encoding, appending and applying a tombstone, in time-slicing steps. */
 export const TOMBSTONE_STEPS = 8;
 
-/** Tombstones in one write, so that it fits into a batch along with those of the group itself. */
+/** The maximum number of offset tombstones per write, leaving space in the batch for the group's own tombstones. */
 export function tombstonesMax(groupId: string): number {
   return Math.floor((0.8 * BATCH_MAX_BYTES) / (TOMBSTONE_MAX_BYTES + Buffer.byteLength(groupId)));
 }
@@ -76,7 +77,7 @@ export interface StoreParts {
 
 export class GroupStore {
   readonly groups = new Map<string, GroupEntry>();
-  /** Wall time; 0 while loading. */
+  /** The wall-clock time at which loading finished, or 0 while loading. */
   loadedMs = 0;
   /** The number of metadata changes that have deleted topics. */
   topicDeletions = 0;
@@ -97,13 +98,13 @@ export class GroupStore {
     this.#offsetRecords = parts.offsetRecords ?? new OffsetRecords();
   }
 
-  // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
+  // ---- Reads. They may see uncommitted records, so `CoordinatorRuntime.confirm` delays the response.
 
   find(groupId: string): GroupEntry | null {
     return this.groups.get(groupId) ?? null;
   }
 
-  /** `open`: a transaction may still change it. */
+  /** In the result, `open` means that an open transaction may still change the offset. */
   readOffset(
     groupId: string,
     topic: string,
@@ -114,12 +115,12 @@ export class GroupStore {
     return { value: committed(book, topic, partition), open: isOpen(book, topic, partition) };
   }
 
-  /** Unreadable records of the log. */
+  /** The number of unreadable records that were skipped. */
   get skipped(): number {
     return this.#skipped;
   }
 
-  // ---- the log's side
+  // ---- Loading and replaying the log
 
   replay(record: StoredRecord, producerId: bigint | null): void {
     let read;
@@ -127,7 +128,7 @@ export class GroupStore {
       read = this.#offsetRecords.read(record) ?? decodeGroupRecord(record.key, record.value);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#skipped++; // a client has produced it to this topic; the groups must load all the same
+      this.#skipped++; // A client may have produced an invalid record, which must not prevent loading.
       return;
     }
     if (read.kind === "other") return;
@@ -147,7 +148,10 @@ export class GroupStore {
     else this.memory.update(entry);
   }
 
-  /** A group changes its kind in one append that begins with tombstones of the old kind. So tombstones for another kind than the group has now are outdated. */
+  /**
+   * A group changes its type in one append that begins with tombstones for the old type. Tombstones that do not match
+   * the current type are therefore stale.
+   */
   #replayChange(entry: GroupEntry, name: ModernKindName, change: KeyedChange): void {
     const kind = MODERN_KINDS[name];
     if (entry.group.kind !== name) {
@@ -203,7 +207,7 @@ export class GroupStore {
 
   create(groupId: string): GroupEntry {
     const entry: GroupEntry = {
-      group: newGroup(groupId), // offsets can be committed to it before the first member joins
+      group: newGroup(groupId), // A group accepts offset commits before its first member joins.
       book: newOffsetBook(),
       queuedGroup: 0,
       queuedOffsets: 0,
@@ -218,7 +222,7 @@ export class GroupStore {
     return entry;
   }
 
-  /** The group once its queued writes are appended: decisions rest on what the log has. */
+  /** Appends any queued writes of the group and then returns it, so that decisions are based on the log's contents. */
   flushed(groupId: string): GroupEntry | null {
     const entry = this.groups.get(groupId);
     if (entry === undefined) return null;
@@ -227,7 +231,7 @@ export class GroupStore {
     return this.groups.get(groupId) ?? null;
   }
 
-  /** Ends each event of a group: drops the group if it has no state, and otherwise updates its size. */
+  /** Must be called after each event. Removes the group if it has no state, and otherwise updates its memory usage. */
   dropIfVacant(entry: GroupEntry): void {
     if (isVacant(entry.group) && isBlank(entry.book) && entry.queuedGroup + entry.queuedOffsets === 0)
       this.#drop(entry);
@@ -241,7 +245,7 @@ export class GroupStore {
     this.movements.release(entry);
   }
 
-  /** Appends records of the group itself. The caller applies what they change, once they are appended. */
+  /** Appends group metadata records. The caller applies the changes once they are appended. */
   writeGroup(entry: GroupEntry, records: readonly CoordinatorRecord[], on: (written: Written) => void): void {
     const { length } = records;
     this.#write(entry, "queuedGroup", { records }, (written) => {
@@ -320,7 +324,9 @@ export class GroupStore {
     });
   }
 
-  /** Applies records when they are appended, and replies once: with null when they are committed, else with the error. */
+  /**
+   * Applies records when they are appended, and replies once: with null when they are committed, else with the error.
+   */
   #once(entry: GroupEntry, apply: (base: number) => void, reply: Reply): (written: Written) => void {
     let waiting: { readonly apply: typeof apply; readonly reply: Reply } | null = {
       apply,

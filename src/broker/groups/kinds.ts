@@ -1,4 +1,7 @@
-/** There are classic groups and several kinds of modern ones, each with its own members and rules. This is what the shared parts (offsets, expiry, deletion, lists) need of all. */
+/**
+ * Operations on a group of any type (classic, consumer, share or streams), for the code that handles offsets, expiry,
+ * deletion and listing.
+ */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
@@ -11,10 +14,10 @@ import type { Committed, TopicPartition } from "./offsets.js";
 
 export type AnyGroup = ClassicGroup | ModernGroup;
 
-/** For a request on the offsets of a group whose kind has none. */
+/** The error for an offset request on a group type that has no committed offsets. */
 const NO_OFFSETS = "GROUP_ID_NOT_FOUND";
 
-/** Has it no state? Then it can be dropped from memory. */
+/** Whether the group has no state and can be removed from memory. */
 export function isVacant(group: AnyGroup): boolean {
   return group.kind === "classic" ? isClassicVacant(group) : MODERN_KINDS[group.kind].isBlank(group);
 }
@@ -24,24 +27,24 @@ export function groupBytes(group: AnyGroup): number {
   return group.kind === "classic" ? classicBytes(group) : MODERN_KINDS[group.kind].bytesOf(group);
 }
 
-/** Without members it may be deleted. */
+/** Whether the group has no members, which is required for deletion. */
 export function isEmpty(group: AnyGroup): boolean {
   return group.kind === "classic" ? group.state === "Empty" : group.members.size === 0;
 }
 
-/** State and protocol type, by Kafka's names. */
+/** Returns the group's state and protocol type, as Kafka names them. */
 export function summaryOf(group: AnyGroup): { readonly state: string; readonly protocolType: string } {
   if (group.kind === "classic") return { state: group.state, protocolType: group.current.protocolType };
   const kind = MODERN_KINDS[group.kind];
   return { state: kind.stateOf(group), protocolType: kind.protocolType };
 }
 
-/** Empty, and no member is joining: it is deleted with its last offset. */
+/** Whether the group should be deleted with its last offset: it is empty, and no member is joining. */
 export function isAbandoned(group: AnyGroup): boolean {
   return isEmpty(group) && (group.kind === "classic" ? group.pending.size === 0 : offsetRules(group) !== null);
 }
 
-/** May this caller commit offsets? Classic groups decide that in their driver, since a commit extends a session. */
+/** Validates an offset commit. Classic groups do this in their driver, because a commit extends the session. */
 export function checkCommit(
   group: ModernGroup,
   caller: Caller,
@@ -51,7 +54,7 @@ export function checkCommit(
   return offsetRules(group)?.checkCommit(group, caller, items, image) ?? NO_OFFSETS;
 }
 
-/** May this caller commit offsets in a producer's transaction? */
+/** Validates a transactional offset commit. */
 export function checkTransactionalCommit(
   group: AnyGroup,
   caller: Caller,
@@ -62,12 +65,12 @@ export function checkTransactionalCommit(
   return offsetRules(group)?.checkTransactionalCommit(group, caller, items, image) ?? NO_OFFSETS;
 }
 
-/** May this caller read offsets? A group whose kind has none answers as one that does not exist: without an error. */
+/** Validates an OffsetFetch. A group type without offsets behaves like an unknown group, and returns no error. */
 export function checkFetch(group: AnyGroup, memberId: string | null, epoch: number): ErrorName {
   return group.kind === "classic" ? "NONE" : (offsetRules(group)?.checkFetch(group, memberId, epoch) ?? "NONE");
 }
 
-/** May any offsets be deleted from under the group? Not if the subscriptions of its members are unknown. */
+/** Validates OffsetDelete for the group as a whole. It fails if the members' subscriptions are unknown. */
 export function checkOffsetsDelete(group: AnyGroup): ErrorName {
   if (group.kind !== "classic") return offsetRules(group) === null ? NO_OFFSETS : "NONE";
   return isEmpty(group) || group.current.protocolType === "consumer" ? "NONE" : "NON_EMPTY_GROUP";
@@ -79,7 +82,7 @@ export function checkOffsetDelete(group: AnyGroup, topic: string): ErrorName {
   return offsetRules(group)?.checkOffsetDelete(group, topic) ?? NO_OFFSETS;
 }
 
-/** From when an offset's retention counts; null while it is in use. */
+/** Returns a function that gives the start of an offset's retention period. Null means that the offsets are in use. */
 export function expiryBase(group: AnyGroup): ((topic: string, value: Committed) => number | null) | null {
   return group.kind === "classic" ? classic.expiryBase(group) : (offsetRules(group)?.expiryBase(group) ?? null);
 }

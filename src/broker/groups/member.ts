@@ -2,27 +2,27 @@
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { MemoryClient } from "../../platform/world/memory.js";
 
-/** The number of a pending request, by which the driver finds its reply function. */
+/** The id of a pending request, which the driver maps to its reply callback. */
 export type Waiter = number;
 
-/** The client program of a member. */
+/** Identifies a member's client. */
 export interface Client {
   readonly clientId: string;
   readonly clientHost: string;
 }
 
-/** A request that may make its group grow. */
+/** A request that may increase its group's memory usage. */
 export interface Charged {
-  /** The client to name when memory runs out. */
+  /** The client to report if the memory budget is exhausted. */
   readonly sender?: MemoryClient;
 }
 
 export interface MemberName {
-  readonly memberId: string; // "" before it has one
+  readonly memberId: string; // Empty until the coordinator has assigned an id.
   readonly instanceId: string | null; // static membership, KIP-345
 }
 
-/** The member that sends a request, with its generation or member epoch: -1 without one. */
+/** The member that sent a request, with its generation or member epoch (-1 if it has none). */
 export interface Caller extends MemberName, Charged {
   readonly generation: number;
 }
@@ -45,10 +45,12 @@ export const NO_MEMORY = refuse(
   "The coordinator has reached its memory limit for groups. Delete unused groups, or give the brokers more memory.",
 );
 
-/** Delay of a heartbeat that is rejected with NO_MEMORY. While it joins, the Java consumer retries without a backoff. */
+/**
+ * The response delay for a heartbeat that is rejected with NO_MEMORY. A joining Java consumer retries without backoff.
+ */
 export const NO_MEMORY_DELAY_MS = 500;
 
-/** Messages for a client that has to look for the coordinator, or wait for it. */
+/** Error messages for a client that must rediscover the coordinator or wait for it. */
 export const NOT_HERE = "This broker is not the coordinator of the group, or is still loading it.";
 export const NO_LONGER_HERE = "This broker may no longer be the coordinator of the group.";
 export const NOT_WRITTEN = "The change could not be written to the group's log.";
@@ -61,7 +63,10 @@ interface Members<Member> {
   readonly instances: ReadonlyMap<string, string>; // static members: instance id to member id
 }
 
-/** Finds the member that has sent a request. A static member whose instance id belongs to another process by now is fenced (KIP-345). */
+/**
+ * Finds the member that has sent a request. A static member whose instance id belongs to another process by now is
+ * fenced (KIP-345).
+ */
 export function findMember<Member>(group: Members<Member>, { memberId, instanceId }: MemberName): Found<Member> {
   const holder = instanceId === null ? memberId : group.instances.get(instanceId);
   if (holder === undefined)
@@ -74,13 +79,19 @@ export function findMember<Member>(group: Members<Member>, { memberId, instanceI
     : { ok: true, member };
 }
 
-/** The member that LeaveGroup removes. An instance id without a member id comes from an admin client that removes a static member. */
+/**
+ * The member that LeaveGroup removes. An instance id without a member id comes from an admin client that removes a
+ * static member.
+ */
 export function findLeaving<Member>(group: Members<Member>, { memberId, instanceId }: MemberName): Found<Member> {
   const holder = memberId === "" && instanceId !== null ? group.instances.get(instanceId) : memberId;
   return findMember(group, { memberId: holder ?? "", instanceId });
 }
 
-/** The outcome of a write: refused (nothing is in the log); or appended, then committed. A late one may still be committed, but the reply has timed out. */
+/**
+ * The outcome of a write. It is either rejected, which leaves the log unchanged, or appended and then committed. "late"
+ * means that the commit timed out, although it may still succeed.
+ */
 export type Written =
   | { readonly outcome: "refused"; readonly error: ErrorName }
   | { readonly outcome: "appended"; readonly base: number } // offset of the first record

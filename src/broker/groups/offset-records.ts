@@ -49,7 +49,7 @@ function isSame(kept: Uint8Array, from: Uint8Array, start: number, count: number
 
 const NEWEST = OffsetCommitValue.versions[1];
 const FLEXIBLE_SINCE = OffsetCommitValue.flexibleSince ?? Infinity;
-/** The only version with an expiry. */
+/** The only value version with an expiration timestamp. */
 export const OFFSET_VERSION_WITH_EXPIRY = 1;
 const UUID_BYTES = 16;
 

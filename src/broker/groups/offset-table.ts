@@ -2,9 +2,9 @@
  * The committed offsets of one group for one topic, in 24 bytes each instead of an object with boxed numbers.
  *
  * A page is an array of doubles without spare capacity, for up to 64 consecutive partitions: its first partition, then
- * a row for each offset, sorted by partition. A row is three numbers: a header (rank, partition within the page, whether the
- * offset has a topic id, leader epoch), the offset, and the commit time. An offset that needs more, such as one with
- * metadata, is also kept as an object.
+ * a row for each offset, sorted by partition. A row is three numbers: a header (rank, partition within the page,
+ * whether the offset has a topic id, leader epoch), the offset, and the commit time. An offset that needs more, such as
+ * one with metadata, is also kept as an object.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { stringBytes } from "../shards/memory.js";
@@ -21,7 +21,7 @@ export interface Committed {
   readonly at: number;
 }
 
-/** Stands for any record that precedes all pending transactional offsets of its partition. */
+/** A placeholder for the offset of a record that precedes all pending transactional commits for its partition. */
 export const BEFORE_TRANSACTIONS = -1;
 
 const PAGE_PARTITIONS = 64;
@@ -58,7 +58,7 @@ export class OffsetTable {
     return TABLE_BYTES + this.#pages.length * PAGE_BYTES + this.size * ROW_BYTES + (this.#objects?.bytes ?? 0);
   }
 
-  /** 0 for an offset that is only a row. */
+  /** Returns the size of the offset's additional object, or 0 if the offset fits in its row. */
   objectBytesOf(partition: number): number {
     return this.#objects?.bytesOf(partition) ?? 0;
   }
@@ -130,7 +130,7 @@ export class OffsetTable {
     for (const page of this.#pages) for (let row = 1; row < page.length; row += ROW) yield partitionAt(page, row);
   }
 
-  /** Partitions in the order of their first commits, in which released builds list them. */
+  /** Returns the partitions in the order of their first commits, which is the order that earlier releases return. */
   inCommitOrder(): readonly number[] {
     const rows: (readonly [rank: number, partition: number])[] = [];
     for (const page of this.#pages)

@@ -1,6 +1,6 @@
 /**
- * Committed offsets of one group. Each has the offset of its record, since offsets that are committed in a transaction take effect at its marker, and must not
- * overwrite later ones.
+ * The committed offsets of one group. Each commit remembers the log offset of its record, because a transactional
+ * commit takes effect only at its marker, and must not overwrite a later commit.
  */
 import { stringBytes } from "../shards/memory.js";
 import {
@@ -24,7 +24,7 @@ export interface TopicPartition {
 
 type ByPartition<Value> = Map<string, Map<number, Value>>;
 
-/** Not a spread, which would take twice the memory: there may be millions. */
+/** Lists the fields explicitly, because a spread object uses twice the memory and there may be millions. */
 export function writtenAt(
   at: number,
   { offset, leaderEpoch, metadata, commitMs, expireMs, topicId }: Omit<Committed, "at">,
@@ -47,7 +47,7 @@ interface PendingOffsets {
 }
 
 const NONE: ReadonlyMap<number, unknown> = new Map();
-/** The maps of one transaction, here and in the store's index of open transactions. */
+/** The size of one transaction's maps, here and in the store's index of open transactions. */
 const TRANSACTION_BYTES = 5 * MAP_BYTES;
 
 const topicBytes = (topic: string) => MAP_ENTRY_BYTES + stringBytes(topic);
@@ -59,7 +59,7 @@ export function newOffsetBook(): OffsetBook {
   return { topics: new Map(), pending: null, bytes: 0 };
 }
 
-/** Estimates by how much a commit makes the book grow. `adds` says whether a partition gets its first offset. */
+/** Estimates the memory that a commit adds. `adds` is true if any partition gets its first offset. */
 export function growthOf(
   book: OffsetBook,
   items: readonly (TopicPartition & { readonly value: Omit<Committed, "at"> })[],
@@ -172,7 +172,7 @@ export function forget(book: OffsetBook, topic: string, partition: number): void
   for (const producerId of book.pending?.byProducer.keys() ?? []) removeOpen(book, producerId, topic, partition);
 }
 
-/** A transaction ended. Its offsets take effect as of their records, so a later commit outside the transaction wins. */
+/** Applies a transaction marker. Commits are ordered by their records, so a later non-transactional commit wins. */
 export function endTransaction(book: OffsetBook, producerId: bigint, result: "commit" | "abort"): void {
   for (const [topic, partitions] of book.pending?.byProducer.get(producerId) ?? []) {
     for (const [partition, value] of partitions) {
@@ -184,7 +184,7 @@ export function endTransaction(book: OffsetBook, producerId: bigint, result: "co
   }
 }
 
-/** The book may change meanwhile: each value is current when it is yielded. */
+/** Offsets may change during the iteration. Each value is current when it is yielded. */
 export function* eachOffset(book: OffsetBook): Generator<TopicPartition & { readonly value: Committed }> {
   for (const [topic, table] of book.topics)
     for (const partition of table.keys()) {
@@ -204,7 +204,7 @@ export function isKnown(book: OffsetBook, topic: string, partition: number): boo
   return committed(book, topic, partition) !== null || isOpen(book, topic, partition);
 }
 
-/** The partitions of a topic with such an offset. */
+/** Returns the topic's partitions that have a committed or pending transactional offset. */
 export function partitionsOf(book: OffsetBook, topic: string): Iterable<number> {
   const [committedTo, unstable] = [book.topics.get(topic), book.pending?.unstable.get(topic)];
   if (committedTo === undefined || unstable === undefined) return (committedTo ?? unstable ?? NONE).keys();

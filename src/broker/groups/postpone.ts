@@ -1,4 +1,7 @@
-/** For a clock that is about to jump, as in a test: members that are alive would have sent their heartbeats, and rejoined, in the time that is skipped. */
+/**
+ * Extends members' deadlines before a test advances the clock, because live members would have sent heartbeats and
+ * rejoined during the skipped time.
+ */
 import type { Group, Turn } from "./classic/group.js";
 import type { ConsumerGroup } from "./consumer/group.js";
 
@@ -7,7 +10,7 @@ export interface Postponement {
   isAlive(groupId: string, memberId: string, sessionTimeoutMs: number): boolean;
 }
 
-/** A member's timer finds its later deadline when it fires; the group's own are armed anew. */
+/** A member's timer sees the extended deadline when it fires, but the group's timers must be set again. */
 export function postponeClassic(group: Group, { byMs, isAlive }: Postponement, turn: Turn): void {
   const alive = [...group.members.values()].filter(({ id, profile }) =>
     isAlive(group.id, id, profile.sessionTimeoutMs),

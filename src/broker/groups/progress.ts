@@ -1,21 +1,27 @@
-/** How far a group's committed offsets have moved over the last hour. With its topics' traffic and its lag now, that gives its lag at an earlier time. */
+/**
+ * Tracks how far a group's committed offsets advanced during the last hour. Combined with the topics' traffic and the
+ * current lag, this gives the lag at an earlier time.
+ */
 import { History, SPANS } from "../../platform/base/history.js";
 import type { MemoryShare } from "../../platform/world/memory.js";
 import { committed, type Committed, type OffsetBook, type TopicPartition } from "./offsets.js";
 
 export interface Progress {
-  /** Wall time from which every commit is counted. */
+  /** The wall-clock time since which all commits have been counted. */
   sinceMs: number;
-  /** Offsets over all partitions; negative after a reset. Null until one has moved. */
+  /**
+   * A time series of offset changes, summed over all partitions and negative after a reset. Null until an offset
+   * changes.
+   */
   moved: History | null;
   /** Wall time at which an offset last moved. */
   movedMs?: number;
 }
 
-/** A history with all its rows. */
+/** The size of a full time series. */
 const MOVEMENT_BYTES = 2_400;
 
-/** The histories of one shard. They use the share "group-progress"; a group that finds it full has no history. */
+/** Allocates a shard's time series from the "group-progress" memory budget. If it is exhausted, a group gets none. */
 export class Movements {
   #count = 0;
 
@@ -27,7 +33,7 @@ export class Movements {
     return new History(1);
   }
 
-  /** Releases a history that shows nothing at `wallMs`. */
+  /** Frees a group's time series if no offset changed in the hour before `wallMs`. */
   release({ progress }: Committing, wallMs = Infinity): void {
     if (progress?.moved == null || wallMs - (progress.movedMs ?? 0) <= SPANS["1h"].stepMs * SPANS["1h"].steps) return;
     progress.moved = null;
@@ -55,7 +61,7 @@ interface Committing {
   progress?: Progress | undefined;
 }
 
-/** Called before the offset takes effect. */
+/** Records the progress of a commit. Must be called before the offset takes effect. */
 export function noteCommit(
   group: Committing,
   of: TopicPartition,
@@ -67,7 +73,7 @@ export function noteCommit(
   const before = committed(book, of.topic, of.partition);
   if (before === null) progress.sinceMs = value.commitMs; // a first commit lowers the lag by an amount unknown here
   if (before === null || before.at > value.at || before.offset === value.offset) return;
-  if (before.offset < 0n || value.offset < 0n) return; // stands for no offset
+  if (before.offset < 0n || value.offset < 0n) return; // A negative value means "no offset".
   progress.moved ??= movements.create();
   if (progress.moved === null) {
     progress.sinceMs = value.commitMs;
@@ -77,7 +83,7 @@ export function noteCommit(
   progress.moved.add(value.commitMs, 0, Number(value.offset - before.offset));
 }
 
-/** The same for the offsets of a transaction that commits. They count now, however long ago they were sent. */
+/** Records the progress of a committed transaction. Its offsets count at commit time, not when they were sent. */
 export function noteTransaction(group: Committing, producerId: bigint, tracking: Tracking, commitMs: number): void {
   for (const [topic, partitions] of group.book.pending?.byProducer.get(producerId) ?? [])
     for (const [partition, value] of partitions)

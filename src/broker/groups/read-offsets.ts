@@ -24,9 +24,9 @@ export interface FetchedOffset {
 }
 
 /**
- * Reads replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed.
- * @param topics        null for all that the group has
- * @param requireStable refuses offsets that an open transaction may still change (KIP-447)
+ * May see uncommitted records, so `CoordinatorRuntime.confirm` delays the response until they are committed.
+ * @param topics null for all of the group's topics
+ * @param requireStable returns an error for offsets that an open transaction may still change (KIP-447)
  */
 export function readOffsets(
   store: GroupStore,

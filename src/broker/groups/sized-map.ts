@@ -1,8 +1,8 @@
-/** Estimates of the heap that group state takes, kept current so that no request has to measure a whole group. */
+/** Estimates the heap usage of group state incrementally, so that no request has to measure a whole group. */
 import { stringBytes } from "../shards/memory.js";
 
 export const MAP_BYTES = 184;
-/** A hash table is between half full and full. */
+/** The average size of a Map entry, given that a hash table is between 50 % and 100 % full. */
 export const MAP_ENTRY_BYTES = 48;
 const TYPED_ARRAY_BYTES = 200;
 
@@ -25,7 +25,7 @@ export function entryBytes(value: unknown, key: unknown): number {
   return heapBytes(key) + heapBytes(value);
 }
 
-/** A member's session, timers and activity, whatever its protocol. */
+/** The size of a member's session, timers and activity history, for any protocol. */
 export const SESSION_BYTES = 1_000;
 
 /** A copy with its own memory. A small `Buffer.from` would keep a whole slab of Node's buffer pool alive. */
@@ -43,7 +43,9 @@ export class SizedMap<Key, Value> implements Map<Key, Value> {
   #bytes = 0;
   readonly #weigh: (value: Value, key: Key) => number;
 
-  /** @param weigh must return the same for as long as an entry is in the map, except across `mutate` */
+  /**
+   * @param weigh returns an entry's size, which must not change while the entry is in the map, except within `mutate`
+   */
   constructor(weigh: NoInfer<(value: Value, key: Key) => number> = entryBytes) {
     this.#weigh = weigh;
   }

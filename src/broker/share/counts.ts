@@ -1,4 +1,4 @@
-/** What the share partitions of a broker count for metrics. */
+/** Metric counters for a broker's share partitions. */
 import { type GivenUp, NONE_GIVEN_UP } from "../../protocol/wire/internal/given-up.js";
 import type { DeadRecords } from "./dead-letters/dead-letters.js";
 import type { Acknowledgement, AcknowledgeType } from "./in-flight/acknowledge.js";
@@ -6,7 +6,7 @@ import { sizeOf } from "./in-flight/ranges.js";
 
 const FAILURE_LOG_INTERVAL_MS = 10_000;
 
-/** These count the partitions in requests. */
+/** Each partition in a request counts separately. */
 export interface RequestCounts {
   fetches: number;
   failedFetches: number;
@@ -31,7 +31,10 @@ export class ShareCounts {
     this.loadMs += ms;
   }
 
-  /** @returns whether to log it: all partitions of a coordinator fail together */
+  /**
+   * @returns whether to log the failure. Logging is rate-limited, because all partitions of a coordinator fail
+   *   together.
+   */
   onWriteFailed(nowMs: number): boolean {
     this.failedWrites++;
     if (nowMs - this.#failureLoggedMs < FAILURE_LOG_INTERVAL_MS) return false;
@@ -40,7 +43,7 @@ export class ShareCounts {
   }
 }
 
-/** Counts the records that a share partition gives up on. @param records ascending */
+/** Adds dead-lettered or dropped records to a share partition's counters. @param records in ascending offset order */
 export function withGivenUp(
   before: GivenUp = NONE_GIVEN_UP,
   records: readonly DeadRecords[],

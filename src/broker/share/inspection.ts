@@ -8,9 +8,9 @@ export interface RangeInspection {
   readonly last: number;
   readonly state: RecordState;
   readonly deliveryCount: number;
-  /** Null unless it is acquired. */
+  /** The lock owner, or null unless the range is acquired. */
   readonly memberId: string | null;
-  /** 0 unless it is acquired. */
+  /** The remaining lock time, or 0 unless the range is acquired. */
   readonly lockLeftMs: number;
 }
 
@@ -23,7 +23,7 @@ export interface SharePartitionInspection {
   readonly leaderEpoch: number;
   readonly stateEpoch: number;
   readonly startOffset: number;
-  /** Exclusive. */
+  /** The exclusive end of the in-flight records. */
   readonly endOffset: number;
   readonly isWriting: boolean;
   /** Ascending, from `startOffset` to `endOffset` without holes. */
@@ -31,7 +31,7 @@ export interface SharePartitionInspection {
 }
 
 export interface ShareInspection {
-  /** Those whose state is loaded. */
+  /** The share partitions that have finished loading. */
   readonly partitions: readonly SharePartitionInspection[];
   readonly sessions: number;
   readonly waitingFetches: number;

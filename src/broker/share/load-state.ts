@@ -1,4 +1,6 @@
-/** Reads the stored state of a share partition. Where it has no start offset yet, `share.auto.offset.reset` gives one. */
+/**
+ * Loads the stored state of a share partition. If it has no start offset yet, `share.auto.offset.reset` determines one.
+ */
 import type { OffsetReset } from "../../controller/metadata/effective-group-settings.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
@@ -28,7 +30,7 @@ export interface Loaded {
   readonly startOffset: number;
 }
 
-/** Retries while the coordinator or the log's end is not available, and the state is wanted. */
+/** Retries while the coordinator or the log end offset is unavailable, until `isWanted` returns false. */
 export async function loadState(world: World, parts: LoadParts, loading: Loading): Promise<Loaded | Refusal> {
   const { key, leaderEpoch, isWanted } = loading;
   for (; isWanted(); await world.clock.sleep(RETRY_MS)) {
@@ -51,13 +53,13 @@ async function resetOffset(world: World, parts: LoadParts, loading: Loading): Pr
     return found.error === "NONE" ? Number(found.offset) : found.error;
   };
   if (offsetReset.kind === "earliest") return await find(EARLIEST);
-  const latest = await find(LATEST); // first: a record may be appended during the search
+  const latest = await find(LATEST); // Read this first, because a record may be appended during the timestamp search.
   if (offsetReset.kind !== "by-duration") return latest;
   const found = await find(BigInt(Math.max(0, world.clock.wallMs() - offsetReset.durationMs)));
   return found === -1 ? latest : found;
 }
 
-/** The errors that Kafka's clients expect. */
+/** Maps a persister error to the error that Kafka clients expect. */
 export function toRefusal({ error, message }: Failed): Refusal {
   if (error === "FENCED_LEADER_EPOCH" || error === "FENCED_STATE_EPOCH")
     return refusal("NOT_LEADER_OR_FOLLOWER", message);

@@ -1,4 +1,4 @@
-/** Reads batches for a share fetch, the way a consumer's Fetch does, and cuts out those that were acquired. */
+/** Reads batches for a share fetch in the same way as a consumer Fetch, and extracts those with acquired records. */
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { HEADER_BYTES, readBatchHeader } from "../../protocol/records/batch.js";
 import type { StoredRead } from "../log/read/stored-bytes.js";
@@ -12,9 +12,9 @@ export interface ReadWanted {
   readonly leaderEpoch: number;
   readonly isolation: Isolation;
   readonly from: number;
-  /** Batches that begin at or after it are left out. */
+  /** Batches that begin at or after this offset are omitted. */
   readonly upTo: number;
-  /** The first batch comes whole even if it is larger. */
+  /** The size limit. The first batch is returned completely even if it is larger. */
   readonly maxBytes: number;
 }
 
@@ -27,7 +27,7 @@ export interface Batches extends LogRead {
   readonly batches: readonly PlacedBatch[];
   readonly parts: readonly Uint8Array[];
   readonly stored?: StoredRead | null | undefined;
-  /** Gives the memory of `parts` back. */
+  /** Releases the memory of `parts`. */
   release(): void;
 }
 
@@ -49,7 +49,7 @@ async function readOnce(replicas: Replicas, wanted: ReadWanted): Promise<Batches
   const { ref, leaderEpoch, isolation, from, upTo, maxBytes } = wanted;
   const item = { ref, fetchOffset: BigInt(from), upTo, currentEpoch: leaderEpoch, maxBytes, ...AS_CONSUMER };
   const { partitions, release } = await replicas.fetch([item], { ...AT_ONCE, maxBytes, isolation });
-  const found = partitions[0] as FetchedPartition; // one for each item
+  const found = partitions[0] as FetchedPartition; // `fetch` returns one result per item.
   if (found.error !== "NONE") {
     release();
     return found.error;

@@ -1,9 +1,10 @@
 /**
- * The durable state of share partitions, as partition leaders and group coordinators use it (KIP-932). Each call is about one share partition. It finds the share
- * coordinator, shares a request with other calls, and retries until a deadline. It never rejects: a failure is a value.
+ * The interface through which partition leaders and group coordinators access the durable state of share partitions
+ * (KIP-932). Each call concerns one share partition. It finds the share coordinator, is batched with other calls, and
+ * retries until a deadline. Failures are returned as values, never thrown.
  *
- * Writes need no order, and any number may be in flight: within one state epoch the stored state only moves forward (state/state-batches.ts). So a write that
- * is retried, or arrives late, undoes nothing.
+ * Writes may be concurrent and unordered, because within one state epoch the stored state only moves forward
+ * (state/state-batches.ts). A retried or late write therefore undoes nothing.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
@@ -14,7 +15,10 @@ export interface SharePartitionKey {
   readonly partition: number;
 }
 
-/** Kafka's numbers for the states of a record. A lock is not stored: an acquired record is written as available, with its raised count. */
+/**
+ * Kafka's codes for record states. Locks are not stored: an acquired record is written as available, with its
+ * incremented delivery count.
+ */
 export const DELIVERY_STATE = { available: 0, acquired: 1, acknowledged: 2, archiving: 3, archived: 4 } as const;
 
 /** Consecutive records with the same state and count. */
@@ -27,34 +31,42 @@ export interface StateBatch {
 }
 
 export interface InitialState {
-  /** Higher with each call that is to take effect. A call with the stored epoch counts as a retry: it succeeds and changes nothing. */
+  /**
+   * Must increase with each initialization. A call with the stored epoch is treated as a retry, and succeeds without
+   * changes.
+   */
   readonly stateEpoch: number;
   /** -1: the partition's leader decides, by `share.auto.offset.reset`. */
   readonly startOffset: number;
 }
 
 export interface ShareState extends InitialState {
-  /** Ascending, without overlaps, none below `startOffset`. A record in no batch is available and was never delivered. */
+  /**
+   * Ascending, without overlaps, none below `startOffset`. A record in no batch is available and was never delivered.
+   */
   readonly stateBatches: readonly StateBatch[];
-  /** Since it was initialized. Left out: none. */
+  /** Counts of dead-lettered and dropped records since initialization. Absent if there are none. */
   readonly givenUp?: GivenUp | undefined;
 }
 
 export interface StateWrite {
-  /** As `read` returned it. */
+  /** The state epoch that `read` returned. */
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** -1 leaves it. It never falls, and batches below it are dropped. */
+  /** The new start offset, or -1 to keep the current one. It never decreases, and batches below it are dropped. */
   readonly startOffset: number;
   /** Records from `startOffset` on that are acknowledged or archived; -1 if unknown. */
   readonly deliveryCompleteCount: number;
-  /** Only what has changed. For each record the further state wins: available, then archiving, then acknowledged or archived; among equals the higher count. */
+  /**
+   * Only the changed batches. For each record the more advanced state wins: available, then archiving, then
+   * acknowledged or archived. Ties go to the higher delivery count.
+   */
   readonly stateBatches: readonly StateBatch[];
-  /** Of each number the higher one stays. */
+  /** Counts of dead-lettered and dropped records. Each field is merged by taking the maximum. */
   readonly givenUp?: GivenUp | undefined;
 }
 
-/** Without state: start offset and count are -1, the epochs 0. */
+/** If there is no state, the start offset and count are -1, and the epochs are 0. */
 export interface StateSummary {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
@@ -66,12 +78,15 @@ export interface StateSummary {
 export type PersisterError =
   /** A newer leader has read the state. */
   | "FENCED_LEADER_EPOCH"
-  /** The state was initialized again since it was read (offsets altered, or the group deleted and made again): drop what is cached, and read. */
+  /**
+   * The state was reinitialized since it was read, because offsets were altered or the group was recreated. The caller
+   * must discard its cached state and read again.
+   */
   | "FENCED_STATE_EPOCH"
   /** The state is not initialized, or was deleted. */
   | "INVALID_REQUEST"
   | "UNKNOWN_TOPIC_OR_PARTITION"
-  /** No answer by the deadline, or the call is no longer wanted. A change may have been made or not. */
+  /** The call timed out or was cancelled. The change may or may not have been made. */
   | "COORDINATOR_NOT_AVAILABLE"
   | "UNKNOWN_SERVER_ERROR";
 
@@ -80,7 +95,7 @@ export type Persisted<Value = null> =
   | { readonly ok: false; readonly error: PersisterError; readonly message: string };
 
 export interface CallOptions {
-  /** Asked before each retry: a caller that no longer leads or coordinates returns false. */
+  /** Checked before each retry. Returns false if the caller is no longer the leader or coordinator. */
   readonly isWanted?: () => boolean;
 }
 
@@ -91,7 +106,9 @@ export interface Persister {
   /** Also fences leaders of lower epochs. A leader reads before it writes. */
   read(key: SharePartitionKey, leaderEpoch: number, options?: CallOptions): Promise<Persisted<ShareState>>;
   write(key: SharePartitionKey, write: StateWrite, options?: CallOptions): Promise<Persisted>;
-  /** Succeeds too where there is no state, or no topic. State of an epoch above `stateEpoch` stays: the call is fenced. */
+  /**
+   * Also succeeds if the state or topic does not exist. The call is fenced if the stored epoch is above `stateEpoch`.
+   */
   delete(key: SharePartitionKey, stateEpoch: number, options?: CallOptions): Promise<Persisted>;
   readSummary(key: SharePartitionKey, options?: CallOptions): Promise<Persisted<StateSummary>>;
 }

@@ -1,6 +1,6 @@
 /**
- * Share sessions: the partitions that a member fetches from this broker, and the epoch of its next request. Unlike a fetch session, one is never evicted. It ends with its
- * final request, or with the connection that opened it.
+ * Share sessions: the partitions that a member fetches from this broker, and the epoch of its next request. Unlike a
+ * fetch session, one is never evicted. It ends with its final request, or with the connection that opened it.
  */
 import type { MemoryShare } from "../../platform/world/memory.js";
 import type { Uuid } from "../../platform/base/ids.js";
@@ -13,9 +13,12 @@ import { fits, groupAsClient, SESSION_BYTES, SESSION_PARTITION_BYTES } from "./s
 export const INITIAL_EPOCH = 0;
 export const FINAL_EPOCH = -1;
 const INT32_MAX = 0x7fffffff;
-/** Partitions that do not exist count too. */
+/** The maximum number of partitions in one session, including nonexistent ones. */
 export const SESSION_PARTITIONS_MAX = 20_000;
-/** All sessions together have at most so many for each session that the broker allows: a million by default, or some 150 MB. */
+/**
+ * The total partition limit of all sessions is this value times the session limit: by default a million partitions, or
+ * about 150 MB.
+ */
 const MEAN_PARTITIONS_MAX = 500;
 
 export interface TopicPartition {
@@ -24,7 +27,7 @@ export interface TopicPartition {
 }
 
 export interface SessionPartition extends TopicPartition {
-  /** What the last response said of it; null before the first. */
+  /** The partition's error code in the last response, or null before the first response. */
   reported: ErrorName | null;
 }
 
@@ -35,12 +38,12 @@ export interface Member {
 
 export interface ShareSession extends Member {
   epoch: number;
-  /** Those that were served longest ago come first. */
+  /** The session's partitions, least recently served first. */
   readonly partitions: Map<string, SessionPartition>;
   isClosed: boolean;
-  /** What is counted for it in the memory budget. */
+  /** The bytes charged to the memory budget for this session. */
   bytes: number;
-  /** Called when it ends. */
+  /** Callbacks that run when the session ends. */
   readonly closers: Set<() => void>;
 }
 
@@ -48,7 +51,9 @@ export interface SessionParts {
   readonly memory: MemoryShare;
   readonly maxSessions: () => number;
   readonly isConsuming: (groupId: string) => boolean;
-  /** Not called for a session that its member replaces: it keeps its records. */
+  /**
+   * Called when a session closes, but not when a member replaces its session, because it keeps its acquired records.
+   */
   readonly onMemberGone: (member: Member) => void;
 }
 
@@ -69,7 +74,7 @@ export class ShareSessions {
     return count;
   }
 
-  /** Ends a session that has grown, if all together have too many partitions now. */
+  /** Closes a session that has just grown if the total partition limit of all sessions is exceeded. */
   closeIfExcessive(session: ShareSession): Refusal | null {
     const max = Math.max(SESSION_PARTITIONS_MAX, MEAN_PARTITIONS_MAX * this.parts.maxSessions());
     if (this.partitionCount <= max) return null;
@@ -80,14 +85,14 @@ export class ShareSessions {
     );
   }
 
-  /** Counts the session after a request has updated it, and ends it if it has grown beyond the memory. */
+  /** Updates the session's memory usage after a request, and closes the session if its growth exceeds the budget. */
   account(session: ShareSession): Refusal | null {
     const { memory } = this.parts;
     const { groupId, memberId, partitions } = session;
     const bytes =
       SESSION_BYTES + stringBytes(groupId) + stringBytes(memberId) + partitions.size * SESSION_PARTITION_BYTES;
     const growth = bytes - session.bytes;
-    // The members of a group that is consuming here reconnect and are replaced, and use the reserve for that.
+    // Groups that already consume here may use the memory reserve, so that their members can reconnect or be replaced.
     const isKnown = session.bytes > 0 || this.parts.isConsuming(groupId);
     session.bytes = bytes;
     memory.add(growth);
@@ -132,7 +137,7 @@ export class ShareSessions {
     return session;
   }
 
-  /** The session of a request that is not the first. Its epoch is used up. */
+  /** Looks up an existing session, and validates and increments its epoch. */
   resume({ groupId, memberId }: Member, epoch: number): ShareSession | Refusal {
     if (epoch === INITIAL_EPOCH)
       return refusal("INVALID_SHARE_SESSION_EPOCH", "Only ShareFetch can open a share session.");

@@ -1,8 +1,10 @@
 /**
- * One share fetch: waits for its turn in the partitions of its session, reads, acquires, and waits until the raised delivery counts are stored.
+ * Executes one share fetch:
  *
- *   queued ──its turn, and records──▶ read ─▶ acquire ─▶ leaves the queues ─▶ committed ─▶ locks start ─▶ response
- *                                                                                └─ not committed, or the member is gone: undone
+ * 1. Queue at each partition of the session, until it is this fetch's turn and records are available.
+ * 2. Read and acquire records, and leave the queues.
+ * 3. Wait until the incremented delivery counts are committed.
+ * 4. Start the locks and respond. If the write failed or the member is gone, undo the acquisition instead.
  */
 import { bytesTotal } from "../../platform/base/bytes.js";
 import { offset } from "../../platform/base/ids.js";
@@ -27,7 +29,7 @@ export interface FetchOptions extends Demand {
   readonly memory?: ReadMemory | undefined;
   /** Would these bytes exceed the client's quota? Then they are not acquired, and the fetch ends. */
   readonly withholds: (bytes: number) => boolean;
-  /** The response would reach nobody who can acknowledge it. */
+  /** Whether the member is gone, so that nobody could acknowledge the records in the response. */
   readonly isGone: () => boolean;
   /** Receives a function that ends the wait early. */
   readonly onCancel: (cancel: () => void) => void;
@@ -43,7 +45,7 @@ export interface Fetched {
 export interface FetchOutcome {
   /** One for each partition, in order. */
   readonly partitions: readonly Fetched[];
-  /** Gives the memory of the records back. */
+  /** Releases the memory of the records. */
   release(): void;
 }
 
@@ -68,7 +70,7 @@ export class ShareFetch {
   readonly #releases: (() => void)[] = [];
   #records = 0;
   #bytes = 0;
-  /** The next look at the partitions is the last. */
+  /** The wait has ended, so the next attempt to acquire records is the last. */
   #isDue: boolean;
   #isWithheld = false;
   #isWoken = false;
@@ -121,12 +123,12 @@ export class ShareFetch {
       const hasRead = isEnough && (await this.#acquireAll());
       if (isLast || this.#records > 0 || this.#isWithheld) return;
       if (hasRead)
-        await this.world.clock.yield(); // nothing but gaps or aborted records, and there may be millions
+        await this.world.clock.yield(); // The read found only gaps or aborted records, and millions more may follow.
       else await new Promise<void>((resolve) => (this.#isWoken ? resolve() : (this.#resume = resolve)));
     }
   }
 
-  /** Joins the partition's queue, again if its state has to be loaded again. */
+  /** Opens the share partition and joins its fetch queue. Reopens it if its state became stale. */
   #open(entry: Entry): void {
     const closed = entry.partition?.closed;
     if (entry.refusal !== null || closed === null) return;
@@ -136,14 +138,17 @@ export class ShareFetch {
     else entry.refusal = found;
   }
 
-  /** An error that the member knows already does not end the wait for its other partitions: it would ask again at once. */
+  /**
+   * An error that was already reported does not end the wait for the other partitions, because the member would
+   * immediately fetch again.
+   */
   #hasErrorsToReport(): boolean {
     const entries = this.#entries;
     const isNews = ({ refusal, of }: Entry) => refusal !== null && refusal.error !== of.reported;
     return entries.some(isNews) || entries.every(({ refusal }) => refusal !== null);
   }
 
-  /** Also true if waiting would not add records. */
+  /** Whether `minBytes` are available, or so many records that waiting could not add any to the response. */
   #hasMinBytes(): boolean {
     const { minBytes, maxRecords } = this.options;
     if (minBytes <= 1) return true;
@@ -213,7 +218,8 @@ export class ShareFetch {
     const acquired = heldBy(state, holder);
     const records = recordsOf(read, acquired, stored);
     const bytes = records.reduce((sum, { length }) => sum + length, 0);
-    if (this.#bytes > 0 && this.#bytes + bytes > this.options.maxBytes) return false; // only the first batch may (KIP-74)
+    // Only the first batch may exceed `maxBytes` (KIP-74).
+    if (this.#bytes > 0 && this.#bytes + bytes > this.options.maxBytes) return false;
     this.#isWithheld = this.options.withholds(bytes);
     if (this.#isWithheld) return false;
     partition.change(state);
@@ -230,7 +236,10 @@ export class ShareFetch {
     entry.refusal = why;
   }
 
-  /** If the coordinator does not answer, the response is empty: Kafka's clients know no error for that. */
+  /**
+   * Waits until the acquisitions are committed. If the share coordinator does not respond, the response is empty,
+   * because Kafka clients have no error code for this case.
+   */
   async #store(): Promise<void> {
     const taken = this.#entries.filter(({ holder }) => holder !== null);
     const failures = await Promise.all(taken.map(async ({ partition }) => (await partition?.committed()) ?? null));
@@ -246,7 +255,9 @@ export class ShareFetch {
   }
 }
 
-/** How much a read from there would return, up to `maxBytes`. An error counts as enough: the read reports it. */
+/**
+ * Returns the bytes available at `from`, up to `maxBytes`. On error, returns `maxBytes` so that the read reports it.
+ */
 function bytesFrom({ replica, readableEnd }: SharePartition, from: number, maxBytes: number): number {
   try {
     const plan = replica.log.plan(offset(from), {

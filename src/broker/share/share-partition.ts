@@ -1,6 +1,7 @@
 /**
- * One share partition on its leader: drives the decisions of `in-flight/`. It lives from the first fetch until it is idle, the leadership moves, or the stored state turns
- * out to be no longer this one's. Locks end with it.
+ * One share partition on its leader, which drives the state machine in `in-flight/`. The object exists from the first
+ * fetch until the partition is idle, leadership moves, or the stored state is reinitialized. Closing it discards all
+ * locks.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ShareGroupSettings } from "../../controller/metadata/effective-group-settings.js";
@@ -36,41 +37,55 @@ export interface PartitionParts extends LoadParts {
   readonly onClosed: () => void;
 }
 
-/** `isStale`: this broker still leads, and the state has to be read again. */
+/**
+ * Why a share partition was closed. `isStale` means that this broker is still the leader, but must reload the state.
+ */
 export type Closed = Refusal & { readonly isStale?: true };
 
-/** A leader that hands out nothing writes nothing, so no write tells it that the group's offsets were altered. It asks this often. */
+/**
+ * How often the leader rereads the stored state. A leader that delivers nothing writes nothing, so no fenced write
+ * would reveal that the group's offsets were altered.
+ */
 const VALIDATE_MS = 5_000;
 /** While memory is short, a partition with this many ranges delivers no new records until earlier ones are done. */
 const FRAGMENTED_RANGES = 32;
 const STALE: Closed = { ...refusal("NOT_LEADER_OR_FOLLOWER", "The group's offsets were changed."), isStale: true };
 
 export class SharePartition {
-  /** Null while it is loading. */
+  /** The in-flight state, or null while loading. */
   state: InFlight | null = null;
   closed: Closed | null = null;
   leaderEpoch: number;
   stateEpoch = -1;
-  /** When a request last named it. */
+  /** When a request last used this partition. */
   usedMs: number;
   expiredLocks = 0;
-  /** The stored counts may include an acquisition that was undone. Only this memory knows that it was no delivery. */
+  /**
+   * Whether an acquisition was undone. The stored delivery counts may still include it, so only the in-memory counts
+   * are exact.
+   */
   hasUndone = false;
   readonly #fetches = new FetchQueue();
   readonly #clock: Expiry["sessions"];
   readonly #delays: Delays;
   readonly #unwatch: () => void;
   #writer: StateWriter | null = null;
-  /** It is stored in the same write as the records that it counts, so that none is counted twice. */
+  /**
+   * Counts of dead-lettered and dropped records. They are written together with the records' state, to avoid double
+   * counting.
+   */
   #givenUp: GivenUp | undefined;
   #nextOffset = Infinity;
   #countedBytes = 0;
-  /** The last write has failed. Nothing is acquired then, or each fetch would wait here with the records of its other partitions. */
+  /**
+   * Whether the last write failed. Acquisition pauses meanwhile, or each fetch would block here while holding records
+   * of its other partitions.
+   */
   #isStalled = false;
-  /** Nothing is acquired before the next validation. */
+  /** The cached state may be stale, so nothing is acquired until it has been validated. */
   #isDistrusted = false;
   #expiry: { readonly atMs: number; readonly timer: Timer } | null = null;
-  /** Infinity while a read is in flight. */
+  /** When the stored state was last read, or Infinity while a read is in flight. */
   #validatedMs = Infinity;
 
   constructor(
@@ -88,7 +103,7 @@ export class SharePartition {
     world.own(this.#load(), "loading a share partition");
   }
 
-  /** The time of locks. */
+  /** The current time on the clock that locks use. */
   get nowMs(): number {
     return this.#clock.nowMs();
   }
@@ -97,20 +112,20 @@ export class SharePartition {
     return this.#writer?.isWriting === true;
   }
 
-  /** Nothing is lost if it leaves memory. */
+  /** Whether the partition can be evicted from memory without losing anything. */
   get isIdle(): boolean {
     const isBusy = this.state?.ranges.some(({ lock, letter }) => lock !== null || letter !== null) === true;
     return !isBusy && !this.isWriting && this.#fetches.isEmpty && this.#delays.isEmpty;
   }
 
-  /** The end of what the group may read. */
+  /** The last stable offset or the high watermark, depending on the group's isolation level. */
   get readableEnd(): number {
     return this.parts.rules().isolationLevel === "read_committed"
       ? this.replica.lastStable
       : this.replica.highWatermark;
   }
 
-  /** Offsets up to the high watermark that are not done (KIP-1226). */
+  /** The number of offsets below the high watermark that are neither acknowledged nor archived (KIP-1226). */
   get lag(): number {
     const { state, replica } = this;
     return state === null ? 0 : Math.max(0, replica.highWatermark - state.start - countOf(state.ranges, isDone));
@@ -133,12 +148,14 @@ export class SharePartition {
     this.#wakeFirst();
   }
 
-  /** Where this fetch may acquire now; null if there is nothing, or it is not its turn. */
+  /**
+   * Returns the offset from which the fetch may acquire, or null if there are no records or it is another fetch's turn.
+   */
   offerTo(wake: () => void): number | null {
     return this.#hasRecords && this.#fetches.hasTurn(wake) ? this.#nextOffset : null;
   }
 
-  /** This fetch waits for more than there is: the next one may have it. */
+  /** Lets the next fetch in the queue acquire, because this fetch is waiting for more bytes than are available. */
   passTurn(wake: () => void): void {
     if (!this.#hasRecords || this.#fetches.first !== wake) return;
     this.#fetches.pass(wake);
@@ -162,13 +179,15 @@ export class SharePartition {
     return await this.committed();
   }
 
-  /** Null once every change until now is stored. */
+  /** Resolves with null once all changes so far are committed, or with the write's error. */
   async committed(): Promise<Refusal | null> {
     const outcome = await this.#writer?.committed();
     return outcome === undefined || outcome.ok ? null : (this.closed ?? toRefusal(outcome));
   }
 
-  /** Ends an acquisition whose write is over. */
+  /**
+   * Completes an acquisition after its write: starts the locks if the records are delivered, and otherwise undoes it.
+   */
   settle(holder: Holder, { isDelivered }: { readonly isDelivered: boolean }): void {
     if (this.state === null) return;
     const untilMs = this.nowMs + this.parts.rules().recordLockDurationMs;
@@ -181,7 +200,7 @@ export class SharePartition {
     if (this.state !== null) this.change(releaseMember(this.state, memberId, this.parts.rules()));
   }
 
-  /** Takes the next state, and has it stored. */
+  /** Applies the new state and schedules its write. */
   change(next: InFlight): void {
     if (next === this.state || this.closed !== null) return;
     const { state, letters } = takeLetters(next);
@@ -191,19 +210,24 @@ export class SharePartition {
     if (letters.length > 0) this.world.own(this.#sendLetters(letters), "writing dead letters");
   }
 
-  /** The group may be empty now, which is when its offsets are altered. */
+  /** Marks the cached state as possibly stale. The group may now be empty, which allows its offsets to be altered. */
   distrust(): void {
     this.#isDistrusted = this.state !== null;
   }
 
-  /** Asks whether the stored state is still this one's. Fetches go on meanwhile: their writes would be fenced. */
+  /**
+   * Checks that the stored state has not been reinitialized. Fetches continue meanwhile, because stale writes are
+   * fenced.
+   */
   validate(): void {
     if (this.#validatedMs === Infinity) return;
     this.#validatedMs = Infinity;
     this.world.own(this.#validate(), "validating a share partition");
   }
 
-  /** Locks survive the very next leader epoch, since no other broker can have led in between. */
+  /**
+   * Handles a change of the replica. Locks survive a leader epoch bump of one, because no other broker led in between.
+   */
   onReplicaMoved(): void {
     const { role, epoch, log } = this.replica;
     if (role.name !== "leader" || log.isClosed) return this.close(NOT_LEADER);
@@ -287,7 +311,10 @@ export class SharePartition {
     return this.closed !== null;
   }
 
-  /** Only records that are stored as archiving get a letter: any other could still be delivered and accepted after a failover. */
+  /**
+   * Sends dead letters only after the archiving state is committed. Until then, a new leader could still deliver the
+   * records and have them accepted.
+   */
   async #sendLetters(letters: readonly DeadRecords[]): Promise<void> {
     while ((await this.committed()) !== null) if (this.closed !== null) return;
     const outcome = await this.parts.deadLetters.send(this.key, letters, this.#isWanted);
@@ -336,7 +363,7 @@ export class SharePartition {
     if (!this.#fetches.isEmpty && this.#hasRecords) this.#fetches.first?.();
   }
 
-  /** An earlier timer is left alone: it finds nothing, and sets the next. */
+  /** An earlier timer is kept. It finds no expired locks when it fires, and schedules the next check. */
   #armExpiry(atMs: number): void {
     if (atMs >= (this.#expiry?.atMs ?? Infinity)) return;
     this.#expiry?.timer.cancel();

@@ -1,12 +1,15 @@
 /**
- * The door of `share/`: the share partitions that this broker leads (KIP-932). In a share group many members read one partition; each record is locked for one of them,
- * and acknowledged by itself.
+ * The share partitions that this broker leads (KIP-932), and the entry point of `share/`. Many members of a share group
+ * read one partition. Each record is locked for one member and acknowledged individually.
  *
- *   ShareFetch, ShareAcknowledge ─▶ sessions.ts ─▶ share-fetch.ts ─▶ share-partition.ts ─▶ state-writer.ts ─▶ persister.ts ─▶ state/ (the coordinator)
- *                                                    log-reader.ts      in-flight/ decides      dead-letters/
+ *   request ─▶ sessions.ts ─▶ share-fetch.ts ─▶ share-partition.ts ─▶ state-writer.ts ─▶ persister.ts ─▶ state/
  *
- * Unlike Kafka, the raised delivery count is stored before records leave. So no record is delivered beyond its limit however often leaders die, and a deposed leader
- * delivers nothing. An acknowledgement is answered once it is committed.
+ * log-reader.ts reads the records, `in-flight/` has their state machine, `dead-letters/` writes dead letters, and
+ * `state/` is the share coordinator.
+ *
+ * Unlike in Kafka, the incremented delivery count is stored before records are sent. A record therefore never exceeds
+ * its delivery limit, however often leaders fail, and a deposed leader delivers nothing. An acknowledgement succeeds
+ * only after it is committed.
  */
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import { shareGroupSettings, type BrokerNumbers } from "../../controller/metadata/effective-group-settings.js";
@@ -34,7 +37,10 @@ export interface SharePartitionsParts {
   readonly deadLetters: DeadLetters;
 }
 
-/** A partition in which nothing is held leaves memory once no request has named it for so long, or its group has no session here. */
+/**
+ * A share partition without locks or pending work is evicted after this time without requests, or when its group has no
+ * session on this broker.
+ */
 export const IDLE_MS = 300_000;
 const SWEEP_MS = 30_000;
 
@@ -48,7 +54,7 @@ export class SharePartitions {
   readonly counts = new ShareCounts();
   readonly #groups = new Map<string, Group>();
   #waitingFetches = 0;
-  /** Runs only while a partition is in memory. */
+  /** The timer for evicting idle partitions. It runs only while any partition is in memory. */
   #sweep: Timer | null = null;
   #isClosed = false;
 
@@ -69,12 +75,12 @@ export class SharePartitions {
     return this.#waitingFetches;
   }
 
-  /** The group's settings in force. */
+  /** Returns the group's effective settings. */
   rules(groupId: string): GroupRules {
     return (this.#groups.get(groupId)?.rules ?? this.#rulesOf(groupId))();
   }
 
-  /** Takes effect before it returns, and resolves once that is committed. */
+  /** Applies the acknowledgements synchronously, and resolves once they are committed. */
   async acknowledge(member: Member, where: TopicPartition, acknowledgements: readonly Acknowledgement[]) {
     const partition = this.#groups.get(member.groupId)?.partitions.get(keyOf(where.topicId, where.partition));
     const failure =
@@ -87,7 +93,7 @@ export class SharePartitions {
     return failure;
   }
 
-  /** @param partitions of the session, which exist and which the client may read */
+  /** @param partitions the session's partitions that exist and that the client may read */
   async fetch(
     session: ShareSession,
     partitions: readonly SessionPartition[],
@@ -105,7 +111,7 @@ export class SharePartitions {
     return outcome;
   }
 
-  /** Those in memory, of one group or of all. */
+  /** Returns the share partitions in memory, for one group or for all groups. */
   partitions(groupId?: string): readonly SharePartition[] {
     const groups = groupId === undefined ? [...this.#groups.values()] : [this.#groups.get(groupId)];
     return groups.flatMap((group) => [...(group?.partitions.values() ?? [])]);
@@ -125,7 +131,8 @@ export class SharePartitions {
     const key = keyOf(topicId, partition);
     const known = this.#groups.get(groupId)?.partitions.get(key);
     if (known !== undefined) {
-      if (reported === null) known.validate(); // new in its session: offsets are altered while a group has no members
+      // The partition is new in this session, and its offsets may have been altered while the group was empty.
+      if (reported === null) known.validate();
       return known;
     }
     const replica = this.#leaderOf({ topicId, partition });
@@ -156,10 +163,11 @@ export class SharePartitions {
 
   #whyMissing(where: TopicPartition): Refusal {
     if (this.#leaderOf(where) === null) return NOT_LEADER;
-    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group has no acquired records in this partition."); // Kafka's error
+    // Kafka returns the same error code.
+    return refusal("UNKNOWN_TOPIC_OR_PARTITION", "The group has no acquired records in this partition.");
   }
 
-  /** They are read again with each new image. */
+  /** Returns a getter for the group's settings, which caches them until the metadata image changes. */
   #rulesOf(groupId: string): () => GroupRules {
     const { coordination, settings, deadLetters } = this.parts;
     let known: { readonly image: unknown; readonly rules: GroupRules } | null = null;

@@ -1,8 +1,10 @@
 /**
- * Keeps the stored state of one share partition up with the one in memory. One write is in flight, and the next has all that changed meanwhile: a group commit. A write
- * begins at the end of the tick, so that a request's acknowledgements and acquisitions share it.
+ * Persists the in-memory state of one share partition with group commit: one write is in flight, and the next contains
+ * all changes made meanwhile. A write begins at the end of the tick, so that it includes both a request's
+ * acknowledgements and its acquisitions.
  *
- * Memory is never rolled back. After a write that failed or whose outcome is unknown, the difference to the last committed state is written again.
+ * The in-memory state is never rolled back. If a write fails or its outcome is unknown, the difference from the last
+ * committed state is written again.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
 import type { GivenUp } from "../../protocol/wire/internal/given-up.js";
@@ -27,9 +29,9 @@ type Waiter = (outcome: Persisted) => void;
 
 export class StateWriter {
   #stored: Stored;
-  /** The newest state, unless a write has taken it. */
+  /** The latest state, or null if a write already includes it. */
   #unwritten: InFlight | null = null;
-  /** Of the newest state, and what this writer has last stored. */
+  /** The counts of dead-lettered and dropped records: the latest values, and the last stored values. */
   #givenUp: GivenUp | undefined;
   #storedGivenUp: GivenUp | undefined;
   #waitingForNext: Waiter[] = [];
@@ -63,7 +65,7 @@ export class StateWriter {
     this.world.own(this.#run(), "writing share state");
   }
 
-  /** Resolves once all that was saved until now is committed, or a write of it has failed. */
+  /** Resolves once all state saved so far is committed, or its write has failed. */
   committed(): Promise<Persisted> {
     if (this.#isClosed || !this.#isWriting) return Promise.resolve(this.#isClosed ? CLOSED : COMMITTED);
     return new Promise((resolve) =>
@@ -92,7 +94,7 @@ export class StateWriter {
     this.#isWriting = false;
   }
 
-  /** A retry is written even if nothing is left of the change: it shows when the coordinator is back. */
+  /** A retry is sent even if no changes remain, to detect when the coordinator is available again. */
   async #writeChanges(state: InFlight, { isRetry }: { readonly isRetry: boolean }): Promise<Persisted> {
     const next = toStored(state);
     const stateBatches = changedBatches(this.#stored, next);

@@ -1,13 +1,13 @@
-/** What waits at one share partition: fetches, and records whose release is delayed. */
+/** A share partition's queue of waiting fetches, and its timers for delayed redelivery. */
 import type { Timer } from "../../platform/world/clock.js";
 import { expiryOf } from "../../platform/world/expiry.js";
 import type { World } from "../../platform/world/world.js";
 import type { Delay, InFlight } from "./in-flight/ranges.js";
 
 /**
- * The fetches that wait at one share partition, by their wake-up calls. Only the first may acquire: so members take
- * turns, and do not read the same records. A fetch for which there are too few bytes passes its turn, and has another
- * once the partition has changed.
+ * Waiting fetches are identified by their wake-up callbacks. Only the first in the queue may acquire, so members take
+ * turns and do not read the same records. A fetch that needs more bytes passes its turn, and is requeued when the
+ * partition changes.
  */
 type Wake = () => void;
 
@@ -38,7 +38,8 @@ export class FetchQueue {
   }
 
   /**
-   * What all have passed over is for any of them: its time may be over, or its other partitions may make up the bytes.
+   * If all fetches have passed their turn, any of them may acquire, because its wait may have expired or its other
+   * partitions may supply the missing bytes.
    */
   hasTurn(wake: Wake): boolean {
     return this.#waiting.size === 0 ? this.#passed.has(wake) : this.first === wake;
@@ -69,8 +70,8 @@ export class Delays {
   }
 
   /**
-   * Starts those that are new. In a test a delay ends by either clock: one that stands still holds no job back, and
-   * `advance` skips the wait.
+   * Starts timers for new delays. In the test kit, either of two clocks ends a delay, so that a frozen test clock does
+   * not block redelivery and `advance` skips the wait.
    */
   start({ ranges }: InFlight): void {
     const clocks = [...new Set([this.world.clock, expiryOf(this.world).sessions])];

@@ -1,4 +1,6 @@
-/** InitProducerId with a transactional id: the previous producer is fenced, and its open transaction is aborted first. */
+/**
+ * InitProducerId with a transactional id: the previous producer is fenced, and its open transaction is aborted first.
+ */
 import type { BeginError, ProducerOutcome } from "./requests.js";
 import { abortOpen } from "./end.js";
 import {
@@ -18,7 +20,7 @@ import {
 
 export interface Begin {
   readonly timeoutMs: number;
-  /** The id and epoch that the producer has (KIP-360); null for a new one. */
+  /** The producer's current id and epoch (KIP-360), or null for a new producer. */
   readonly current: ProducerIdAndEpoch | null;
 }
 
@@ -72,7 +74,7 @@ export function begin(
   return given({ producerId, producerEpoch: repeated ? producerEpoch : producerEpoch + 1 }, previousProducerId);
 }
 
-/** The same request as before: its response was lost. */
+/** Whether this is a retry of the previous request, whose response was lost. */
 function isRepeated(transaction: Transaction, current: ProducerIdAndEpoch): boolean {
   const { producerId, producerEpoch, previousProducerId, shownEpoch } = transaction;
   return (

@@ -1,16 +1,23 @@
-/** A backup holds back commits for a moment, so that no transaction is half written while it notes where the partitions end. A hold ends by itself. */
+/**
+ * A hold briefly pauses transaction commits, so that no commit has only some of its markers while a backup records the
+ * partitions' end offsets. Holds expire automatically.
+ */
 import { someNames } from "../../platform/format/lists.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { within } from "../../platform/world/within.js";
 import { eachPartition } from "./transaction.js";
 import type { TransactionShard } from "./transaction-shard.js";
 
-/** Below the request timeout of clients. */
+/** The maximum duration of a hold, which is below the clients' request timeout. */
 export const HOLD_MAX_MS = 10_000;
 const HOLDS_MAX = 16;
 const NAMED_PARTITIONS = 10;
 
-/** Waits for the markers of decided commits; an abort is absent from a backup with or without its own. @returns one that still lacks some, in words */
+/**
+ * Waits up to `ms` for the markers of prepared commits. Aborted transactions are excluded from a backup with or without
+ * their markers.
+ * @returns a description of a transaction that still lacks markers, or null
+ */
 export async function unmarkedAfter(clock: Clock, ms: number, shards: readonly TransactionShard[]) {
   const unmarked = new Set<{ readonly shard: TransactionShard; readonly id: string }>();
   for (const shard of shards)
@@ -25,7 +32,7 @@ export async function unmarkedAfter(clock: Clock, ms: number, shards: readonly T
 }
 
 export class CommitHolds {
-  /** What cancels the timer and the watch of each. */
+  /** For each holder, a function that cancels its timer and its disconnect listener. */
   readonly #holds = new Map<object, () => void>();
   readonly #waiting: (() => void)[] = [];
 
@@ -36,8 +43,8 @@ export class CommitHolds {
   }
 
   /**
-   * @param watch calls back if the holder is gone, and returns how to unsubscribe
-   * @returns false if there are too many, or the holder has one
+   * @param watch registers a callback for when the holder disconnects, and returns a function that unregisters it
+   * @returns false if there are too many holds, or the holder already has one
    */
   begin(holder: object, forMs: number, watch: (end: () => void) => () => void): boolean {
     if (this.#holds.size >= HOLDS_MAX || this.#holds.has(holder)) return false;
@@ -50,7 +57,7 @@ export class CommitHolds {
     return true;
   }
 
-  /** @returns false if it had ended before */
+  /** @returns false if the hold had already ended */
   end(holder: object): boolean {
     this.#holds.get(holder)?.();
     const wasHeld = this.#holds.delete(holder);
@@ -58,7 +65,7 @@ export class CommitHolds {
     return wasHeld;
   }
 
-  /** Returns once there is no hold, or after the longest time of one. */
+  /** Waits until no hold is active, for at most HOLD_MAX_MS. */
   async wait(): Promise<void> {
     const { clock } = this;
     for (const untilMs = clock.nowMs() + HOLD_MAX_MS; this.isHeld && clock.nowMs() < untilMs;)

@@ -1,4 +1,7 @@
-/** The entry to `transactions/`: the requests that a transaction coordinator serves, as plain data. Each goes to the shard of its transactional id. */
+/**
+ * The transaction coordinator, and the entry point of `transactions/`. It takes requests as plain data, and routes each
+ * to the shard (the partition of `__transaction_state`) of its transactional id.
+ */
 import type { MemoryClient } from "../../platform/world/memory.js";
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
@@ -46,11 +49,14 @@ import {
 import { TransactionShard } from "./transaction-shard.js";
 import { TRANSACTIONS_TOPIC } from "./transactions-topic.js";
 
-/** Below the default max.message.bytes of a topic, with room for a header. */
+/** Leaves space for the batch header below the default `max.message.bytes`. */
 const BATCH_MAX_BYTES = 1_000_000;
 /** No longer than the shortest request timeout of clients. */
 const COMMIT_TIMEOUT_MS = 5_000;
-/** How long a request may wait for the markers of the last transaction. One from another broker holds up all producers there, since they share a connection. */
+/**
+ * How long a request may wait for the previous transaction's markers. A request from another broker blocks all of that
+ * broker's producers, because they share a connection.
+ */
 const ENDING_WAIT_MS = { client: 500, broker: 20 };
 
 type Rule<Reply> = (transaction: Transaction | null, context: DecideContext) => Decision<Reply>;
@@ -113,7 +119,10 @@ export class TransactionCoordinator {
     this.#work = [this.holds, markers, this.#housekeeping, new HangingTransactions(world, parts, this)];
   }
 
-  /** The broker that coordinates a transactional id, on the listener that the client connected to. The first call creates their topic. */
+  /**
+   * Returns the coordinator of a transactional id on the client's listener. The first call creates
+   * `__transaction_state`.
+   */
   find(transactionalId: string, listener: string): CoordinatorLocation {
     const missing = this.#features.missing();
     if (missing !== null) return coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", missing);
@@ -121,7 +130,7 @@ export class TransactionCoordinator {
     return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#topic.begin());
   }
 
-  /** The same for another broker that asks about partitions; null while there is none. */
+  /** Returns the coordinator's node id for partition verification requests, or null if there is no coordinator. */
   coordinatorOf(transactionalId: string): NodeId | null {
     const topic = this.#coordination.image.topic(TRANSACTIONS_TOPIC);
     return topic?.partition(coordinatorPartition(transactionalId, topic.partitionCount))?.leader ?? null;
@@ -152,7 +161,7 @@ export class TransactionCoordinator {
     );
   }
 
-  /** All or none: one bad partition fails all. */
+  /** Handles AddPartitionsToTxn atomically: if one partition fails, all fail. */
   async addPartitions(
     producer: TransactionalProducer,
     partitions: readonly TopicPartition[],
@@ -166,7 +175,10 @@ export class TransactionCoordinator {
     return await this.#add({ producer, partitions, epochRises: false }, "client");
   }
 
-  /** For partition leaders: one error for each. With `add` a partition joins the transaction first (KIP-890). */
+  /**
+   * Verifies for a leader that partitions are in the transaction, and returns an error code for each. With `add`, they
+   * are added first (KIP-890).
+   */
   async verifyPartitions(
     producer: TransactionalProducer,
     partitions: readonly TopicPartition[],
@@ -215,7 +227,7 @@ export class TransactionCoordinator {
       const next = abortOpen(transaction, context);
       return next === null ? NEEDS_PRODUCER_ID : { do: "write", next, reply: null };
     };
-    await this.#decide(transactionalId, rule, () => null); // if it fails, the next round tries again
+    await this.#decide(transactionalId, rule, () => null); // On failure, the next timeout check retries.
   }
 
   // ---- admin requests
@@ -229,7 +241,7 @@ export class TransactionCoordinator {
     });
   }
 
-  /** The ids that are coordinated here. */
+  /** Lists the transactional ids that this broker coordinates. */
   async list(filter: TransactionFilter): Promise<Outcome<readonly ListedTransaction[], Unavailable>> {
     const read = await this.collect(
       filter,
@@ -239,7 +251,7 @@ export class TransactionCoordinator {
     return read.ok ? { ok: true, value: read.value.flat() } : read;
   }
 
-  /** Adds the matching ids to one list for each shard, in slices. */
+  /** Collects the matching transactions into one list per shard, yielding to the event loop periodically. */
   async collect<List>(
     filter: TransactionFilter,
     create: () => List,
@@ -260,7 +272,10 @@ export class TransactionCoordinator {
     });
   }
 
-  /** Waits until all commits that are decided by now have their markers. @returns null if they have, else what is in the way */
+  /**
+   * Waits until the markers of all prepared commits are written.
+   * @returns null on success, or the reason for failure
+   */
   async whenMarked(withinMs: number): Promise<string | null> {
     const before = this.#runtime.contexts();
     if (before.some(({ loaded }) => !loaded)) return "a transaction coordinator is loading";
@@ -273,14 +288,14 @@ export class TransactionCoordinator {
     return isSame && errors.every((error) => error === null) ? null : "a transaction coordinator has moved";
   }
 
-  /** The partitions that are led here; the epoch is -1 while one is loading. */
+  /** Returns the partitions of `__transaction_state` that this broker leads, with epoch -1 for those still loading. */
   coordinated(): readonly { readonly partition: number; readonly leaderEpoch: number }[] {
     return this.#runtime
       .contexts()
       .map(({ partition, loaded, shard }) => ({ partition, leaderEpoch: loaded ? shard.log.epoch : -1 }));
   }
 
-  /** Plain data, by partition led here. */
+  /** Returns diagnostic counters for each partition that this broker leads. */
   inspect() {
     return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({
       partition,
@@ -297,8 +312,9 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Has the shard decide, with a new producer id if it needs one, and replies once that is allowed. While the markers of the last transaction are written, which takes a few
-   * milliseconds, the request waits: a client would back off for much longer before it retries.
+   * Runs `rule` on the shard, allocating a producer id if needed, and replies once the result is committed or
+   * confirmed. If the previous transaction's markers are being written, the request waits for those few milliseconds,
+   * because a client's retry backoff would take much longer.
    */
   async #decide<Reply>(
     transactionalId: string,

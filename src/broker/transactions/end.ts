@@ -1,8 +1,9 @@
 /**
- * EndTxn, and the other ways in which a transaction ends. The decision is one record; once that is committed, the markers are written.
+ * EndTxn, and the other ways in which a transaction ends. The decision is one record; once that is committed, the
+ * markers are written.
  *
- * Where the epoch is bumped with each transaction (KIP-890), the decision bumps it, and markers carry the new one: late requests of the old transaction
- * are recognized by their epoch, and so is a retried EndTxn.
+ * Where the epoch is bumped with each transaction (KIP-890), the decision bumps it, and markers carry the new one: late
+ * requests of the old transaction are recognized by their epoch, and so is a retried EndTxn.
  */
 import { assert } from "../../platform/base/assert.js";
 import type { EndError, ProducerOutcome } from "./requests.js";
@@ -47,7 +48,7 @@ export function end(
   }
   if (!isOpen(transaction)) {
     if (repeated || !request.epochRises) return respondAgain(transaction, request);
-    // Nothing was written since the last transaction: there is nothing to commit, but producers abort to be sure of their state (KIP-890).
+    // The transaction is empty. There is nothing to commit, but a producer may abort to reach a known state (KIP-890).
     if (request.commit) return refuse("INVALID_TXN_STATE");
   }
   const next = decide(transaction, request, context);
@@ -62,7 +63,7 @@ function respondAgain(transaction: Transaction, { commit }: End): Decision<Produ
   return { do: "reply", reply: { ok: true, ...nextProducer(transaction) } };
 }
 
-/** @returns null where a fresh producer id is missing */
+/** @returns null if a new producer id is needed and the context has none */
 function decide(
   transaction: Transaction,
   { commit, epochRises }: Pick<End, "commit" | "epochRises">,
@@ -84,22 +85,23 @@ function decide(
 }
 
 /**
- * Aborts an open transaction on behalf of the coordinator: a new producer has taken the id, or the transaction has timed out. The epoch is bumped whatever version the
- * client speaks, so that its own late abort looks like a retry: it gets the next epoch, and continues with that (KAFKA-19367).
+ * Aborts an open transaction because a new producer has taken the transactional id, or the transaction has timed out.
+ * The epoch is bumped for every client version, so that the client's own late abort looks like a retry: the client
+ * receives the next epoch and continues with it (KAFKA-19367).
  *
- * @returns null where a fresh producer id is missing
+ * @returns null if a new producer id is needed and the context has none
  */
 export function abortOpen(transaction: Transaction, context: DecideContext): Transaction | null {
   assert(isOpen(transaction), "only an open transaction is aborted");
   return decide(transaction, { commit: false, epochRises: true }, context);
 }
 
-/** Has it been open for longer than its producer's timeout? */
+/** Whether the transaction has been open for longer than its timeout. */
 export function isOverdue(transaction: Transaction, wallMs: number): boolean {
   return isOpen(transaction) && wallMs - transaction.startedMs >= transaction.timeoutMs;
 }
 
-/** All markers are written. */
+/** Returns the state after all markers have been written. */
 export function complete(transaction: Transaction, wallMs: number): Transaction {
   const { producerId, nextProducerId, previousProducerId } = transaction;
   return {
@@ -114,8 +116,8 @@ export function complete(transaction: Transaction, wallMs: number): Transaction 
 }
 
 /**
- * Does the request carry the epoch that this very request has ended? Only where ending bumps the epoch: otherwise the previous epoch belongs to a fenced producer, which must
- * not get the epoch of its successor.
+ * Whether the request is a retry of the EndTxn that bumped the epoch. This applies only if ending a transaction bumps
+ * the epoch. Otherwise the previous epoch belongs to a fenced producer, which must not learn its successor's epoch.
  */
 function isRepeated(transaction: Transaction, { producerId, producerEpoch }: ProducerIdAndEpoch): boolean {
   const { status } = transaction;

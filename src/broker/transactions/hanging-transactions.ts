@@ -1,7 +1,8 @@
 /**
- * Finds and ends hanging transactions. A transaction stays open in a partition for ever if its marker is lost, by an unclean election or with a disk, and consumers with
- * read_committed never get past it. So partition leaders look for transactions that stay open, and ask the coordinators about them. Where none is ongoing, the leader writes the
- * marker again: a commit if the coordinator still knows that the transaction was committed, else an abort, since it may be incomplete.
+ * Finds and ends hanging transactions. If a marker is lost through an unclean election or a disk failure, the
+ * transaction stays open in that partition forever and blocks read_committed consumers. Partition leaders therefore
+ * query the coordinators about long-running transactions. If one is no longer ongoing, the leader rewrites its marker:
+ * a commit if the coordinator still knows that it was committed, and otherwise an abort, because it may be incomplete.
  */
 import { boundedDelayMs } from "../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../platform/base/ids.js";
@@ -17,24 +18,27 @@ import type { DescribeError, ListedTransaction, TransactionDescription, Transact
 export type KnownTransaction = Omit<TransactionDescription, "timeoutMs">;
 
 export interface CoordinatorLinks {
-  /** Transactions of these producers that the broker `at` coordinates; null if it could not answer for all its partitions. */
+  /**
+   * Returns these producers' transactions on the coordinator `at`, or null unless the result covers all its partitions.
+   */
   findTransactions(at: NodeId, producerIds: readonly bigint[]): Promise<readonly KnownTransaction[] | null>;
 }
 
-/** Younger transactions are taken for ongoing, and not asked about. */
+/** Transactions younger than this are assumed to be ongoing, and are not checked. */
 const OPEN_LONG_MS = 60_000;
 const INTERVAL_LEAST_MS = 10;
 const CONFIRM_MS = 5_000;
-/** Asked about in one round. */
+/** The maximum number of transactions to check in one round. */
 const PRODUCERS_MAX = 1_000;
 
 export type Resolution = "goes-on" | "commit" | "abort";
 
 /**
- * What to do with a transaction that is open in a partition.
+ * Decides whether a transaction that is open in a partition is still ongoing, or needs a commit or abort marker.
  *
- * @param known transactions, from all coordinators
- * @param verified partitions are verified before the first write (KIP-890), so that no record can come after the end of its transaction
+ * @param known the transactions that the coordinators reported
+ * @param verified whether partition verification (KIP-890) is enabled, so that no record can follow the end of its
+ *   transaction
  */
 export function resolve(open: OpenTransaction, known: readonly KnownTransaction[], verified = true): Resolution {
   const one = known.find(({ producerId }) => producerId === open.producerId);
@@ -50,7 +54,8 @@ export function resolve(open: OpenTransaction, known: readonly KnownTransaction[
     case "CompleteCommit":
       // The epoch was bumped by the end of this very transaction. Any other epoch belongs to another one.
       if (producerEpoch === open.producerEpoch + 1) return "commit";
-      // Without a bump, this may be the epoch of a later transaction, which then began after the last record of this one.
+      // Without a bump, this may be the epoch of a later transaction, which then began after the last record of this
+      // one.
       return producerEpoch === open.producerEpoch && startedMs <= open.lastTimestampMs && verified ? "commit" : "abort";
     default:
       return "abort";
@@ -62,16 +67,19 @@ interface Seen {
   readonly patienceMs: number;
 }
 
-/** What this asks of the transaction coordinator on this broker. */
+/** The required methods of the local transaction coordinator. */
 interface TransactionLookup {
   list(filter: TransactionFilter): Promise<Outcome<readonly ListedTransaction[], Unavailable>>;
   describe(transactionalId: string): Promise<Outcome<TransactionDescription | null, DescribeError>>;
 }
 
 export class HangingTransactions {
-  /** Open transactions: when each was first seen or last asked about, and how long to wait before the next time. */
+  /** For each open transaction, when it was first seen or last checked, and the delay until its next check. */
   #since: ReadonlyMap<string, Seen> = new Map();
-  /** Not ongoing by the last round. They are confirmed by a second one: a broker that has just become coordinator may have known less. */
+  /**
+   * Transactions that appeared to be hanging in the last round. A second round must confirm this, because a new
+   * coordinator may have had incomplete state.
+   */
   #suspects: ReadonlyMap<string, Resolution> = new Map();
   #closed = false;
 
@@ -107,7 +115,9 @@ export class HangingTransactions {
     }
   }
 
-  /** Transactions that have been open here for long, with a growing interval between two questions about the same. */
+  /**
+   * Returns the long-running transactions that are due for a check. A transaction's check interval doubles each time.
+   */
   #openLong(patienceMs: number): readonly OpenTransaction[] {
     const nowMs = this.world.clock.nowMs();
     const since = new Map<string, Seen>();
@@ -154,7 +164,7 @@ export class HangingTransactions {
     );
   }
 
-  /** Null unless the leaders of all partitions of the transactions topic have answered. */
+  /** Queries all transaction coordinators. Returns null unless every partition's leader responded. */
   async #askAll(producerIds: readonly bigint[]): Promise<readonly KnownTransaction[] | null> {
     const before = this.#leaders();
     if (before === null) return null;

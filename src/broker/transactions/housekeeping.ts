@@ -10,7 +10,10 @@ import type { TransactionShard } from "./transaction-shard.js";
 const UNCOMMITTED_MAX = 2_000;
 const EARLY_EXPIRY_INTERVAL_MS = 30_000;
 const INTERVAL_LEAST_MS = 10;
-/** Restarts must not keep postponing the hourly check, but producers need time to return after an outage. */
+/**
+ * The maximum delay of the first check. Restarts must not keep postponing the hourly check, but producers need time to
+ * return after an outage.
+ */
 const FIRST_CHECK_MS = 600_000;
 
 export class Housekeeping {
@@ -39,7 +42,7 @@ export class Housekeeping {
     );
   }
 
-  /** Memory is short, and the next regular check may be an hour away. */
+  /** Expires unused ids when memory is short, because the next regular check may be an hour away. */
   expireEarly(): void {
     const { clock } = this.world;
     if (clock.nowMs() < this.#nextEarlyExpiryMs) return;

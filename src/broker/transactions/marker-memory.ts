@@ -1,6 +1,7 @@
 /**
- * A marker creates producer state even in a partition that has rejected all of the producer's batches, and cannot be
- * rejected itself. So the coordinator checks before it adds the partition, for the replicas that its broker has.
+ * Checks the memory for producer state before a partition is added to a transaction. A marker creates producer state
+ * even in a partition that rejected all of the producer's batches, and markers cannot be rejected. The coordinator can
+ * check only the replicas on its own broker.
  */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { World } from "../../platform/world/world.js";
@@ -9,7 +10,10 @@ import { producerKey } from "../log/producers/producer-table.js";
 import type { ReplicaManager } from "../replication/replica-manager.js";
 import type { TopicPartition } from "./transaction.js";
 
-/** Above where `MemoryShare.admits` rejects the client that holds the most, and below where it rejects all. */
+/**
+ * The memory utilization limit for new producers. It lies between the levels at which `MemoryShare.admits` rejects the
+ * largest client and all clients.
+ */
 const NEW_PRODUCER_FILL = 0.85;
 
 export function markersFit(

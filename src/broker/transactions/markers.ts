@@ -1,6 +1,6 @@
 /**
- * Writes the markers that end a transaction to each of its partitions. Each write is retried until it succeeds, while the leader moves or is missing. Partitions of
- * deleted topics are skipped.
+ * Writes the markers that end a transaction to each of its partitions. Each write is retried until it succeeds, while
+ * the leader moves or is missing. Partitions of deleted topics are skipped.
  */
 import { backoffMs } from "../../platform/base/backoff.js";
 import { Coalesced } from "../../platform/base/coalesced.js";
@@ -45,7 +45,10 @@ export class MarkerWriter {
     this.#upToDate = new Coalesced(() => parts.coordination.confirmLease(CONFIRM_MS));
   }
 
-  /** Resolves once all markers are written. @param goesOn checked before each attempt: another broker may be the coordinator by now */
+  /**
+   * Resolves once all markers are written.
+   * @param goesOn checked before each attempt: another broker may be the coordinator by now
+   */
   async write(ended: EndedTransaction, goesOn: () => boolean): Promise<void> {
     const { transactionalId, partitions, ...end } = ended;
     await Promise.all(
@@ -60,7 +63,8 @@ export class MarkerWriter {
   async #writeMarker(where: TopicPartition, end: TransactionEnd, transactionalId: string, goesOn: () => boolean) {
     for (let tries = 1; goesOn() && !this.#closed; tries++) {
       const error = await this.#tryWrite(where, end);
-      // A later epoch has written there, so the marker had been written: its response was lost.
+      // INVALID_PRODUCER_EPOCH means that a later epoch has written, so an earlier attempt succeeded but its response
+      // was lost.
       if (error === "NONE" || error === "INVALID_PRODUCER_EPOCH") return;
       if (tries === LOG_AFTER_TRIES)
         this.world.logger.warn(
@@ -74,7 +78,7 @@ export class MarkerWriter {
   async #tryWrite(where: TopicPartition, end: TransactionEnd): Promise<ErrorName> {
     const { nodeId, coordination, replicas, links } = this.parts;
     const exists = () => (coordination.image.topic(where.topic)?.partition(where.partition) ?? null) !== null;
-    // The topic may be newer than the metadata here.
+    // The local metadata may be stale, so confirm it before treating the topic as deleted.
     if (!exists()) return (await this.#upToDate.run()) && !exists() ? "NONE" : "UNKNOWN_TOPIC_OR_PARTITION";
     const leader = coordination.image.topic(where.topic)?.partition(where.partition)?.leader ?? null;
     if (leader === null) return "LEADER_NOT_AVAILABLE";

@@ -1,4 +1,7 @@
-/** AddPartitionsToTxn: a partition is added to the transaction before anything is written to it, so that it gets a marker in the end. */
+/**
+ * AddPartitionsToTxn: a partition is added to the transaction before anything is written to it, so that it gets a
+ * marker in the end.
+ */
 import type { AddError, VerifyError } from "./requests.js";
 import {
   countPartitions,
@@ -14,7 +17,7 @@ import {
   type Transaction,
 } from "./transaction.js";
 
-/** Far more than a transaction writes to. The record with all of them is written again with each addition. */
+/** A generous limit on the partitions of one transaction. Each addition rewrites a record that lists them all. */
 export const PARTITIONS_MAX = 50_000;
 
 export function addPartitions(
@@ -47,7 +50,7 @@ export function addPartitions(
   };
 }
 
-/** For partition leaders, before the first batch of a transaction (KIP-890). */
+/** Checks that the partitions are in the transaction, before a leader appends the first batch (KIP-890). */
 export function verifyPartitions(
   transaction: Transaction | null,
   producer: ProducerIdAndEpoch,
@@ -62,8 +65,9 @@ export function verifyPartitions(
 
 function refusalOf(transaction: Transaction | null, producer: ProducerIdAndEpoch): AddError | null {
   if (transaction === null) return "INVALID_PRODUCER_ID_MAPPING";
+  // The next transaction begins while the markers of the last one are still being written.
   if (isEnding(transaction) && isProducer({ ...transaction, ...nextProducer(transaction) }, producer))
-    return "CONCURRENT_TRANSACTIONS"; // the next transaction begins while the markers of the last one are still being written
+    return "CONCURRENT_TRANSACTIONS";
   if (transaction.producerId !== producer.producerId) return "INVALID_PRODUCER_ID_MAPPING";
   return isProducer(transaction, producer) ? null : "PRODUCER_FENCED";
 }

@@ -10,13 +10,16 @@ import { eachPartition, isEnding, isOpen, type Transaction, type TopicPartition 
 export interface InitProducerRequest {
   readonly transactionalId: string;
   readonly timeoutMs: number;
-  /** The id and epoch that the producer has (KIP-360); null for a new one. */
+  /** The producer's current id and epoch (KIP-360), or null for a new producer. */
   readonly current: { readonly producerId: bigint; readonly producerEpoch: number } | null;
-  /** Who is charged for a new id. */
+  /** The client that is charged for the memory of a new transactional id. */
   readonly client?: MemoryClient;
 }
 
-/** Errors of every change. The last one means that the transaction has more partitions than fit into a record. */
+/**
+ * Errors that any write can return. UNKNOWN_SERVER_ERROR means that the transaction's partitions do not fit in a
+ * record.
+ */
 type ChangeError =
   Unavailable | "INVALID_REQUEST" | "PRODUCER_FENCED" | "CONCURRENT_TRANSACTIONS" | "UNKNOWN_SERVER_ERROR";
 export type BeginError = ChangeError | "INVALID_TRANSACTION_TIMEOUT";
@@ -25,7 +28,7 @@ export type VerifyError = AddError | "TRANSACTION_ABORTABLE";
 export type EndError = ChangeError | "INVALID_PRODUCER_ID_MAPPING" | "INVALID_TXN_STATE";
 export type DescribeError = Unavailable | "INVALID_REQUEST";
 
-/** On success it has the producer's id and epoch from now on. */
+/** On success, contains the id and epoch that the producer must use next. */
 export type ProducerOutcome<Error extends ErrorName> =
   | { readonly ok: true; readonly producerId: bigint; readonly producerEpoch: number }
   | { readonly ok: false; readonly error: Error };
@@ -36,7 +39,7 @@ export interface TransactionDescription {
    */
   readonly state: string;
   readonly timeoutMs: number;
-  readonly startedMs: number; // wall time, -1 without one
+  readonly startedMs: number; // Wall-clock time, or -1 if no transaction has started.
   readonly producerId: bigint;
   readonly producerEpoch: number;
   readonly partitions: readonly TopicPartition[];

@@ -1,4 +1,7 @@
-/** The records of `__transaction_state`, as Kafka 4.3 writes them: each has the whole state of one transactional id. In the state `Empty` the partitions are null. */
+/**
+ * The records of `__transaction_state`, as Kafka 4.3 writes them: each has the whole state of one transactional id. In
+ * the state `Empty` the partitions are null.
+ */
 import { TransactionLogKey, TransactionLogValue } from "../../protocol/wire/internal/transaction-log.js";
 import { encodeKey, encodeVersioned, TRANSACTION_LOG_KEY } from "../../protocol/wire/internal/prefix.js";
 import { ProtocolError, Reader } from "../../protocol/wire/schema.js";
@@ -36,7 +39,10 @@ export function transactionRecord(transactionalId: string, transaction: Transact
   return { key, value };
 }
 
-/** Parses the record in place, since a coordinator loads millions. @throws ProtocolError on bytes that are not such a record */
+/**
+ * Parses the record in place, since a coordinator loads millions.
+ * @throws ProtocolError on bytes that are not such a record
+ */
 export function decodeTransactionRecord({
   bytes,
   keyAt,
@@ -62,7 +68,8 @@ export function decodeTransactionRecord({
   return {
     transactionalId,
     transaction: {
-      status: status === "PrepareEpochFence" ? "PrepareAbort" : status, // its epoch is bumped already, and an abort was to follow
+      // In PrepareEpochFence, the epoch is already bumped and an abort is the next step.
+      status: status === "PrepareEpochFence" ? "PrepareAbort" : status,
       producerId: read.producerId,
       producerEpoch: read.producerEpoch,
       previousProducerId: read.previousProducerId,

@@ -1,6 +1,7 @@
 /**
- * All transactional ids of one partition of `__transaction_state`. A rule decides on the state of an id; its record is appended, and then replayed. Once the decision to end a
- * transaction is committed, the markers are written to its partitions, and then a record that completes it.
+ * All transactional ids of one partition of `__transaction_state`. A pure function computes an id's next state, whose
+ * record is appended and then replayed. Once a commit or abort decision is committed to the log, the markers are
+ * written to the transaction's partitions, followed by a record that completes the transaction.
  */
 import type { MemoryClient } from "../../platform/world/memory.js";
 import { assert } from "../../platform/base/assert.js";
@@ -27,14 +28,14 @@ import { entryBytes, TransactionTable } from "./transaction-table.js";
 export type Decided<Reply> =
   | { readonly kind: "needs-producer-id" }
   | { readonly kind: "lacks-memory" }
-  /** Its record is committed. */
+  /** The new state was written and committed. */
   | { readonly kind: "committed"; readonly reply: Reply }
-  /** Nothing was written. The reply rests on replayed records, which may not be committed yet. */
+  /** Nothing was written. The reply is based on records that may not be committed yet. */
   | { readonly kind: "read"; readonly reply: Reply }
-  /** The log refused the record, or its outcome is not known in time. */
+  /** The log rejected the record, or its commit timed out. */
   | { readonly kind: "refused"; readonly error: ErrorName };
 
-/** Before the record that completes a transaction is written again. */
+/** The delay before retrying the write of a CompleteCommit or CompleteAbort record. */
 const RETRY_MS = 500;
 
 export class TransactionShard implements CoordinatorShard {
@@ -58,9 +59,11 @@ export class TransactionShard implements CoordinatorShard {
     this.#deadlines = new Deadlines(world.clock, world);
   }
 
-  // ---- reads: of replayed records; CoordinatorRuntime.confirm lets the reply out once they are committed
+  // ---- Reads. They may see uncommitted records, so `CoordinatorRuntime.confirm` delays the response.
 
-  /** The state of an id once its queued write is appended: decisions rest on what the log has. */
+  /**
+   * Appends any queued write of the id and then returns its state, so that decisions are based on the log's contents.
+   */
   flushed(transactionalId: string): Transaction | null {
     if (this.#queued.has(transactionalId)) this.log.flush();
     return this.#transactions.get(transactionalId);
@@ -90,7 +93,7 @@ export class TransactionShard implements CoordinatorShard {
 
   // ---- changes
 
-  /** Has a rule decide, and writes its record. */
+  /** Runs `rule` on the id's current state, and writes the resulting state. */
   async decide<Reply>(
     transactionalId: string,
     rule: (transaction: Transaction | null, context: DecideContext) => Decision<Reply>,
@@ -118,7 +121,7 @@ export class TransactionShard implements CoordinatorShard {
     return true;
   }
 
-  // ---- the log's side
+  // ---- Loading and replaying the log
 
   replay(record: StoredRecord): void {
     try {
@@ -126,7 +129,7 @@ export class TransactionShard implements CoordinatorShard {
       this.#replay(transactionalId, transaction);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#skipped++; // a client has produced it to this topic; the rest must load all the same
+      this.#skipped++; // A client may have produced an invalid record, which must not prevent loading.
     }
   }
 
@@ -153,7 +156,7 @@ export class TransactionShard implements CoordinatorShard {
     return this.#log;
   }
 
-  // ---- inside
+  // ---- Helpers
 
   #replay(transactionalId: string, transaction: Transaction | null): void {
     if (transaction === null) this.#transactions.delete(transactionalId);
@@ -220,7 +223,8 @@ export class TransactionShard implements CoordinatorShard {
     if (!this.log.leading) return;
     assert(this.flushed(transactionalId) === ended, "a decision stands until it is completed");
     const error = await this.#write(transactionalId, complete(ended, this.world.clock.wallMs()));
-    // A record that was appended stands, however late it is committed: the next transaction may be ending by now.
+    // Do not retry a record that was appended, even if its commit timed out: the next transaction may already be
+    // ending.
     if (error === null || !this.log.leading || this.#transactions.get(transactionalId) !== ended) return;
     this.#deadlines.at(this.world.clock.nowMs() + RETRY_MS, () =>
       this.world.own(this.#complete(transactionalId, ended), "completing a transaction"),

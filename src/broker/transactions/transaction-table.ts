@@ -1,6 +1,7 @@
 /**
- * Every transactional id of one partition. Most are idle: some clients use a new one for each transaction, and it stays until it expires. An idle id takes 33 bytes, packed
- * into a string and unpacked when it is read; ids with a transaction stay objects. There are several maps, since resizing a large one blocks the event loop, and a map is
+ * Every transactional id of one partition. Most are idle: some clients use a new one for each transaction, and it stays
+ * until it expires. An idle id takes 33 bytes, packed into a string and unpacked when it is read; ids with a
+ * transaction stay objects. There are several maps, since resizing a large one blocks the event loop, and a map is
  * limited to 16 million entries.
  */
 import { javaHash } from "../../protocol/wire/hashes.js";
@@ -25,7 +26,7 @@ const BUSY_BYTES = 560;
 const TOPIC_BYTES = 200;
 const PARTITION_BYTES = 32;
 
-/** The heap that an id takes in this state; nothing if it has none. */
+/** Returns the heap usage of a transactional id's entry, or 0 if there is no entry. */
 export function entryBytes(transactionalId: string, entry: Transaction | string | null | undefined): number {
   if (entry == null) return 0;
   let bytes = IDLE_BYTES + stringBytes(transactionalId);
@@ -78,7 +79,7 @@ const TIMEOUT_MS = 24;
 const PRODUCER_EPOCH = 28;
 const SHOWN_EPOCH = 30;
 const STATUS = 32;
-/** Left out where there is none. */
+/** The position of the optional last field, which is omitted if there is no previous producer id. */
 const PREVIOUS_PRODUCER_ID = 33;
 const PACKED_MAX_BYTES = 41;
 const EPOCH_RISES = 0x80;

@@ -1,17 +1,20 @@
 /**
- * The state of one transactional id, as plain data. The rules beside this file decide: from the state and a request they return the next state, which is one record, and the
- * reply for the producer once that is committed. They change nothing.
+ * The state of one transactional id. Pure functions in the neighboring files map the state and a request to the next
+ * state, which is one record, and to the reply that is sent once that record is committed.
  *
- *   begin (22)        add, verify (24)        end (26)            markers written
+ *   InitProducerId    AddPartitionsToTxn      EndTxn              markers written
  *   Empty ──────────▶ Ongoing ──────────────▶ PrepareCommit ────▶ CompleteCommit ──▶ Ongoing, Empty …
- *                        └─ end, fence ─────▶ PrepareAbort ─────▶ CompleteAbort
+ *                        └─ abort, fence ───▶ PrepareAbort ─────▶ CompleteAbort
  */
 import { assert } from "../../platform/base/assert.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 
 export type Status = "Empty" | "Ongoing" | "PrepareCommit" | "PrepareAbort" | "CompleteCommit" | "CompleteAbort";
 
-/** By their codes. The last two are never written: for Kafka they are transient states before an abort, and before an id expires. */
+/**
+ * The states, indexed by their code in the log. Kontiki never writes the last two, which Kafka uses transiently before
+ * an id expires and before an abort.
+ */
 export const STATUS_NAMES = [
   "Empty",
   "Ongoing",
@@ -25,7 +28,7 @@ export const STATUS_NAMES = [
 
 /** The last epoch that a producer can have. */
 export const EPOCH_LAST = 0x7ffe;
-/** Only markers have it, after the last transaction of a producer id. */
+/** Reserved for the markers of a producer id's last transaction. */
 export const EPOCH_MAX = 0x7fff;
 export const NO_PRODUCER = -1n;
 
@@ -41,18 +44,23 @@ export interface Transaction {
   readonly status: Status;
   readonly producerId: bigint;
   readonly producerEpoch: number;
-  /** The id before this one, whose epochs were exhausted; else NO_PRODUCER. */
+  /** The previous producer id, whose epochs were exhausted, or NO_PRODUCER. */
   readonly previousProducerId: bigint;
-  /** The id from the next transaction on, if the ending one has exhausted the epochs of this id; else NO_PRODUCER. */
+  /**
+   * The producer id for the next transaction if the ending one exhausts the current id's epochs, otherwise NO_PRODUCER.
+   */
   readonly nextProducerId: bigint;
   readonly timeoutMs: number;
-  /** Of the open or ending transaction; none in other states. */
+  /** The partitions of the open or ending transaction. Empty in other states. */
   readonly partitions: Partitions;
-  readonly startedMs: number; // wall time; -1 before the first
+  readonly startedMs: number; // Wall-clock time, or -1 before the first transaction.
   readonly changedMs: number;
   /** The epoch is bumped with each transaction (KIP-890). */
   readonly epochRises: boolean;
-  /** The epoch that the producer sent when it got this one, to recognize a retry (KIP-360); -1 if none. Not in the log, so a new coordinator does not know it. */
+  /**
+   * The epoch that the producer sent in the request that bumped the epoch, or -1. It identifies a retry (KIP-360). It
+   * is not persisted, so a new coordinator does not know it.
+   */
   readonly shownEpoch: number;
 }
 
@@ -61,7 +69,7 @@ export interface ProducerIdAndEpoch {
   readonly producerEpoch: number;
 }
 
-/** What a decision needs beside the state and the request. */
+/** The inputs of a state transition other than the state and the request. */
 export interface DecideContext {
   readonly wallMs: number;
   /** A new producer id; null until a rule needs one. */
@@ -69,11 +77,11 @@ export interface DecideContext {
 }
 
 export type Decision<Reply> =
-  /** Sent once `next` is committed. */
+  /** Write `next`, and send the reply once it is committed. */
   | { readonly do: "write"; readonly next: Transaction; readonly reply: Reply }
   /** Nothing changes. */
   | { readonly do: "reply"; readonly reply: Reply }
-  /** To be decided again with a new producer id. */
+  /** Allocate a producer id and run the transition again. */
   | { readonly do: "needs-producer-id" };
 
 export const NEEDS_PRODUCER_ID = { do: "needs-producer-id" } as const;
@@ -86,12 +94,12 @@ export function isOpen(transaction: Transaction): boolean {
   return transaction.status === "Ongoing";
 }
 
-/** Decided, with markers still to be written. */
+/** Whether the commit or abort is prepared, but its markers are not all written. */
 export function isEnding({ status }: Transaction): boolean {
   return status === "PrepareCommit" || status === "PrepareAbort";
 }
 
-/** No producer has an epoch above EPOCH_LAST, whatever it claims. */
+/** Whether the id and epoch belong to the current producer. An epoch above EPOCH_LAST is never valid. */
 export const isProducer = (transaction: Transaction, { producerId, producerEpoch }: ProducerIdAndEpoch): boolean =>
   transaction.producerId === producerId && transaction.producerEpoch === producerEpoch && producerEpoch <= EPOCH_LAST;
 
@@ -114,7 +122,7 @@ export function* eachPartition(partitions: Partitions): IterableIterator<TopicPa
   for (const [topic, some] of partitions) for (const partition of some) yield { topic, partition };
 }
 
-/** Holds after each event. */
+/** Asserts the invariants of a state transition. */
 export function checkTransaction(transaction: Transaction, before: Transaction | null): void {
   const { status, producerEpoch, partitions, nextProducerId } = transaction;
   assert(producerEpoch >= 0 && producerEpoch <= EPOCH_MAX, "an epoch is an int16 from 0 up");

@@ -1,6 +1,6 @@
 /**
- * Drives the classic groups of one partition: finds the group, has the rules decide, and carries out their effects. Everything is synchronous, so the requests of a group
- * are handled one at a time, in order.
+ * Drives the classic groups of one partition of `__consumer_offsets`: looks up the group, runs its state machine, and
+ * performs the resulting effects. Everything is synchronous, so a group's requests are handled one at a time, in order.
  */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -36,10 +36,12 @@ import { prepareRebalance } from "./rebalance.js";
 import { replay } from "./stored-group.js";
 import { onWritten, sync, type SyncRequest } from "./sync.js";
 
-/** Pending requests in one partition. */
+/** The maximum number of pending JoinGroup and SyncGroup requests per partition. */
 const WAITERS_MAX = 100_000;
 
-/** Members checked for each event, on average. Smaller groups are checked after each event. */
+/**
+ * The average number of members whose invariants are checked per event. Smaller groups are checked after every event.
+ */
 export const CHECKED_MEMBERS = 32;
 
 type ClassicEntry = GroupEntry & { readonly group: Group };
@@ -106,14 +108,16 @@ export class ClassicGroups {
     return entry === null ? "UNKNOWN_MEMBER_ID" : this.#turn(entry, (group, turn) => leave(group, member, turn));
   }
 
-  /** May this caller commit offsets now? The entry stays even if it is vacant: the offsets are written next. */
+  /**
+   * Validates an offset commit. The group entry is kept even if it has no state, because the offsets are written next.
+   */
   checkCommit(groupId: string, caller: Caller): ErrorName {
     const entry = this.store.find(groupId);
     if (entry === null || !isClassic(entry)) return "UNKNOWN_MEMBER_ID";
     return this.#decide(entry, (group, turn) => checkCommit(group, caller, turn));
   }
 
-  /** The group is of another kind from now on: pending requests have to be retried. */
+  /** Fails pending JoinGroup and SyncGroup requests with a retriable error after the group was upgraded. */
   rejectWaiting(group: Group): void {
     for (const { id, joining, syncing } of group.members.values()) {
       if (joining !== null) this.#reply(joining, joinError("REBALANCE_IN_PROGRESS", id));
@@ -121,7 +125,7 @@ export class ClassicGroups {
     }
   }
 
-  /** The group was of another kind until this record: all members have to rejoin. */
+  /** Converts a downgraded consumer group into a classic group with the record `value`. All members must rejoin. */
   takeOver(entry: GroupEntry, value: StoredGroup, members: Iterable<Member>): void {
     const group = newGroup(entry.group.id);
     replay(group, value);
@@ -148,9 +152,9 @@ export class ClassicGroups {
     }
   }
 
-  // ---- one event: the rules decide, then their effects are carried out
+  // ---- Event handling: run the state machine, then perform its effects
 
-  /** The group, if it is of this kind. */
+  /** Returns the group's entry, or null unless it is a classic group. */
   #find(groupId: string): ClassicEntry | null {
     const entry = this.store.flushed(groupId);
     return entry !== null && isClassic(entry) ? entry : null;
@@ -158,7 +162,7 @@ export class ClassicGroups {
 
   #reply(to: Waiter, response: GroupResponse): void {
     const reply = this.#waiters.get(to);
-    if (reply === undefined) return; // the write was late, and the reply has been sent
+    if (reply === undefined) return; // The write timed out earlier, and an error was already sent.
     this.#waiters.delete(to);
     if (this.store.log.leading) return reply(response);
     reply(response.api === "join" ? joinError("NOT_COORDINATOR", "") : syncError("NOT_COORDINATOR"));
@@ -192,7 +196,10 @@ export class ClassicGroups {
     return result;
   }
 
-  /** Without memory for the names the subscription counts as unknown, which protects all offsets from deletion. */
+  /**
+   * Accounts for the memory of the subscribed topic names. If they do not fit, the subscription is treated as unknown,
+   * which protects all offsets from deletion.
+   */
   #weighTopics(group: Group): void {
     const bytes = heapBytes(group.subscribed);
     const { shard } = this.store.memory;
@@ -212,7 +219,10 @@ export class ClassicGroups {
     });
   }
 
-  /** A check visits every member, so larger groups are checked less often: a heartbeat must cost the same in a group of ten thousand members as in one of ten. */
+  /**
+   * Checks the group's invariants. A check visits every member, so larger groups are checked less often to keep the
+   * cost of a heartbeat independent of the group size.
+   */
   #check(group: Group): void {
     this.#toCheck += CHECKED_MEMBERS;
     if (this.#toCheck < group.members.size) return;
@@ -240,7 +250,8 @@ export class ClassicGroups {
           if (written.outcome === "refused" && written.error === "MESSAGE_TOO_LARGE") this.#logTooLarge(group);
           const { then } = effect;
           if (entry.group !== group) {
-            // Upgraded meanwhile: nothing but this record knows of the static member that waits for it.
+            // The group was upgraded during the write. Only this callback knows of the static member's pending
+            // JoinGroup.
             if (then.kind === "replaced") this.#reply(then.waiter, joinError("REBALANCE_IN_PROGRESS", then.after.id));
             return;
           }

@@ -1,15 +1,17 @@
 /**
- * A classic group as plain data, and what several rules need of it. The rules are in join.ts, sync.ts, membership.ts and rebalance.ts; each takes the group and one event, changes
- * what is volatile, and adds what has to happen to `turn.effects`. What is stored changes by `replay` alone, once its record is appended (stored-group.ts).
+ * The state of a classic group, and helpers for its state machine in join.ts, sync.ts, membership.ts and rebalance.ts.
+ * Each handler takes the group and one event, updates the volatile state, and appends effects to `turn.effects`.
+ * Persistent state changes only through `replay`, after its record is appended (stored-group.ts).
  *
- *   Empty ──join──▶ PreparingRebalance ──all joined, or time──▶ CompletingRebalance ──leader's assignment committed──▶ Stable
- *     ▲                    ▲  └─────no members left─────▶ Empty            │ member joins, leaves, expires              │
- *     └────────────────────┴───────────────────────────────────────────────┴─────────────────────────────────────────────┘
+ *   Empty ──join──▶ PreparingRebalance ──all joined──▶ CompletingRebalance ──assignment committed──▶ Stable
+ *     ▲                 │       ▲        or timeout             │                                      │
+ *     └───no members────┘       └───────────────────────────────┴───member joins, leaves or expires────┘
  *
- * As in Kafka, a rebalance is in no record until the leader has sent the assignments: a new coordinator continues with the generation before it.
+ * As in Kafka, a rebalance is not persisted until the leader has sent the assignments, so a new coordinator resumes
+ * from the previous generation.
  *
- * A group is Stable only once its record is committed, so a coordinator that has lost its partition cannot send an assignment that its successor does not know. Otherwise two
- * members could own one partition.
+ * A group becomes Stable only after its record is committed, so a coordinator that has lost its partition cannot send
+ * an assignment that its successor does not know. Otherwise two members could own one partition.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -19,14 +21,14 @@ import { heapBytes, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js"
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 
 export interface Generation {
-  readonly protocolType: string; // "" before the first member
+  readonly protocolType: string; // Empty until the first member joins.
   readonly generation: number;
   readonly protocol: string | null;
   readonly leader: string | null;
-  readonly currentStateTimestamp: number; // wall time, -1 unknown; offset expiry counts from it
+  readonly currentStateTimestamp: number; // Wall-clock time, or -1 if unknown. Offset retention starts here.
 }
 
-/** The content of a record, by the names of Kafka's GroupMetadataValue. */
+/** The value of a group metadata record, with the field names of Kafka's GroupMetadataValue. */
 export interface StoredGroup extends Generation {
   readonly members: ReadonlyMap<string, StoredMember>; // by id, in order of joining
 }
@@ -45,7 +47,7 @@ export interface Protocol {
   readonly metadata: Uint8Array;
 }
 
-/** What a member sends of itself with JoinGroup. */
+/** The member metadata from a JoinGroup request. */
 export interface Profile extends Client {
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
@@ -58,31 +60,32 @@ export interface Member {
   profile: Profile;
   joining: Waiter | null;
   syncing: Waiter | null;
-  isNew: boolean; // has not been through a rebalance yet
-  deadlineMs: number; // of its session, on the monotonic clock
-  armedMs: number; // when its next timer fires; Infinity without one
+  isNew: boolean; // The member has not completed a rebalance yet.
+  deadlineMs: number; // The session deadline, on the monotonic clock.
+  armedMs: number; // When the member's timer fires, or Infinity if no timer is set.
 }
 
 export interface Group {
   readonly kind: "classic";
   readonly id: string;
-  readonly stored: StoredGroup; // its newest record, or NO_RECORD: only `replay` sets it
+  readonly stored: StoredGroup; // The group's latest record, or NO_RECORD. Only `replay` sets it.
   readonly storedBytes: number;
 
-  // Volatile: the next coordinator begins with `stored` alone.
-  current: Generation; // `stored`, unless a rebalance has changed it since
+  // The remaining fields are volatile: a new coordinator loads only `stored`.
+  current: Generation; // Equal to `stored`, unless a rebalance has changed the generation since.
   state: GroupState;
   members: SizedMap<string, Member>; // in order of joining
   readonly instances: SizedMap<string, string>; // instance id to member id
-  readonly pending: SizedMap<string, number>; // member ids that were assigned and not used yet (KIP-394), with their deadlines
+  /** The deadlines of member ids that were issued but not used yet (KIP-394). */
+  readonly pending: SizedMap<string, number>;
   readonly unsynced: Set<string>; // members that have joined this generation and not sent SyncGroup
-  joinDeadlineMs: number; // while PreparingRebalance
-  common: ReadonlySet<string> | null; // protocols that all members support; null: to be computed
-  awaited: Member | null; // a member that had not joined when all were last checked
-  /** While the first rebalance after Empty is held open for more joiners, KIP-134. */
+  joinDeadlineMs: number; // The deadline for JoinGroup requests during PreparingRebalance.
+  common: ReadonlySet<string> | null; // The protocols that all members support, or null if not cached.
+  awaited: Member | null; // A member that had not rejoined at the last scan of all members.
+  /** Set during the initial rebalance delay, in which a previously empty group waits for more members (KIP-134). */
   delay: { remainingMs: number; joined: boolean } | null;
-  syncDeadlineMs: number; // while `unsynced` is not empty
-  subscribed: ReadonlySet<string> | null; // topics; null when not known
+  syncDeadlineMs: number; // The deadline for SyncGroup requests from the members in `unsynced`.
+  subscribed: ReadonlySet<string> | null; // The subscribed topics, or null if unknown.
   subscribedBytes: number;
 }
 
@@ -91,7 +94,7 @@ export interface GroupLimits {
   readonly initialDelayMs: number;
 }
 
-/** What the rules need to handle one event, and the effects that they decide on. */
+/** The context for handling one event, and the effects that the handler produces. */
 export interface Turn {
   readonly nowMs: number;
   readonly wallMs: number;
@@ -109,7 +112,7 @@ export type Effect =
 export type Continuation =
   | { readonly kind: "emptied" }
   | { readonly kind: "assigned"; readonly generation: number }
-  /** A static member came back under a new id. */
+  /** A static member rejoined with a new member id. */
   | {
       readonly kind: "replaced";
       readonly before: Member;
@@ -205,7 +208,7 @@ export function newMember(id: string, from: Profile & Pick<Member, "instanceId">
   };
 }
 
-/** Has it no state? Then it can be dropped from memory. */
+/** Whether the group has no state and can be removed from memory. */
 export function isVacant(group: Group): boolean {
   return group.members.size === 0 && group.pending.size === 0 && group.state === "Empty" && group.stored === NO_RECORD;
 }
@@ -218,7 +221,7 @@ export function addMember(group: Group, member: Member): void {
   if (member.instanceId !== null) group.instances.set(member.instanceId, member.id);
 }
 
-/** Removes a member without a response to it. */
+/** Removes a member without responding to its pending requests. */
 export function dropMember(group: Group, { id, instanceId }: Member): void {
   group.common = null;
   group.members.delete(id);
@@ -239,7 +242,7 @@ export function extendSession(member: Member, turn: Turn, timeoutMs: number = me
 }
 
 export function arm(member: Member, turn: Turn): void {
-  if (member.armedMs <= member.deadlineMs) return; // the armed timer arms the next one
+  if (member.armedMs <= member.deadlineMs) return; // An earlier timer is set, and reschedules itself when it fires.
   member.armedMs = member.deadlineMs;
   turn.effects.push({ do: "wake", atMs: member.deadlineMs, memberId: member.id });
 }
@@ -266,7 +269,7 @@ export function syncError(error: ErrorName): SyncResponse {
   return { api: "sync", error, protocolType: null, protocolName: null, assignment: NO_BYTES };
 }
 
-/** Holds between any two events. */
+/** Asserts the group's invariants, which hold between events. */
 export function checkGroup(group: Group): void {
   const { state, stored, current, members, unsynced } = group;
   const [preparing, completing] = [state === "PreparingRebalance", state === "CompletingRebalance"];

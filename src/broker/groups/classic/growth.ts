@@ -1,4 +1,4 @@
-/** How many bytes a request would add to a classic group. */
+/** Estimates how much memory a request would add to a classic group. */
 import { memberBytes, type Group } from "./group.js";
 import type { JoinRequest } from "./join.js";
 import { storedBytes, toStored } from "./stored-group.js";
@@ -6,7 +6,8 @@ import type { SyncingMember } from "./sync.js";
 
 export function joinGrowth({ members, instances, pending }: Group, request: Omit<JoinRequest, "waiter">): number {
   const { memberId, newMemberId, instanceId } = request;
-  if (memberId !== "" && !members.has(memberId) && !pending.has(memberId)) return 0; // the rules reject it
+  // `join` rejects unknown member ids.
+  if (memberId !== "" && !members.has(memberId) && !pending.has(memberId)) return 0;
   const replaced = memberId === "" && instanceId !== null ? instances.get(instanceId) : memberId;
   return memberBytes({ profile: request }, memberId || newMemberId) - members.bytesOf(replaced ?? "");
 }

@@ -1,4 +1,7 @@
-/** A member joins. KIP-394 (member ids), KIP-345 (static members), KIP-389 (group size), KIP-814 (skipped assignments). */
+/**
+ * Handles JoinGroup: KIP-394 (member ids), KIP-345 (static members), KIP-389 (group size), KIP-814 (skipped
+ * assignments).
+ */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { findMember, type Charged, type Client, type MemberName, type Waiter } from "../member.js";
 import {
@@ -17,25 +20,30 @@ import { acceptsProtocols, electProtocol, sameNames, sameProtocols } from "./pro
 import { respondToJoin, respondToSync, generationFor, memberList, rebalance } from "./rebalance.js";
 import { toStored } from "./stored-group.js";
 
-/** JoinGroup. */
+/** The fields of a JoinGroup request. */
 export interface JoiningMember extends MemberName, Charged, Omit<Profile, keyof Client> {
   readonly protocolType: string;
-  /** A member without an id gets one, and has to rejoin with it: so a lost response leaves no member without a client (KIP-394). Old clients do not support that. */
+  /**
+   * Whether a new member must first obtain a member id and rejoin with it, so that a lost response leaves no orphaned
+   * member (KIP-394). False for old clients.
+   */
   readonly needsId: boolean;
   /** The client supports `skipAssignment` (KIP-814). */
   readonly maySkipAssignment: boolean;
-  /** In the client's own words (KIP-800). */
+  /** The reason for joining, as reported by the client (KIP-800). */
   readonly reason?: string | null;
 }
 
 export interface JoinRequest extends JoiningMember, Client {
   readonly waiter: Waiter;
-  readonly newMemberId: string; // for a member without an id
+  readonly newMemberId: string; // The id to assign if the request has no member id.
 }
 
-/** Until a new member has its first response. Its client may be gone, and it would remain a member for ever. */
+/**
+ * The timeout for a new member's first JoinGroup. Without it, a member whose client has died would never be removed.
+ */
 const NEW_MEMBER_TIMEOUT_MS = 300_000;
-/** Member ids that were assigned and not used yet, in one group. */
+/** The maximum number of issued but unused member ids per group. */
 export const PENDING_MEMBERS_MAX = 10_000;
 
 export function join(group: Group, request: JoinRequest, turn: Turn): void {
@@ -64,7 +72,8 @@ function joinNew(group: Group, request: JoinRequest, turn: Turn): void {
     return replaceStatic(group, request, before, turn);
   }
   if (!request.needsId) return admit(group, request, request.newMemberId, turn);
-  if (group.pending.size >= PENDING_MEMBERS_MAX) return refuse(request, "COORDINATOR_LOAD_IN_PROGRESS", turn); // retriable
+  // Clients retry this error.
+  if (group.pending.size >= PENDING_MEMBERS_MAX) return refuse(request, "COORDINATOR_LOAD_IN_PROGRESS", turn);
   const deadlineMs = turn.nowMs + request.sessionTimeoutMs;
   group.pending.set(request.newMemberId, deadlineMs);
   turn.effects.push({ do: "wake", atMs: deadlineMs, memberId: request.newMemberId });
@@ -73,14 +82,16 @@ function joinNew(group: Group, request: JoinRequest, turn: Turn): void {
 
 function joinAgain(group: Group, request: JoinRequest, turn: Turn): void {
   if (group.pending.has(request.memberId)) {
-    if (request.instanceId !== null) return refuse(request, "UNKNOWN_MEMBER_ID", turn); // static members are never pending
+    // Static members are never pending.
+    if (request.instanceId !== null) return refuse(request, "UNKNOWN_MEMBER_ID", turn);
     return admit(group, request, request.memberId, turn);
   }
   const found = findMember(group, request);
   if (!found.ok) return refuse(request, found.error, turn);
   const { member } = found;
   const unchanged = sameProtocols(member.profile.protocols, request.protocols);
-  // The response was lost, so it is sent again. A changed subscription, or a leader that rejoins, starts a new generation.
+  // The response was lost, so it is sent again. A changed subscription, or a leader that rejoins, starts a new
+  // generation.
   const isRetry =
     group.state === "CompletingRebalance"
       ? unchanged
@@ -100,11 +111,13 @@ function admit(group: Group, request: JoinRequest, id: string, turn: Turn): void
   if (group.delay !== null) group.delay.joined = true;
   addMember(group, member);
   extendSession(member, turn, NEW_MEMBER_TIMEOUT_MS);
-  // checkGroup: a joining member waits for a rebalance, so there has to be one.
+  // `checkGroup` requires a rebalance to be in progress while a JoinGroup is pending.
   rebalance(group, turn);
 }
 
-/** Takes over the new request. A pending one of the same member came on a connection that is gone. */
+/**
+ * Updates the member from a new JoinGroup request. Any earlier pending request came from a connection that is now dead.
+ */
 function update(group: Group, member: Member, request: JoinRequest, turn: Turn): void {
   respondToJoin(member, joinError("REBALANCE_IN_PROGRESS", member.id), turn);
   if (!sameNames(member.profile.protocols, request.protocols)) group.common = null;
@@ -125,7 +138,7 @@ function replaceStatic(group: Group, request: JoinRequest, before: Member, turn:
     after.joining = request.waiter;
     return rebalance(group, turn);
   }
-  // No rebalance: once the new id is in the log, it has the assignment of the old one.
+  // No rebalance is needed: the new member id inherits the old id's assignment once the record is written.
   const leads = current.leader === before.id;
   const generation = leads ? { ...current, leader: after.id } : current;
   const assignmentOf = (id: string) => stored.members.get(id === after.id ? before.id : id)?.assignment;
@@ -146,7 +159,6 @@ function replaceStatic(group: Group, request: JoinRequest, before: Member, turn:
   });
 }
 
-/** Puts a member in the place of another. */
 export function replaceMember(group: Group, before: Member, after: Member, turn: Turn): void {
   group.members = withReplaced(group.members, before, after);
   group.common = null;
@@ -156,7 +168,7 @@ export function replaceMember(group: Group, before: Member, after: Member, turn:
   extendSession(after, turn);
 }
 
-/** At the same place in the order of joining. */
+/** Returns the members with `after` at the position of `before` in the join order. */
 function withReplaced(members: Group["members"], before: Member, after: Member): Group["members"] {
   return members.replacing(before.id, after.id, after);
 }

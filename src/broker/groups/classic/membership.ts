@@ -25,14 +25,14 @@ export function leave(group: Group, request: MemberName, turn: Turn): ErrorName 
   return "NONE";
 }
 
-/** Whether the timer that was armed for `atMs` still has a purpose. */
+/** Whether the timer that was set for `atMs` is still needed. */
 export function needsWake(group: Group, memberId: string | null, atMs: number): boolean {
   if (memberId !== null) return group.pending.has(memberId) || group.members.get(memberId)?.armedMs === atMs;
   if (group.state === "Empty") return group.current !== group.stored;
   return atMs === group.joinDeadlineMs || atMs === group.syncDeadlineMs;
 }
 
-/** A timer has fired, of a member or (null) of the group. */
+/** Handles a member's timer, or the group's timer if `memberId` is null. */
 export function onWake(group: Group, memberId: string | null, turn: Turn): void {
   if (memberId === null) return onGroupDeadline(group, turn);
   const pendingUntilMs = group.pending.get(memberId);
@@ -45,7 +45,8 @@ export function onWake(group: Group, memberId: string | null, turn: Turn): void 
   if (member === undefined || member.armedMs > turn.nowMs) return;
   member.armedMs = Infinity;
   if (member.deadlineMs > turn.nowMs) return arm(member, turn);
-  // A member with a pending request cannot send heartbeats, so its session is extended. A new member that waits for too long is removed.
+  // A member with a pending request cannot send heartbeats, so its session is extended. A new member that waits for too
+  // long is removed.
   const waits = member.joining !== null || member.syncing !== null;
   if (waits && !member.isNew) return extendSession(member, turn);
   removeAndRebalance(group, member, turn);
@@ -62,7 +63,10 @@ export function onLoaded(group: Group, turn: Turn): void {
   if (group.members.size > turn.limits.membersMax) prepareRebalance(group, turn);
 }
 
-/** The members of the stored generation continue under this coordinator: all sessions restart, since it does not know the last heartbeats. */
+/**
+ * Restores the members of the stored generation. All session timeouts restart, because the times of the last heartbeats
+ * are unknown.
+ */
 export function beginSessions(group: Group, members: Iterable<Member>, turn: Turn): void {
   group.state = "Stable";
   for (const member of members) {

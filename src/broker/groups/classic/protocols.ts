@@ -6,7 +6,7 @@ import { assert } from "../../../platform/base/assert.js";
 import { ProtocolError, Reader } from "../../../protocol/wire/schema.js";
 import { NO_BYTES, type Group, type Member, type Profile, type Protocol } from "./group.js";
 
-/** A larger subscription counts as unknown: as strings its topics would take many times the size of the request. */
+/** Larger subscriptions are treated as unknown, because the decoded names would use many times the request's size. */
 const TOPICS_MAX = 100_000;
 
 type Members = Pick<Group, "common"> & { readonly members: ReadonlyMap<string, Member> };
@@ -37,7 +37,7 @@ export function acceptsProtocols(
   return protocols.some((protocol) => common.has(protocol.name));
 }
 
-/** Holds between any two events. */
+/** Asserts that the cached common protocols are correct. */
 export function checkCommon(group: Group): void {
   const { common } = group;
   if (common === null) return;
@@ -47,8 +47,8 @@ export function checkCommon(group: Group): void {
 }
 
 /**
- * Each member votes for the first of its protocols that all have in common; most votes win, at a tie the earlier
- * candidate.
+ * Each member votes for its preferred protocol among those that all members support. The protocol with the most votes
+ * wins, and ties go to the earlier candidate.
  */
 export function electProtocol(group: Members): string {
   const common = commonProtocols(group);

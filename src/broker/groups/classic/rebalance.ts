@@ -1,4 +1,4 @@
-/** Rebalances. KIP-134: the first one is delayed. */
+/** Starts and completes the rebalances of a classic group, including the initial rebalance delay (KIP-134). */
 import { assert } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import {
@@ -37,10 +37,11 @@ export function prepareRebalance(group: Group, turn: Turn): void {
   maybeCompleteJoin(group, turn);
 }
 
-/** Ends the rebalance early once all members have joined. */
+/** Ends the join phase early once all members have joined. */
 export function maybeCompleteJoin(group: Group, turn: Turn): void {
   if (group.state !== "PreparingRebalance" || group.delay !== null || group.pending.size > 0) return;
-  // A member that was missing before is likely to be missing still. Checking it first avoids a loop over all members at each join.
+  // A member that was missing before is likely to be missing still. Checking it first avoids a loop over all members at
+  // each join.
   const { awaited } = group;
   if (awaited !== null && awaited.joining === null && group.members.get(awaited.id) === awaited) return;
   group.awaited = null;
@@ -53,9 +54,10 @@ export function rebalance(group: Group, turn: Turn): void {
   else prepareRebalance(group, turn);
 }
 
-/** The group's own deadlines. */
+/** Handles the group's timer: the join deadline, the sync deadline, or a write retry. */
 export function onGroupDeadline(group: Group, turn: Turn): void {
-  if (group.state === "Empty" && group.current !== group.stored) writeEmpty(group, turn); // the log has refused that record
+  // Retry the write of the empty group's record, which the log rejected.
+  if (group.state === "Empty" && group.current !== group.stored) writeEmpty(group, turn);
   if (group.state === "PreparingRebalance" && group.joinDeadlineMs <= turn.nowMs) {
     const { delay } = group;
     if (delay !== null && delay.joined && delay.remainingMs > 0) {
@@ -100,7 +102,7 @@ function completeJoin(group: Group, turn: Turn): void {
   group.state = "CompletingRebalance";
   for (const member of group.members.values()) {
     member.isNew = false;
-    if (member.joining === null) continue; // a static member that is away
+    if (member.joining === null) continue; // A static member that has not rejoined.
     extendSession(member, turn);
     group.unsynced.add(member.id);
     respondToJoin(member, generationFor(group, member), turn);
@@ -113,7 +115,7 @@ function writeEmpty({ current }: Group, turn: Turn): void {
   turn.effects.push({ do: "write", value: { ...current, members: NO_RECORD.members }, then: { kind: "emptied" } });
 }
 
-/** The leader of the last generation, or else the first member that has joined. */
+/** Returns the previous leader if it has rejoined, otherwise the first member that has. */
 function findLeader({ current, members }: Group): string | null {
   if (current.leader !== null && members.get(current.leader)?.joining != null) return current.leader;
   for (const { id, joining } of members.values()) if (joining !== null) return id;

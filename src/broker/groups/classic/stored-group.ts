@@ -1,4 +1,4 @@
-/** A classic group in the log. */
+/** Converts a classic group to and from its persistent form. */
 import { heapBytes, MAP_BYTES } from "../sized-map.js";
 import {
   NO_BYTES,
@@ -12,8 +12,8 @@ import {
 import { metadataOf } from "./protocols.js";
 
 /**
- * The only way in which the stored part of a group changes: on the coordinator that has appended the record, and on the next one that loads it.
- * Everywhere else `stored` is readonly.
+ * Applies a group metadata record, both after appending it and while loading the partition. Nothing else may change
+ * `stored`.
  * @param value null for a tombstone
  */
 export function replay(
@@ -30,7 +30,7 @@ export function storedBytes(value: StoredGroup): number {
   return heapBytes(value) - (value.members.size === 0 ? MAP_BYTES : 0);
 }
 
-/** What the record of this generation says. Members without an assignment get an empty one. */
+/** Builds the record value for a generation. Members without an assignment get an empty one. */
 export function toStored(
   generation: Generation,
   members: ReadonlyMap<string, Member>,
@@ -51,7 +51,7 @@ export function toStored(
   return { ...generation, members: stored };
 }
 
-/** The members as a new coordinator knows them: of their protocols, the log has the elected one. */
+/** Restores the members from a record, which contains only the elected protocol of each member. */
 export function membersFrom({ protocol, members }: StoredGroup): readonly Member[] {
   return Array.from(members.values(), (one) =>
     newMember(one.memberId, {

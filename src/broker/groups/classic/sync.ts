@@ -1,4 +1,4 @@
-/** SyncGroup: the leader sends the assignments, and each member gets its own. And what follows when the group's record is written. */
+/** Handles SyncGroup, which distributes the leader's assignments, and the results of writing the group's record. */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { CLIENT_ERRORS } from "../../shards/pending-replies.js";
@@ -20,13 +20,13 @@ import { replaceMember } from "./join.js";
 import { respondToSync, respondToSyncs, prepareRebalance } from "./rebalance.js";
 import { toStored } from "./stored-group.js";
 
-/** Before the record of an empty group is written again. */
+/** The delay before retrying the write of an empty group's record. */
 const RETRY_MS = 5_000;
 
 export interface SyncingMember extends Caller {
   readonly protocolType: string | null; // null: not checked (KIP-559)
   readonly protocolName: string | null;
-  /** Of a leader; empty from the others. */
+  /** The assignments by member id. Empty unless the leader sent the request. */
   readonly assignments: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -56,11 +56,12 @@ export function sync(group: Group, request: SyncRequest, turn: Turn): void {
       extendSession(member, turn);
       return respond(request.waiter, assigned(group, member), turn);
     case "CompletingRebalance":
-      respondToSync(member, "REBALANCE_IN_PROGRESS", turn); // an earlier attempt, on a connection that is gone
+      respondToSync(member, "REBALANCE_IN_PROGRESS", turn); // Fails any earlier SyncGroup from a dead connection.
       extendSession(member, turn);
       group.unsynced.delete(member.id);
       member.syncing = request.waiter;
-      if (member.id !== current.leader || current === group.stored) return; // if the leader retries, its first assignment counts: that is in the log
+      // If the leader retries, its first assignment is kept, because it is already in the log.
+      if (member.id !== current.leader || current === group.stored) return;
       turn.effects.push({
         do: "write",
         value: toStored(current, group.members, (id) => ownCopy(request.assignments.get(id) ?? NO_BYTES)),
@@ -82,7 +83,10 @@ function assigned({ current, stored }: Group, { id }: Member): SyncResponse {
   };
 }
 
-/** The outcome of a write. A refused record is not in the log; a late one may still be committed, and takes effect then. */
+/**
+ * Handles the outcome of a write. A rejected record is not in the log. A record whose write timed out may still be
+ * committed, and takes effect then.
+ */
 export function onWritten(group: Group, then: Continuation, written: Written, turn: Turn): void {
   const { outcome } = written;
   if (outcome === "appended") {
@@ -92,15 +96,16 @@ export function onWritten(group: Group, then: Continuation, written: Written, tu
   const error = outcome === "refused" ? groupError(written.error) : "COORDINATOR_NOT_AVAILABLE";
   switch (then.kind) {
     case "emptied":
-      // Until it is in the log, memory is ahead by a generation that no member has seen.
+      // Until the retry succeeds, the in-memory generation is ahead of the log, but no member has seen that generation.
       if (outcome === "refused") turn.effects.push({ do: "wake", atMs: turn.nowMs + RETRY_MS, memberId: null });
       return;
     case "replaced":
       return respond(then.waiter, outcome === "committed" ? then.response : joinError(error, ""), turn);
     case "assigned":
-      if (group.state !== "CompletingRebalance" || group.current.generation !== then.generation) return; // the group has moved on to its next rebalance
+      // The group has moved on to its next rebalance.
+      if (group.state !== "CompletingRebalance" || group.current.generation !== then.generation) return;
       if (outcome === "committed") return sendAssignments(group, turn);
-      respondToSyncs(group, error, turn); // if it is late, they retry and wait again
+      respondToSyncs(group, error, turn); // After a timeout, the members retry and wait again.
       if (outcome === "refused") prepareRebalance(group, turn);
       return;
     default:
@@ -118,7 +123,7 @@ function sendAssignments(group: Group, turn: Turn): void {
   }
 }
 
-/** The error for a member whose group record the log has refused. */
+/** Maps the error from appending a group record to the error for the client. */
 export function groupError(error: ErrorName): ErrorName {
   return CLIENT_ERRORS[error] ?? error;
 }

@@ -11,10 +11,13 @@ import { change, type Turn } from "./turn.js";
 /** The server-side assignors, by Kafka's names. */
 export const ASSIGNORS: { readonly [name: string]: Assignor } = { uniform, range };
 
-/** Is there a new epoch, and has the assignment interval passed? A group without targets is new, or was empty, and need not wait. */
+/**
+ * Whether the group epoch has changed and the assignment interval has passed. A new or previously empty group has no
+ * target assignments, and does not wait.
+ */
 export function assignmentIsDue(group: ConsumerGroup, turn: Turn): boolean {
   if (group.epoch === group.targetEpoch) return false;
-  const sinceMs = turn.wallMs - group.targetMs; // negative after a clock that ran ahead
+  const sinceMs = turn.wallMs - group.targetMs; // Negative if the stored time came from a clock that ran ahead.
   return group.targets.size === 0 || sinceMs < 0 || sinceMs >= turn.rules.assignmentIntervalMs;
 }
 
@@ -28,7 +31,10 @@ export function assign(group: ConsumerGroup, turn: Turn): void {
   change(group, { of: "target-epoch", value: { epoch: group.epoch, atMs: turn.wallMs } }, turn);
 }
 
-/** The assignor that most members prefer; the first of `group.consumer.assignors` if they have no preference, or at a tie. */
+/**
+ * The assignor that most members prefer; the first of `group.consumer.assignors` if they have no preference, or at a
+ * tie.
+ */
 export function preferredAssignor(group: ConsumerGroup, assignors: readonly string[]): string {
   const votes = new Map<string, number>();
   for (const { profile } of group.members.values())

@@ -1,6 +1,6 @@
 /**
- * Changes of a consumer group. Each is the content of one record, and sets one value or deletes it. So a coordinator that replays the log has the same group as the one that
- * wrote it, and a change is undone by the one that restores the value before.
+ * Changes to a consumer group. Each change corresponds to one record, and sets or deletes one value. Replaying the log
+ * therefore reproduces the group, and a change is undone by restoring the previous value.
  */
 import { unreachable } from "../../../platform/base/assert.js";
 import { put } from "../modern/changes.js";
@@ -26,7 +26,10 @@ export type Change =
   /** Written by Kafka before 4.1; ignored. */
   | { readonly of: "partition-metadata"; readonly value: null };
 
-/** The only way in which a group changes, for the coordinator that decides and for the next one that reads the log. @returns the change that undoes it */
+/**
+ * Applies a change, both when handling a request and when loading the log. Nothing else may change persistent state.
+ * @returns the inverse change
+ */
 export function replay(group: ConsumerGroup, change: Change): Change {
   switch (change.of) {
     case "group": {
@@ -124,7 +127,9 @@ function disown({ owners }: ConsumerGroup, id: string, held: Held): void {
   }
 }
 
-/** Members with equal subscriptions share one object, so that they can be compared and grouped without comparing names. */
+/**
+ * Members with equal subscriptions share one object, so that they can be compared and grouped without comparing names.
+ */
 function subscribe(group: ConsumerGroup, wanted: Subscription): Subscription {
   const known = group.subscriptions.get(wanted.key);
   if (known !== undefined) {

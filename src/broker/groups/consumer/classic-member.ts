@@ -1,6 +1,7 @@
 /**
- * Members with the classic protocol in a group of the consumer protocol. JoinGroup acts as a heartbeat that reports the owned partitions, SyncGroup returns the assignment, and
- * Heartbeat asks the member to rejoin when partitions are to be revoked or assigned. Their generation is their member epoch, and none of them is leader.
+ * Members with the classic protocol in a group of the consumer protocol. JoinGroup acts as a heartbeat that reports the
+ * owned partitions, SyncGroup returns the assignment, and Heartbeat asks the member to rejoin when partitions are to be
+ * revoked or assigned. Their generation is their member epoch, and none of them is leader.
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { joinError, syncError, type JoinResponse, type SyncResponse } from "../classic/group.js";

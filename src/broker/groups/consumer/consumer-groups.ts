@@ -1,6 +1,7 @@
 /**
- * Drives the groups of the consumer protocol of one partition: finds the group, has the rules decide, and appends their records at once, so that the next decision sees the
- * outcome. Everything is synchronous; replies leave when all that they rest on is committed.
+ * Drives the consumer groups (KIP-848) of one partition of `__consumer_offsets`: looks up the group, runs its state
+ * machine, and appends the resulting records immediately, so that the next decision sees them. Everything is
+ * synchronous. A response is sent once all records that it depends on are committed.
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Deadlines } from "../../shards/deadlines.js";
@@ -48,7 +49,7 @@ export class ConsumerGroups implements ModernDriver {
   readonly writer: GroupWriter;
   readonly deadlines: Deadlines;
   readonly #rules: ConsumerGroupRules;
-  /** The number of metadata changes that affected topics, and which of them last created one. */
+  /** The number of metadata updates that changed topics, and the value of that counter at the last topic creation. */
   readonly #topicChanges = { count: 0, lastCreation: 0 };
 
   constructor(
@@ -64,7 +65,10 @@ export class ConsumerGroups implements ModernDriver {
 
   // ---- members of the consumer protocol
 
-  /** Regular expressions to resolve before this heartbeat is handled: a new one of the member, and all of the group from time to time. */
+  /**
+   * Returns the regular expressions to resolve before handling a heartbeat: the member's pattern if it is new, and
+   * periodically all of the group's patterns.
+   */
   patternsToResolve(groupId: string, pattern: string | null): ReadonlySet<string> {
     const group = this.store.find(groupId)?.group;
     const patterns = new Set<string>();
@@ -111,7 +115,8 @@ export class ConsumerGroups implements ModernDriver {
       this.#finish(entry, before, turn, (error) => reply(error === null ? response : notTaken(error)));
       return;
     }
-    if (request.resolvedPatterns.size > 0) before.topicsCame = true; // the matches are not stored: the next heartbeat resolves them again
+    // The matches are not stored: the next heartbeat resolves them again.
+    if (request.resolvedPatterns.size > 0) before.topicsCame = true;
     replayTurn(before, turn, 0);
     this.#arm(before, turn);
     this.store.dropIfVacant(entry);
@@ -160,13 +165,15 @@ export class ConsumerGroups implements ModernDriver {
       );
   }
 
-  /** Topics were created, deleted, or have more partitions. The groups that subscribe to them react at the next heartbeat of any member. */
+  /**
+   * Records that topics were created, deleted or expanded. Subscribed groups react at the next heartbeat of any member.
+   */
   noteTopics(some: { readonly areNew: boolean }): void {
     this.#topicChanges.count++;
     if (some.areNew) this.#topicChanges.lastCreation = this.#topicChanges.count;
   }
 
-  /** Groups learn of changed topics at their own next event, so that a metadata change does not visit them all. */
+  /** Applies topic changes lazily at the group's next event, so that a metadata update need not visit every group. */
   #catchUp(group: ConsumerGroup): void {
     const { count, lastCreation } = this.#topicChanges;
     group.topicsChanged ||= group.topicChanges < count;
@@ -179,7 +186,10 @@ export class ConsumerGroups implements ModernDriver {
     return decide(group, turn, rule);
   }
 
-  /** A rejected member keeps its assignment, so its deadline for revocation has to match that one again. */
+  /**
+   * Checks the turn's changes against the memory budget. If they are rejected, the member keeps its previous
+   * assignment, so its revocation deadline is reset to match.
+   */
   #admit(entry: GroupEntry, turn: Turn, { memberId, sender }: MemberName & Charged): boolean {
     if (this.store.memory.admit(entry, turn.growthBytes ?? 0, sender)) return true;
     if (isConsumer(entry) && entry.group.members.has(memberId)) limitRevocation(entry.group, memberId, turn);
@@ -227,7 +237,7 @@ export class ConsumerGroups implements ModernDriver {
     postponeConsumer(group, postponement, this.#turn(group.id).rules.sessionTimeoutMs);
   }
 
-  // ---- the log's side
+  // ---- Loading and writing the log
 
   onLoaded(entry: ConsumerEntry): void {
     const turn = this.#turn(entry.group.id);
@@ -248,7 +258,9 @@ export class ConsumerGroups implements ModernDriver {
     };
   }
 
-  /** Has a rule decide. Its reply leaves when the records are committed, or with the error if the log refuses them. */
+  /**
+   * Runs `rule` and appends its records. Responds when they are committed, or with an error if the log rejects them.
+   */
   #handle<Result>(
     entry: ConsumerEntry,
     rule: (group: ConsumerGroup, turn: Turn) => Result,
@@ -260,7 +272,10 @@ export class ConsumerGroups implements ModernDriver {
     return { reply, refusal: this.#finish(entry, group, turn, (error) => respond(reply, error)) };
   }
 
-  /** Appends the records of a turn, and replays those that were appended. @returns the error if the log has refused them */
+  /**
+   * Appends a turn's records, and replays those that were appended.
+   * @returns the error if the log rejected any
+   */
   #finish(
     entry: GroupEntry,
     group: ConsumerGroup,
@@ -297,7 +312,7 @@ export class ConsumerGroups implements ModernDriver {
   #wake(group: ConsumerGroup, memberId: string): void {
     if (!this.store.log.leading) return;
     const entry = this.store.flushed(group.id);
-    if (entry?.group !== group) return; // it was deleted, or is of another kind
+    if (entry?.group !== group) return; // The group was deleted or converted to another type.
     const turn = this.#turn(group.id);
     const why = this.#decide(group, turn, () => onWake(group, memberId, turn));
     if (why !== null)
@@ -310,7 +325,8 @@ export class ConsumerGroups implements ModernDriver {
     if (!isClassicAgain(group, turn)) return;
     const { value, members } = downgrade(group, turn);
     const records = [...removalOf(group).map((change) => recordOf(group.id, change)), groupRecord(group.id, value)];
-    if (!fitsOneAppend(records)) return; // both kinds must not be in the log together: a group that needs several appends is not downgraded
+    // The conversion must be atomic in the log, so a group that needs several appends is not downgraded.
+    if (!fitsOneAppend(records)) return;
     if (this.writer.append(entry, records).refusal !== null) return; // the next event tries again
     this.classic.takeOver(entry, value, members.values());
     this.world.logger.info({ group: group.id, members: members.size }, "group downgraded to the classic protocol");

@@ -31,7 +31,7 @@ export interface NamedPartitions {
   readonly partitions: readonly number[];
 }
 
-/** Topics that have been deleted are left out. */
+/** Adds the topic names, and omits deleted topics. */
 export function named(partitions: Partitions, image: Pick<MetadataImage, "topicById">): readonly NamedPartitions[] {
   return [...partitions].flatMap(([topicId, some]) => {
     const topic = image.topicById(topicId);

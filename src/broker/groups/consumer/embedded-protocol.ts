@@ -1,4 +1,7 @@
-/** The subscriptions and assignments that classic consumers embed in JoinGroup and SyncGroup. They have topic names, and groups of the consumer protocol topic ids. */
+/**
+ * Converts the subscriptions and assignments that classic consumers embed in JoinGroup and SyncGroup. These use topic
+ * names, whereas the consumer protocol uses topic ids.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import {
@@ -30,7 +33,7 @@ export function readSubscription(metadata: Uint8Array, topics: Topics): Embedded
   });
 }
 
-/** Null for an unknown format, and for user data of a custom assignor, which could not be continued here. */
+/** Returns null for an unknown format, or if the assignment has a custom assignor's user data, which would be lost. */
 export function readAssignment(assignment: Uint8Array, topics: Topics): Partitions | null {
   if (assignment.length === 0) return new Map();
   return read(() => {
@@ -45,7 +48,7 @@ export function assignedTopics(assignment: Uint8Array): readonly TopicPartitions
   return read(() => decodeVersioned(ConsumerProtocolAssignment, assignment, "read-last").assignedPartitions) ?? [];
 }
 
-/** @param metadata of the member, which has its version */
+/** @param metadata the member's subscription, whose version determines the assignment's version */
 export function writeAssignment(partitions: Partitions, metadata: Uint8Array, topics: Topics): Uint8Array {
   const [first, last] = ConsumerProtocolAssignment.versions;
   const version = read(() => Math.min(Math.max(prefixOf(metadata), first), last)) ?? first;

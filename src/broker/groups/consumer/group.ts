@@ -1,11 +1,13 @@
 /**
- * A group of the consumer protocol (KIP-848) as plain data, and what several rules need of it.
+ * The state of a consumer group (KIP-848), and helpers for its state machine. A rebalance has three steps:
  *
- *   subscriptions or topics change ──▶ the group epoch is bumped ──▶ an assignor computes the target of each member (assign.ts)
- *        ──▶ each member reconciles by its own heartbeats (reconcile.ts): first it revokes partitions, then it gets those that others have released
+ * 1. A change of subscriptions or topics bumps the group epoch.
+ * 2. An assignor computes each member's target assignment (assign.ts).
+ * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes partitions, and then receives
+ *    the partitions that other members have released.
  *
- * No member stops consuming the partitions that it keeps. The part of a group that is in the log changes by `Change` alone (change.ts), so that a new coordinator has the same
- * group; sessions and caches are rebuilt.
+ * Members continue to consume the partitions that they keep. Persistent state changes only through a `Change`
+ * (change.ts), so that a new coordinator loads the same group. Sessions and caches are rebuilt.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Client } from "../member.js";
@@ -16,26 +18,27 @@ export interface ConsumerGroup {
   readonly kind: "consumer";
   readonly id: string;
   epoch: number; // bumped when subscriptions or topics change; 0 before the first member
-  topicsHash: bigint; // of the subscribed topics, when the epoch was last bumped
+  topicsHash: bigint; // The hash of the subscribed topics' metadata at the last epoch bump.
   targetEpoch: number; // the group epoch that the targets were computed for
-  targetMs: number; // wall time of that
+  targetMs: number; // The wall-clock time at which the target assignment was computed.
   readonly members: SizedMap<string, Member>;
   readonly instances: SizedMap<string, string>; // static members, KIP-345: instance id to member id
   readonly targets: SizedMap<string, Partitions>; // by member id
   readonly owners: SizedMap<Uuid, Map<number, string>>; // the member that owns a partition, or has not revoked it yet
-  readonly subscriptions: SizedMap<string, { readonly subscription: Subscription; members: number }>; // by key, shared by members
-  readonly topicNames: SizedMap<string, number>; // how many subscriptions have a topic
+  /** The distinct subscriptions by key, with reference counts. */
+  readonly subscriptions: SizedMap<string, { readonly subscription: Subscription; members: number }>;
+  readonly topicNames: SizedMap<string, number>; // The number of subscriptions that contain each topic.
   readonly patterns: SizedMap<string, ResolvedPattern>;
-  classicCount: number; // members with the classic protocol
+  classicCount: number; // The number of members that use the classic protocol.
 
   readonly sessions: SizedMap<string, Session>; // by member id
-  topicChanges: number; // how many changes of topics the next two fields reflect
+  topicChanges: number; // The value of the shard's topic change counter when the next two flags were updated.
   topicsChanged: boolean; // the subscribed topics may have changed since their hash was computed
-  topicsCame: boolean; // there are new topics, against which its regular expressions are to be resolved
+  topicsCame: boolean; // Topics were created, so the regular expressions must be resolved again.
   patternsMs: number; // monotonic time when its regular expressions were last resolved
 }
 
-/** A member: what it has sent of itself, and what it is assigned. */
+/** A member's metadata and current assignment. */
 export interface Member {
   readonly id: string;
   readonly profile: Profile;
@@ -51,7 +54,7 @@ export interface Profile extends Client {
   readonly classic: ClassicSide | null;
 }
 
-/** Of a member with the classic protocol, while the group migrates from or to it. */
+/** Additional metadata of a member that uses the classic protocol during an online upgrade or downgrade. */
 export interface ClassicSide {
   readonly sessionTimeoutMs: number;
   readonly protocols: readonly { readonly name: string; readonly metadata: Uint8Array }[];
@@ -65,11 +68,14 @@ export interface Subscription {
 }
 
 export interface CurrentAssignment {
-  readonly epoch: number; // the member's own, at most the group's; AWAY for a static member that has left temporarily
+  /** The member epoch, which never exceeds the group epoch, or AWAY if a static member has left temporarily. */
+  readonly epoch: number;
   readonly previousEpoch: number;
   /**
-   * stable: it has the target of `epoch`. unrevoked: it has to revoke partitions. unreleased: it has its target except for partitions that others have not revoked yet.
-   * unknown: written by a newer Kafka.
+   * - stable: the member has its target assignment for `epoch`.
+   * - unrevoked: the member must revoke partitions.
+   * - unreleased: the member waits for other members to revoke some of its target partitions.
+   * - unknown: the state was written by a newer Kafka version.
    */
   readonly state: MemberState;
   readonly assigned: Held;
@@ -85,12 +91,12 @@ export interface ResolvedPattern {
 
 /** Timers of a member, which are not in the log. Times are monotonic. */
 export interface Session {
-  deadlineMs: number; // of its session
-  revokeMs: number; // when it must have revoked partitions; Infinity if it has none to revoke
-  joinMs: number; // when a classic member must have rejoined; Infinity if it need not
-  syncMs: number; // when a classic member must have sent SyncGroup
-  armedMs: number; // when its next timer fires; Infinity without one
-  connection: number; // the newest connection that it has used
+  deadlineMs: number; // When the session expires.
+  revokeMs: number; // The deadline for revoking partitions, or Infinity if there are none to revoke.
+  joinMs: number; // The deadline for a classic member's JoinGroup, or Infinity if none is expected.
+  syncMs: number; // The deadline for a classic member's SyncGroup.
+  armedMs: number; // When the member's timer fires, or Infinity if no timer is set.
+  connection: number; // The sequence number of the newest connection that the member has used.
 }
 
 /** The epoch of a static member that has left temporarily. */
@@ -159,7 +165,7 @@ function subscriptionBytes(shared: { readonly subscription: Subscription }): num
   return heapBytes(shared);
 }
 
-/** There are no records of it. While the log is loaded, the parts of a group come in any order. */
+/** Whether the group has no records. Every part is checked, because they may be loaded in any order. */
 export function isBlank({ epoch, targetEpoch, members, targets, patterns }: ConsumerGroup): boolean {
   return epoch === 0 && targetEpoch === 0 && members.size + targets.size + patterns.size === 0;
 }
@@ -190,7 +196,7 @@ export function stateOf(group: ConsumerGroup): ConsumerGroupState {
   return "Stable";
 }
 
-/** Has the member its whole newest target? */
+/** Whether the member has fully reconciled with the latest target assignment. */
 export function isSettled(current: CurrentAssignment, group: Pick<ConsumerGroup, "targetEpoch">): boolean {
   return current.state === "stable" && current.epoch === group.targetEpoch;
 }

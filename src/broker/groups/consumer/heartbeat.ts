@@ -1,5 +1,6 @@
 /**
- * ConsumerGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, it costs the same in a group of ten thousand members as in one of two.
+ * Handles ConsumerGroupHeartbeat, which members use to join, keep their session alive, and leave. The cost of a
+ * heartbeat that changes nothing is independent of the group size.
  */
 import { findMember, refuse, type Charged, type Client, type Found, type MemberName, type Refusal } from "../member.js";
 import {
@@ -20,14 +21,14 @@ import { updateMember } from "./progress.js";
 import { assignmentOf } from "./reconcile.js";
 import { change, extendSession, type Turn } from "./turn.js";
 
-/** A member gets partitions only in heartbeat responses, so while it waits for some the interval is shorter. */
+/** A shorter heartbeat interval for members that await partitions, which arrive only in heartbeat responses. */
 const WAITING_INTERVAL_MS = 500;
 /** Limits these early heartbeats to 500 a second for each group. */
 const WAITING_MS_PER_MEMBER = 2;
 
-/** The request. Null: unchanged. */
+/** A heartbeat request. Null fields are unchanged since the previous heartbeat. */
 export interface Heartbeat extends MemberName, Client, Charged {
-  /** The member's own, or 0 to join. */
+  /** The member epoch, or 0 to join. */
   readonly epoch: number;
   readonly rackId: string | null;
   readonly rebalanceTimeoutMs: number | null;
@@ -35,11 +36,11 @@ export interface Heartbeat extends MemberName, Client, Charged {
   readonly pattern: string | null;
   readonly assignor: string | null;
   readonly owned: Partitions | null;
-  /** Rises with each connection that this broker accepts. */
+  /** The connection's sequence number, which increases with each connection that this broker accepts. */
   readonly connection: number;
   /** Regular expressions that were resolved for this heartbeat: patterns/resolve.ts. */
   readonly resolvedPatterns: ReadonlyMap<string, ResolvedPattern>;
-  /** Why its own regular expression is invalid; null if it is valid. */
+  /** The error message if `pattern` is invalid, otherwise null. */
   readonly patternFault: string | null;
 }
 
@@ -64,7 +65,8 @@ function heartbeat(group: ConsumerGroup, request: Heartbeat, turn: Turn): Heartb
   if (request.patternFault !== null) return refuse("INVALID_REGULAR_EXPRESSION", request.patternFault);
   const { member } = found;
   const session = sessionOf(group, member.id);
-  // A request on an older connection than the last one is late, and changes nothing. Its response may be lost, so it must not count as having delivered a new assignment.
+  // A request on an older connection is stale, and changes nothing. Its response may be lost, so it must not count as
+  // having delivered a new assignment.
   if (request.connection < session.connection)
     return respond(group, member.id, member.current, { withAssignment: true }, turn);
   session.connection = request.connection;
@@ -111,12 +113,12 @@ function respond(
   };
 }
 
-/** Epoch -1 removes the member; AWAY keeps the partitions of a static one. */
+/** Epoch -1 removes the member. With epoch -2 (AWAY), a static member keeps its partitions. */
 function leave(group: ConsumerGroup, request: Heartbeat, turn: Turn): HeartbeatResponse {
   const found = findMember(group, request);
   if (!found.ok) return found;
   const { id } = found.member;
-  const isLate = request.connection < (group.sessions.get(id)?.connection ?? -1); // it has rejoined since
+  const isLate = request.connection < (group.sessions.get(id)?.connection ?? -1); // Rejoined on a newer connection.
   if (!isLate && request.epoch === AWAY) stepAside(group, id, turn);
   else if (!isLate) removeMembers(group, [id], turn);
   return { ok: true, memberId: id, epoch: request.epoch, heartbeatIntervalMs: 0, assignment: null };
@@ -142,7 +144,7 @@ export function newMember(id: string): Member {
   return { id, profile: NO_PROFILE, current: NO_ASSIGNMENT };
 }
 
-/** A static member is back under a new member id, and takes over assignment and target. Other members are not affected. */
+/** Transfers a static member's current and target assignments to its new member id. Other members are not affected. */
 export function replace(group: ConsumerGroup, holder: Member, id: string, turn: Turn): Member {
   const target = group.targets.get(holder.id) ?? null;
   const member: Member = { id, profile: holder.profile, current: { ...holder.current, epoch: 0, previousEpoch: 0 } };

@@ -1,6 +1,4 @@
-/**
- * Groups of the consumer protocol as the shared parts of the coordinator see them, with the rules for their offsets.
- */
+/** Plugs consumer groups (KIP-848) into the group coordinator, and defines the rules for their offsets. */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Caller } from "../member.js";
@@ -25,12 +23,12 @@ export const CONSUMER_KIND: ModernKind<ConsumerGroup, Change> = {
   removalOf,
 };
 
-// The rest decides who may commit and fetch offsets, which of them may be deleted, and when they expire.
+// The functions below validate offset commits, fetches and deletions, and determine when offsets expire.
 
 /**
- * May this member commit offsets of these partitions? With its current epoch it may commit any. With an older one,
- * those that it was assigned by then and still owns, so that a commit in flight survives a rebalance that does not
- * move its partition (KIP-1251).
+ * Validates an offset commit. With its current epoch, a member may commit any partition. With an older epoch, it may
+ * commit only partitions that it has owned since that epoch, so that an in-flight commit survives a rebalance that does
+ * not move its partitions (KIP-1251).
  */
 function checkCommit(
   group: ConsumerGroup,
@@ -38,7 +36,7 @@ function checkCommit(
   items: readonly TopicPartition[],
   topics: Pick<MetadataImage, "topic">,
 ): ErrorName {
-  // A simple consumer assigns its partitions itself.
+  // A standalone consumer with manual assignment may commit to an empty group.
   if (caller.generation < 0 && group.members.size === 0) return "NONE";
   const member = group.members.get(caller.memberId);
   if (member === undefined) return "UNKNOWN_MEMBER_ID";
@@ -53,14 +51,14 @@ function checkCommit(
   return mayCommit ? "NONE" : "STALE_MEMBER_EPOCH";
 }
 
-/** The same in a producer's transaction, where clients know only the errors of generations. */
+/** Validates a transactional offset commit. Producers understand ILLEGAL_GENERATION, but not STALE_MEMBER_EPOCH. */
 function checkTransactionalCommit(
   group: ConsumerGroup,
   caller: Caller,
   items: readonly TopicPartition[],
   topics: Pick<MetadataImage, "topic">,
 ): ErrorName {
-  // Producers from before KIP-447 name no member: they are fenced by their epoch.
+  // Producers that predate KIP-447 send no member id, and are fenced by their producer epoch.
   if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
   const error = checkCommit(group, caller, items, topics);
   return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
@@ -82,7 +80,7 @@ function checkOffsetDelete(group: ConsumerGroup, topic: string): ErrorName {
   return readsTopic(group, topic) ? "GROUP_SUBSCRIBED_TO_TOPIC" : "NONE";
 }
 
-/** From when an offset's retention counts; null while the group is subscribed to the topic. */
+/** Returns a function that gives the start of an offset's retention period, or null for a subscribed topic. */
 function expiryBase(group: ConsumerGroup): (topic: string, value: Committed) => number | null {
   if (group.members.size > 0) return (topic, value) => (readsTopic(group, topic) ? null : value.commitMs);
   return (_, value) => Math.max(group.targetMs, value.commitMs); // targetMs is set when the last member leaves

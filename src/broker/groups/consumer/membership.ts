@@ -1,4 +1,6 @@
-/** Members leave, time out, or fail to revoke partitions in time. A new coordinator restarts their sessions. */
+/**
+ * Removes members that leave, time out, or fail to revoke partitions in time, and restarts sessions after a failover.
+ */
 import { AWAY, NOTHING, sessionOf, type ConsumerGroup } from "./group.js";
 import { limitRevocation } from "./progress.js";
 import { dropPatterns, raiseEpochIf } from "./topics.js";
@@ -22,7 +24,7 @@ export function removeMembers(group: ConsumerGroup, ids: Iterable<string>, turn:
   if (!gone) return;
   dropPatterns(group, turn);
   raiseEpochIf(true, group, turn);
-  // Records since when the group is empty: the retention of its offsets counts from there.
+  // Record when the group became empty, which starts the retention period of its offsets.
   if (group.members.size === 0)
     change(group, { of: "target-epoch", value: { epoch: group.epoch, atMs: turn.wallMs } }, turn);
 }
@@ -55,7 +57,7 @@ function overdue({ deadlineMs, revokeMs, joinMs, syncMs }: ReturnType<typeof ses
   return null;
 }
 
-/** A new coordinator has loaded the group, or the log has refused a change: the timers of all members restart. */
+/** Restarts all members' timers, after the group was loaded or the log rejected a change. */
 export function beginSessions(group: ConsumerGroup, turn: Turn): void {
   for (const { id, profile } of group.members.values()) {
     extendSession(group, id, turn, profile.classic?.sessionTimeoutMs ?? turn.rules.sessionTimeoutMs);

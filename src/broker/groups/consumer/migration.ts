@@ -1,6 +1,7 @@
 /**
- * Online migration of groups (KIP-848). A classic group is upgraded when a member with the consumer protocol joins; its classic members keep consuming, and are asked to rejoin.
- * It is downgraded when the last member with the consumer protocol has left.
+ * Online migration of groups (KIP-848). A classic group is upgraded when a member with the consumer protocol joins; its
+ * classic members keep consuming, and are asked to rejoin. It is downgraded when the last member with the consumer
+ * protocol has left.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import {
@@ -22,7 +23,7 @@ import { heldTopic, type Held, type HeldTopic, type Partitions } from "./partiti
 import { assignmentOf } from "./reconcile.js";
 import { change, type Turn } from "./turn.js";
 
-/** Fills `group`, which is new, from the classic one. @returns an error if that cannot be upgraded */
+/** Initializes the new consumer `group` from the classic group. @returns an error if an upgrade is not possible */
 export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn): Refusal | null {
   const { generation: epoch, protocolType, protocol } = classic.current;
   const begin = () => {
@@ -68,18 +69,24 @@ export function upgrade(classic: ClassicGroup, group: ConsumerGroup, turn: Turn)
   return begin();
 }
 
-/** What a member has been assigned in the generation that it takes part in. */
+/** Returns the member's assignment in the current generation, or no bytes if it has not been distributed yet. */
 function assignedTo({ state, current, stored }: ClassicGroup, memberId: string): Uint8Array {
   const isSent = state !== "CompletingRebalance" && current.generation === stored.generation;
   return (isSent ? stored.members.get(memberId)?.assignment : undefined) ?? NO_BYTES;
 }
 
-/** A member that has joined the next generation may own partitions that are in no assignment, but in its request (KIP-429). */
+/**
+ * Whether the member has joined the next generation. If so, it may own partitions that appear only in its JoinGroup
+ * request (KIP-429).
+ */
 function isOver(group: ClassicGroup, member: ClassicMember): boolean {
   return member.joining !== null || group.state === "CompletingRebalance";
 }
 
-/** Each partition has one owner, whatever the client-side assignor has returned. */
+/**
+ * Merges a member's assigned and owned partitions, except those already `taken`. Each partition gets one owner, even if
+ * the client-side assignor returned duplicates.
+ */
 function hold(assigned: Partitions, owned: Partitions, taken: Map<string, Set<number>>, epoch: number): Held {
   const held = new Map<Uuid, HeldTopic>();
   for (const topicId of new Set([...assigned.keys(), ...owned.keys()])) {
@@ -96,12 +103,12 @@ function hold(assigned: Partitions, owned: Partitions, taken: Map<string, Set<nu
   return held;
 }
 
-/** Can the group be downgraded? Only members with the classic protocol are left. */
+/** Whether the group can be downgraded, which requires that all members use the classic protocol. */
 export function isClassicAgain(group: ConsumerGroup, turn: Turn): boolean {
   return turn.rules.mayDowngrade && group.members.size > 0 && group.classicCount === group.members.size;
 }
 
-/** The members of the classic group, and its record. They keep their partitions until all have rejoined. */
+/** Builds the downgraded group's members and record. Members keep their partitions until all have rejoined. */
 export function downgrade(
   group: ConsumerGroup,
   turn: Turn,
@@ -127,13 +134,16 @@ export function downgrade(
   return { value, members };
 }
 
-/** The epoch that its members have, and not the group's, which was bumped when the last other member left: with an old generation they would lose their partitions and commits. */
+/**
+ * Uses the highest member epoch as the generation. The group epoch was bumped when the last KIP-848 member left, and
+ * using it would make the members' generation stale, so they would lose their partitions and commits.
+ */
 function generationOf(group: ConsumerGroup): number {
   const known = Math.max(...[...group.members.values()].map(({ current }) => current.epoch));
   return known < 0 ? group.epoch : known; // all are static members that have left temporarily
 }
 
-/** An empty group takes the kind of the first member that joins. Its epoch continues as generation. */
+/** Converts an empty consumer group when a classic member joins. The group epoch becomes the generation. */
 export function emptyClassic({ id, epoch }: ConsumerGroup): ClassicGroup {
   return { ...newGroup(id), current: { ...NO_RECORD, generation: epoch } };
 }

@@ -1,9 +1,15 @@
-/** Sets of partitions by topic id. Lists of partitions are sorted and without duplicates, so that two can be compared in one pass. */
+/**
+ * Sets of partitions by topic id. Lists of partitions are sorted and without duplicates, so that two can be compared in
+ * one pass.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 
 export type Partitions = ReadonlyMap<Uuid, readonly number[]>;
 
-/** Partitions of one topic that a member owns, each with the member epoch in which it was assigned: commits with that epoch or a later one are accepted (KIP-1251). */
+/**
+ * Partitions of one topic that a member owns, each with the member epoch in which it was assigned: commits with that
+ * epoch or a later one are accepted (KIP-1251).
+ */
 export interface HeldTopic {
   readonly partitions: readonly number[];
   readonly epochs: readonly number[];
@@ -24,7 +30,7 @@ export function partitionsOf(
   return found;
 }
 
-/** As responses and records have them. */
+/** Converts partitions to the list format of responses and records. */
 export function listed(partitions: Partitions) {
   return [...partitions].map(([topicId, some]) => ({ topicId, partitions: some }));
 }
@@ -86,7 +92,7 @@ export function givenIn(held: Held, topicId: Uuid, partition: number): number | 
   return topic.partitions[low] === partition ? (topic.epochs[low] ?? null) : null;
 }
 
-/** @param epochs of each partition */
+/** @param epochs pairs of partition and assignment epoch */
 export function heldTopic(epochs: Iterable<readonly [number, number]>): HeldTopic {
   const sorted = [...new Map(epochs)].sort(([a], [b]) => a - b);
   return { partitions: sorted.map(([partition]) => partition), epochs: sorted.map(([, epoch]) => epoch) };

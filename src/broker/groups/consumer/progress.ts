@@ -1,4 +1,7 @@
-/** What a heartbeat, or a JoinGroup of a classic member, may cause: a bumped group epoch, new targets, and the member's next step to its own target. */
+/**
+ * The steps shared by a heartbeat and a classic member's JoinGroup: bump the group epoch, compute the target
+ * assignment, and reconcile the member, each if necessary.
+ */
 import { assign, assignmentIsDue } from "./assign.js";
 import {
   isSettled,
@@ -55,7 +58,7 @@ export function updateMember(
   return after;
 }
 
-/** A member that does not revoke partitions in time is removed. Classic members have to rejoin in time instead. */
+/** Sets the revocation deadline, after which the member is removed. Classic members have a rejoin deadline instead. */
 export function limitRevocation(group: ConsumerGroup, memberId: string, turn: Turn): void {
   const member = group.members.get(memberId);
   const waits = member?.current.state === "unrevoked" && member.profile.classic === null;

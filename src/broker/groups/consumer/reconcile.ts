@@ -1,6 +1,7 @@
 /**
- * Reconciles a member with its target: it keeps the partitions that are in both, revokes the others first, and gets new ones once their owners have revoked them. So a partition
- * never has two owners, and a slow member delays only those that get its partitions.
+ * Reconciles a member with its target: it keeps the partitions that are in both, revokes the others first, and gets new
+ * ones once their owners have revoked them. So a partition never has two owners, and a slow member delays only those
+ * that get its partitions.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { NOTHING, type MemberState, type CurrentAssignment } from "./group.js";
@@ -10,7 +11,7 @@ export interface ReconcileContext {
   readonly memberId: string;
   readonly target: Partitions;
   readonly targetEpoch: number;
-  /** The partitions that the member reports to own; null if it reports none. */
+  /** The partitions that the member reports as owned, or null if the request omits them. */
   readonly owned: Partitions | null;
   /** Is the member subscribed to this topic? A target may be older than its subscription. */
   isSubscribedTo(topicId: Uuid): boolean;
@@ -37,7 +38,7 @@ function step(current: CurrentAssignment, context: ReconcileContext): CurrentAss
     case "unrevoked":
       if (context.owned === null || !holdsNone(current.revoking, context.owned))
         return context.subscriptionChanged ? dropUnwanted(current, context) : current;
-      // It has revoked everything in this epoch. If only its subscription had changed, there may be no newer target yet.
+      // The member has completed its revocation. If only its subscription changed, there may be no newer target yet.
       return advance(current, Math.min(current.epoch + 1, context.targetEpoch), context);
     case "unreleased":
       return advance(current, current.epoch, context);

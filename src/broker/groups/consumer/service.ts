@@ -1,4 +1,7 @@
-/** ConsumerGroupHeartbeat as the coordinator serves it: regular expressions are resolved first, which takes time; then the group's shard decides. */
+/**
+ * Serves ConsumerGroupHeartbeat: resolves regular expressions asynchronously, and then passes the request to the
+ * group's shard.
+ */
 import type { CoordinatorRuntime } from "../../shards/runtime.js";
 import type { GroupCoordinatorShard } from "../group-shard.js";
 import { NO_MEMORY, NO_MEMORY_DELAY_MS, NOT_HERE, NO_LONGER_HERE, refuse } from "../member.js";

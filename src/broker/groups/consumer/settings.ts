@@ -1,4 +1,7 @@
-/** Kafka's settings for groups of the consumer protocol. Those of the broker are read once, except for the assignment interval, which is dynamic. */
+/**
+ * Reads the `group.consumer.*` settings. Broker settings are read once, except for the assignment interval, which is
+ * dynamic.
+ */
 import { groupNumber } from "../../../controller/metadata/group-settings.js";
 import type { GroupSettings } from "../modern/driver.js";
 import { ASSIGNORS } from "./assign.js";
@@ -36,7 +39,9 @@ export function rulesOfGroup(
   };
 }
 
-/** Kafka accepts class names too: its own two are mapped, and custom ones are ignored. */
+/**
+ * Kafka also accepts class names. The two built-in classes map to their short names, and custom classes are ignored.
+ */
 function assignorsOf(list: string): readonly string[] {
   const named = list
     .split(",")

@@ -33,7 +33,7 @@ export function raiseEpochIf(changed: boolean, group: ConsumerGroup, turn: Turn)
   change(group, { of: "group", value: { epoch, topicsHash } }, turn);
 }
 
-/** Stores the resolved regular expressions. @returns true if some match other topics now */
+/** Stores the resolved regular expressions. @returns true if any set of matching topics changed */
 export function keepPatterns(
   group: ConsumerGroup,
   resolvedPatterns: ReadonlyMap<string, ResolvedPattern>,

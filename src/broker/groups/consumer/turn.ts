@@ -1,4 +1,4 @@
-/** One event of a consumer group: what the rules need to handle it, and what they decide on. */
+/** A turn is the handling of one consumer group event. It holds the state machine's inputs and collects its changes. */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { replay, type Change } from "./change.js";
 import { bytesOf, sessionOf, type ConsumerGroup } from "./group.js";
@@ -8,11 +8,11 @@ export interface Turn {
   readonly wallMs: number;
   readonly topics: Pick<MetadataImage, "topic" | "topicById">;
   readonly rules: ConsumerGroupRules;
-  /** By what they change: each becomes one record, even if the value has changed several times. */
+  /** The changes by record key. Each becomes one record, even if its value changed several times. */
   readonly changes: Map<string, { readonly change: Change; readonly undo: Change }>;
   /** The value of `group.topicsChanged` once the records are appended. */
   topicsChanged: boolean;
-  /** By how much the changes make the group grow. `decide` sets it. */
+  /** The memory that the changes add to the group. `decide` sets it. */
   growthBytes?: number;
   /** Timers for onWake. */
   readonly wakes: { readonly atMs: number; readonly memberId: string }[];
@@ -25,16 +25,16 @@ export interface ConsumerGroupRules {
   readonly membersMax: number;
   /** The first is the default. */
   readonly assignors: readonly string[];
-  /** Least time between two assignments of a group: changes in between are combined. */
+  /** The minimum time between two assignment computations. Changes within the interval are combined. */
   readonly assignmentIntervalMs: number;
   readonly patternRefreshMs: number;
-  readonly mayUpgrade: boolean; // classic groups, when a member of the consumer protocol joins
-  readonly mayDowngrade: boolean; // back, when the last of these leaves
+  readonly mayUpgrade: boolean; // Whether a classic group is upgraded when a KIP-848 member joins.
+  readonly mayDowngrade: boolean; // Whether a group is downgraded when its last KIP-848 member leaves.
 }
 
 /**
- * Has a rule decide: `turn` then has the changes to write, and the group is as before. Rules build on their own changes, so they apply them as they go, and these are undone here.
- * The changes take effect by `replay`, once their records are appended.
+ * Runs `rule` and collects its changes in `turn`. A rule must see its own changes, so they are applied as it runs and
+ * undone afterwards. They take effect through `replay` once their records are appended.
  */
 export function decide<Reply>(
   group: ConsumerGroup,
@@ -46,7 +46,7 @@ export function decide<Reply>(
   turn.growthBytes = bytesOf(group) - bytesBefore;
   turn.topicsChanged = group.topicsChanged;
   for (const { undo } of [...turn.changes.values()].reverse()) replay(group, undo);
-  if (turn.changes.size > 0) group.topicsChanged = true; // until the new hash of the topics is in the log
+  if (turn.changes.size > 0) group.topicsChanged = true; // Stays set until the new topic hash is in the log.
   return reply;
 }
 
@@ -68,7 +68,7 @@ export function change(group: ConsumerGroup, one: Change, turn: Turn): void {
 export function arm(group: ConsumerGroup, memberId: string, turn: Turn): void {
   const session = sessionOf(group, memberId);
   const atMs = Math.min(session.deadlineMs, session.revokeMs, session.joinMs, session.syncMs);
-  if (session.armedMs <= atMs) return; // the armed timer arms the next one
+  if (session.armedMs <= atMs) return; // An earlier timer is set, and reschedules itself when it fires.
   session.armedMs = atMs;
   turn.wakes.push({ atMs, memberId });
 }

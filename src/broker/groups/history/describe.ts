@@ -6,9 +6,9 @@ import { namedMember, type Activity, type Cause, type NamedMember, type Rebalanc
 import { awaitedOf, profileOf, rebalanceDeadlineMs, sessionDeadlineMs } from "./standing.js";
 import type { GroupWatch } from "./watch.js";
 
-/** Shorter waits are part of every rebalance. */
+/** The minimum wait for a member that is reported. Shorter waits occur in every rebalance. */
 const WAIT_LEAST_MS = 1_000;
-/** Commits that are closer together give no rate. */
+/** The minimum time span of commits from which a consumption rate is computed. */
 const RATE_LEAST_MS = 1_000;
 
 /** The fields are explained in protocol/reports/rebalances.ts. */

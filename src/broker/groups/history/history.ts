@@ -1,9 +1,10 @@
 /**
- * The door of `history/`: what a coordinator remembers of its groups for `kontiki explain`. It is in memory only, and no decision depends on it.
+ * The entry point of `history/`: the rebalances and member activity that a coordinator records for `kontiki explain`.
+ * The history is not persisted, and no decision depends on it.
  *
- *   watch.ts      compares a group before and after each event, and notes what has happened
- *   standing.ts   what it needs to know of a group of any kind
- *   describe.ts   all of it as plain data
+ * - watch.ts compares a group before and after each event, and records the differences.
+ * - standing.ts reads the rebalance status of a group of any type.
+ * - describe.ts returns the history as plain data.
  */
 import type { RebalanceReason } from "../../../protocol/reports/rebalances.js";
 import type { MemoryShare } from "../../../platform/world/memory.js";
@@ -11,27 +12,27 @@ import type { Client } from "../member.js";
 import { heapBytes } from "../sized-map.js";
 
 export const REBALANCES_MAX = 20;
-/** Of one rebalance: the first, and the newest. */
+/** The maximum number of causes per rebalance. The first cause and the most recent ones are kept. */
 export const CAUSES_MAX = 6;
-/** Of all groups of a broker. */
+/** The maximum number of rebalance causes across all groups of a broker. */
 export const BROKER_CAUSES_MAX = 40_000;
-/** A rebalance with the members that it waited for, without its causes. */
+/** The size of a rebalance entry, including the members that it waited for but excluding its causes. */
 const REBALANCE_BYTES = 500;
-/** Topics that have changed last. */
+/** The number of recently changed topics to remember. */
 const TOPICS_MAX = 100;
-/** Of what clients choose: ids and reasons. */
+/** The maximum length of client-supplied ids and reasons. */
 const TEXT_MAX = 200;
 
-/** A rate is taken over this time, or up to twice as long. */
+/** The consumption rate is measured over one to two times this window. */
 const RATE_WINDOW_MS = 30_000;
-/** After so long without progress a member has been idle, and its rate begins anew. */
+/** After this time without progress, a member counts as idle and its rate measurement restarts. */
 const IDLE_MS = 120_000;
 
 export interface NamedMember extends Client {
   readonly memberId: string;
 }
 
-/** All times are wall times. */
+/** The cause of a rebalance. All timestamps in this file are wall-clock times. */
 export interface Cause {
   readonly atMs: number;
   readonly reason: RebalanceReason;
@@ -47,12 +48,12 @@ export interface Rebalance {
   members: number;
   causes: readonly Cause[];
   causesLeftOut: number;
-  /** One of the members for which it waits now. */
+  /** One of the members that the rebalance is currently waiting for. */
   waiting: { readonly member: NamedMember; readonly sinceMs: number } | null;
   longestWait: { readonly member: NamedMember; readonly ms: number } | null;
 }
 
-/** How many records a member had committed at that time. */
+/** The cumulative number of records that a member had committed at `atMs`. */
 interface Mark {
   readonly atMs: number;
   readonly records: number;
@@ -62,7 +63,7 @@ export interface Activity {
   readonly sinceMs: number;
   heartbeatMs: number | null;
   commitMs: number | null;
-  /** Null until a commit raises an offset. The rate is that from `older` to `last`. */
+  /** Null until a commit advances an offset. The rate is measured from `older` to `last`. */
   progress: {
     readonly older: Mark;
     readonly newer: Mark;
@@ -72,7 +73,7 @@ export interface Activity {
 }
 
 export interface GroupHistory {
-  /** The oldest first. Apart from the rest, so that the broker's limit keeps nothing else of a deleted group. */
+  /** Oldest first. `BrokerHistory` references only this array, so it retains nothing else of a deleted group. */
   readonly rebalances: Rebalance[];
   /** By member id. */
   readonly members: Map<string, Activity>;
@@ -90,12 +91,15 @@ export function noteProgress(activity: Activity, records: number, atMs: number):
   activity.progress = { older, newer, last, intervalMs: atMs - progress.last.atMs };
 }
 
-/** What the groups of one broker share. Over the limit, the groups that have been quiet longest lose their rebalances. */
+/**
+ * Bounds the rebalance history of all groups on a broker. Above the limit, the least recently updated histories are
+ * evicted.
+ */
 export class BrokerHistory {
-  /** The size of each list, in the order of their newest. */
+  /** The size of each group's rebalance list, least recently updated first. */
   readonly #kept = new Map<Rebalance[], { readonly causes: number; readonly bytes: number }>();
   #causes = 0;
-  /** When each has changed. */
+  /** The time of each topic's last change. */
   readonly #topics = new Map<string, number>();
 
   constructor(
@@ -107,7 +111,7 @@ export class BrokerHistory {
     return this.#causes;
   }
 
-  /** Adds it to the rebalance that lasts, or begins one. */
+  /** Adds the cause to the ongoing rebalance, or starts a new one. */
   add(rebalances: Rebalance[], cause: Cause): void {
     const open = openRebalance(rebalances);
     if (open === null) {
@@ -139,7 +143,7 @@ export class BrokerHistory {
     return this.#causes > this.causesMax * fraction || usedBytes > limitBytes * fraction;
   }
 
-  /** Topics were created, deleted, or have more partitions. */
+  /** Records that topics were created, deleted or expanded. */
   noteTopics(names: Iterable<string>, atMs: number): void {
     for (const name of names) {
       this.#topics.delete(name);
@@ -148,12 +152,15 @@ export class BrokerHistory {
     for (const name of [...this.#topics.keys()].slice(0, -TOPICS_MAX)) this.#topics.delete(name);
   }
 
-  /** The last of these topics that has changed after that time. */
+  /** Returns the most recently changed topic that satisfies `isRead` and changed after `afterMs`. */
   changedTopic(isRead: (topic: string) => boolean, afterMs: number): string | null {
     return [...this.#topics].findLast(([name, atMs]) => atMs > afterMs && isRead(name))?.[0] ?? null;
   }
 
-  /** A tenth at once: each walk of a map steps over all that were deleted at its front. */
+  /**
+   * Evicts down to 90 % of the limit in one pass, because each Map iteration must skip the entries deleted at its
+   * front.
+   */
   #forgetOldest(): void {
     for (const rebalances of this.#kept.keys()) {
       if (!this.#exceeds(0.9)) return;
@@ -185,7 +192,7 @@ export function namedMember(memberId: string, { clientId, clientHost }: Client):
   return { memberId: clipped(memberId), clientId: clipped(clientId), clientHost };
 }
 
-/** A copy: a slice would keep the whole text in memory. */
+/** Truncates the text. The result is a copy, because a slice would keep the whole string in memory. */
 export function clipped(text: string): string {
   return text.length <= TEXT_MAX ? text : Buffer.from(`${text.slice(0, TEXT_MAX)}…`).toString();
 }

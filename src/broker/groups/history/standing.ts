@@ -1,4 +1,7 @@
-/** Where a group of any kind stands in a rebalance, and each of its members. Only `someUnsettled` and `readsTopic` may visit more than one member. */
+/**
+ * Reads the rebalance status of a group of any type, and of its members. Only `someUnsettled` and `readsTopic` may
+ * visit more than one member.
+ */
 import { unreachable } from "../../../platform/base/assert.js";
 import type { Awaited } from "../../../protocol/reports/rebalances.js";
 import type * as classic from "../classic/group.js";
@@ -11,12 +14,12 @@ import * as streams from "../streams/group.js";
 
 export type Profile = classic.Profile | consumer.Profile | share.Profile | streams.Profile;
 
-/** The same object until the member sends another. */
+/** Returns the member's metadata. The object stays identical until the member sends new metadata. */
 export function profileOf(group: AnyGroup, memberId: string): Profile | null {
   return (group.kind === "share" ? group.members.get(memberId) : group.members.get(memberId)?.profile) ?? null;
 }
 
-/** Equal for members with the same topics. */
+/** Returns a key that is equal for members with the same subscription. */
 export function subscriptionKey(profile: Profile): string {
   if ("subscription" in profile) return profile.subscription.key;
   if ("topicNames" in profile) return profile.topicNames.join();
@@ -46,7 +49,7 @@ export function readsTopic(group: AnyGroup): (topic: string) => boolean {
   return (topic) => topics?.has(topic) === true;
 }
 
-/** What a rebalance waits for from this member. */
+/** Returns the action that the rebalance needs from this member, or null if there is none. */
 export function awaitedOf(group: AnyGroup, memberId: string): Awaited | null {
   switch (group.kind) {
     case "classic": {
@@ -70,7 +73,7 @@ export function awaitedOf(group: AnyGroup, memberId: string): Awaited | null {
   }
 }
 
-/** A member that waits for partitions of others is not awaited itself. */
+/** A member that only waits for others to release partitions does not count as delaying the rebalance. */
 function nextStep(
   current: Pick<consumer.CurrentAssignment, "state" | "epoch"> | undefined,
   targetEpoch: number,
@@ -80,8 +83,9 @@ function nextStep(
 }
 
 /**
- * A member that keeps the group from being stable. The last in order, which is likely to be the last to answer, so that few events of a rebalance visit all members.
- * @param known one that did so before
+ * Returns a member that keeps the group from being stable. It picks the last one, which is likely to respond last, so
+ * that few events require a scan of all members.
+ * @param known the member that the previous call returned
  */
 export function someUnsettled(group: AnyGroup, known: string | null): string | null {
   if (group.kind === "classic") {
@@ -98,7 +102,7 @@ export function someUnsettled(group: AnyGroup, known: string | null): string | n
   return awaited ?? waiting ?? null;
 }
 
-/** Has it yet to get an assignment, whatever its members do? */
+/** Whether the group's new assignment has not been computed yet. */
 export function lacksAssignment(group: AnyGroup): boolean {
   if (group.kind === "classic") return group.state === "PreparingRebalance" || group.state === "CompletingRebalance";
   return group.members.size > 0 && isAssigning(group);
@@ -109,14 +113,14 @@ function isAssigning(group: ModernGroup): boolean {
   return group.epoch !== group.targetEpoch;
 }
 
-/** On the clock of sessions; Infinity while the member waits for the coordinator. */
+/** Returns the session deadline on the session clock, or Infinity while the member waits for the coordinator. */
 export function sessionDeadlineMs(group: AnyGroup, memberId: string): number {
   if (group.kind !== "classic") return group.sessions.get(memberId)?.deadlineMs ?? Infinity;
   const member = group.members.get(memberId);
   return member?.joining === null && member.syncing === null ? member.deadlineMs : Infinity;
 }
 
-/** When the member has to have done its part of a rebalance, on the same clock. */
+/** Returns the member's deadline for joining, syncing or revoking, on the session clock. */
 export function rebalanceDeadlineMs(group: AnyGroup, memberId: string): number {
   if (group.kind === "share") return Infinity;
   if (group.kind === "streams") return group.sessions.get(memberId)?.revokeMs ?? Infinity;

@@ -1,4 +1,7 @@
-/** Notes what happens to the groups of one partition, by comparing a group before and after each event. So the rules of the four kinds know nothing of it. */
+/**
+ * Records the history of one partition's groups by comparing each group before and after every event. The state
+ * machines of the four group types therefore need no history code.
+ */
 import type { RebalanceReason } from "../../../protocol/reports/rebalances.js";
 import type { Clock } from "../../../platform/world/clock.js";
 import type { CommitItem, GroupEntry, GroupStore } from "../group-store.js";
@@ -28,13 +31,16 @@ import {
   topicsHashOf,
 } from "./standing.js";
 
-/** A new assignment so soon after a rebalance is part of it: a share group gets one once the state of its partitions is ready. */
+/**
+ * A new assignment within this time after a rebalance counts as part of it. Share groups are reassigned once their
+ * partitions' state is initialized.
+ */
 const SEQUEL_MS = 5_000;
 
 /** The member that sends a request. */
 export interface Sender {
   readonly memberId: string;
-  /** Why it joins or leaves, in its own words (KIP-800). */
+  /** The reason for joining or leaving, as reported by the client (KIP-800). */
   readonly reason?: string | null;
 }
 
@@ -52,7 +58,7 @@ export class GroupWatch {
     this.sinceMs = clock.wallMs();
   }
 
-  /** Around a request by which a member joins, stays or leaves. */
+  /** Runs a join, sync, heartbeat or leave request, and records its effect on the group. */
   request<Result>(groupId: string, { memberId, reason }: Sender, run: () => Result): Result {
     const was = this.store.find(groupId)?.group;
     const before = was === undefined ? null : profileOf(was, memberId);
@@ -78,7 +84,7 @@ export class GroupWatch {
     return result;
   }
 
-  /** Around a timer of a member, or (null) of a classic group itself. */
+  /** Runs a member's timer, or a classic group's timer if `memberId` is null, and records any removed members. */
   timer(entry: GroupEntry, memberId: string | null, run: () => void): void {
     const { group } = entry;
     const nowMs = this.sessions.nowMs();
@@ -94,7 +100,7 @@ export class GroupWatch {
     this.settle(entry);
   }
 
-  /** Before the offsets are stored. */
+  /** Records a member's commit. Must be called before the offsets are stored. */
   commit(entry: GroupEntry, memberId: string, items: readonly CommitItem[]): void {
     if (!entry.group.members.has(memberId)) return;
     const activity = this.#activity(entry, memberId, { isNew: false });
@@ -124,8 +130,8 @@ export class GroupWatch {
   }
 
   /**
-   * A rebalance begins, though the members and their subscriptions are the same.
-   * @param byMember null unless the member has sent something new
+   * Records a rebalance that began without a change of members or subscriptions.
+   * @param byMember null unless the member sent new metadata
    */
   #noteOutdated(entry: GroupEntry, hashBefore: bigint | null, byMember: ((why: "rejoined") => void) | null): void {
     const { group } = entry;
@@ -160,7 +166,7 @@ export class GroupWatch {
   }
 }
 
-/** While a classic group collects its members, their requests are no new causes. */
+/** During a classic group's join phase, members that rejoin are not recorded as additional causes. */
 const isJoining = (group: AnyGroup): boolean => group.kind === "classic" && group.state === "PreparingRebalance";
 
 function waitFor(open: Rebalance, group: AnyGroup, memberId: string | null, nowMs: number): void {

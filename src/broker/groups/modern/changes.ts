@@ -1,11 +1,11 @@
 /**
- * What the rules decide for one event of a group. Rules build on their own changes, so each is applied as it is made; `GroupWriter.write` undoes them all, and replays
- * those whose records the log has taken.
+ * Collects the changes that one event makes to a group. The state machine must see its own changes, so each is applied
+ * immediately. `GroupWriter.write` then undoes them all, and replays those whose records were appended.
  */
 import type { KeyedChange, ModernKind } from "./kind.js";
 
 export class Changes<Group, Change extends KeyedChange> {
-  /** By what they change: each becomes one record, even if the value has changed several times. */
+  /** The changes by record key. Each becomes one record, even if its value changed several times. */
   readonly #made = new Map<string, { readonly change: Change; readonly undo: Change }>();
   readonly #bytesBefore: number;
 
@@ -30,7 +30,7 @@ export class Changes<Group, Change extends KeyedChange> {
     this.#made.set(key, { change, undo: this.#made.get(key)?.undo ?? undo });
   }
 
-  /** Leaves the group as it was before. @returns the changes, in the order of their records */
+  /** Restores the group's previous state. @returns the changes, in record order */
   undo(): readonly Change[] {
     const made = [...this.#made.values()];
     this.#made.clear();
@@ -39,7 +39,7 @@ export class Changes<Group, Change extends KeyedChange> {
   }
 }
 
-/** For `replay`: sets a value, or deletes it. @returns the one before */
+/** Sets or deletes a value, for `replay`. @returns the previous value */
 export function put<Value>(map: Map<string, Value>, id: string, value: Value | null): Value | null {
   const before = map.get(id) ?? null;
   if (value === null) map.delete(id);

@@ -1,4 +1,4 @@
-/** What the shard of a partition needs of the driver of a modern kind, and what it gives to it. */
+/** The interface between a coordinator shard and the drivers of consumer, share and streams groups. */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { Deadlines } from "../../shards/deadlines.js";
 import type { World } from "../../../platform/world/world.js";
@@ -7,7 +7,7 @@ import type { GroupWatch } from "../history/watch.js";
 import type { Postponement } from "../postpone.js";
 import type { GroupWriter } from "./writer.js";
 
-/** By Kafka's names. */
+/** Looks up broker settings by their Kafka names. */
 export interface GroupSettings {
   number(name: string): number;
   text(name: string): string | null;
@@ -18,15 +18,15 @@ export interface DriverParts {
   readonly store: GroupStore;
   readonly writer: GroupWriter;
   readonly watch: GroupWatch;
-  /** On the clock of sessions. */
+  /** Timers on the session clock. */
   readonly deadlines: Deadlines;
   readonly image: () => MetadataImage;
   readonly settings: GroupSettings;
 }
 
-/** It is called only for groups of its kind. */
+/** Handles the timers and requests of one group type. It is called only with groups of that type. */
 export interface ModernDriver {
-  /** This broker has become the group's coordinator: sessions begin. */
+  /** Starts the members' sessions after this broker has become the group's coordinator. */
   onLoaded(entry: GroupEntry): void;
   postpone(entry: GroupEntry, postponement: Postponement): void;
 }

@@ -1,14 +1,14 @@
-/** The epoch of a group, and the hash by which it notices that its topics have changed. */
+/** Group epochs, and the topic metadata hash that detects changes to a group's subscribed topics. */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import { writeUuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { murmur2 } from "../../../protocol/wire/hashes.js";
 
-/** The epoch of a group without subscribed topics. Above 0, since a heartbeat with epoch 0 joins. */
+/** The epoch of a group without subscribed topics. Epoch 0 is reserved for joining. */
 export const FIRST_EPOCH = 1;
 const EPOCH_MAX = 0x7fffffff;
 
-/** @param epoch  any value, since it may come from a log */
+/** @param epoch may be out of range, because it can be loaded from the log */
 export function nextEpoch(epoch: number): number {
   return epoch < EPOCH_MAX ? Math.max(FIRST_EPOCH, epoch) + 1 : FIRST_EPOCH;
 }

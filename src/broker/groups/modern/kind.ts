@@ -1,11 +1,12 @@
 /**
- * The door of `modern/`, Kafka's word for groups whose coordinator computes the assignment. Their state is a set of values, and each record sets or deletes one. A kind
- * plugs in from its own folder:
+ * The entry point of `modern/`, Kafka's term for groups whose coordinator computes the assignment. Their state is a set
+ * of values, and each record sets or deletes one. A group type has its own directory, and implements two interfaces:
  *
- *   a `ModernKind`     its records, and its rules for offsets        listed in kinds.ts here
- *   a `ModernDriver`   its timers and requests, for one partition    made in ../group-shard.ts
+ * - `ModernKind`: its records and offset rules. Register it in modern/kinds.ts.
+ * - `ModernDriver`: its timers and requests for one partition. Construct it in ../group-shard.ts.
  *
- * Rules collect what they decide in `Changes` (changes.ts), and the driver has `GroupWriter` (writer.ts) append it.
+ * The state machine collects its changes in `Changes` (changes.ts), and the driver appends them with `GroupWriter`
+ * (writer.ts).
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
@@ -13,7 +14,7 @@ import type { CoordinatorRecord } from "../../shards/shard.js";
 import type { Caller } from "../member.js";
 import type { Committed, TopicPartition } from "../offsets.js";
 
-/** The content of one record: `of` and `id` name a value of the group, which null deletes. */
+/** The content of one record. `of` and `id` form the key, and a null `value` is a tombstone. */
 export interface KeyedChange {
   readonly of: string;
   readonly id?: string;
@@ -21,22 +22,22 @@ export interface KeyedChange {
 }
 
 export interface ModernKind<Group, Change extends KeyedChange> {
-  /** In ListGroups. */
+  /** The protocol type that ListGroups reports. */
   readonly protocolType: string;
-  /** Does a classic member that joins take over an empty group of this kind, with its offsets? */
+  /** Whether an empty group becomes a classic group, keeping its offsets, when a classic member joins. */
   readonly yieldsToClassic: boolean;
   /** Null for a kind that commits no offsets. Its groups never expire. */
   readonly offsets: OffsetRules<Group> | null;
 
   create(groupId: string): Group;
-  /** There are no records of it. */
+  /** Whether the group has no records. */
   isBlank(group: Group): boolean;
   /** Heap bytes of the group, in constant time. */
   bytesOf(group: Group): number;
-  /** By Kafka's names. */
+  /** Returns the group's state, as Kafka names it. */
   stateOf(group: Group): string;
 
-  /** The only way in which a group changes. @returns the change that undoes it */
+  /** Applies a change. Nothing else may modify persistent state. @returns the inverse change */
   replay(group: Group, change: Change): Change;
   recordOf(groupId: string, change: Change): CoordinatorRecord;
   /** Null for a key of another kind. Keeps no reference to the buffers. @throws ProtocolError */
@@ -54,9 +55,11 @@ type Topics = Pick<MetadataImage, "topic">;
 export interface OffsetRules<Group> {
   checkCommit(group: Group, caller: Caller, items: readonly TopicPartition[], topics: Topics): ErrorName;
   checkTransactionalCommit(group: Group, caller: Caller, items: readonly TopicPartition[], topics: Topics): ErrorName;
-  /** @param memberId null, with epoch -1, from a client that is no member */
+  /** @param memberId null, with epoch -1, if the client is not a member */
   checkFetch(group: Group, memberId: string | null, epoch: number): ErrorName;
   checkOffsetDelete(group: Group, topic: string): ErrorName;
-  /** From when an offset's retention counts; null while it is in use. */
+  /**
+   * Returns a function that gives the start of an offset's retention period. Null means that the offsets are in use.
+   */
   expiryBase(group: Group): ((topic: string, value: Committed) => number | null) | null;
 }

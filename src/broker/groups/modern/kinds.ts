@@ -1,4 +1,4 @@
-/** The kinds of modern groups. */
+/** The registry of group types with server-side assignment: consumer, share and streams. */
 import type { ConsumerGroup } from "../consumer/group.js";
 import { CONSUMER_KIND } from "../consumer/kind.js";
 import type { ShareGroup } from "../share/group.js";
@@ -11,7 +11,7 @@ export type ModernGroup = ConsumerGroup | ShareGroup | StreamsGroup;
 
 export type ModernKindName = ModernGroup["kind"];
 
-/** Each is given only its own groups and changes: both are looked up by the same name. */
+/** Each entry receives only groups and changes of its own type, because callers look it up by the type's name. */
 export const MODERN_KINDS: { readonly [name in ModernKindName]: ModernKind<ModernGroup, KeyedChange> } = {
   consumer: CONSUMER_KIND,
   share: SHARE_KIND,

@@ -1,4 +1,7 @@
-/** Appends the records of modern groups at once, so that the next decision sees the outcome. Replies leave when all that they rest on is committed. */
+/**
+ * Appends the records of consumer, share and streams groups immediately, so that the next decision sees them. A
+ * response is sent once all records that it depends on are committed.
+ */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { PendingReplies, type Reply } from "../../shards/pending-replies.js";
 import type { CoordinatorRecord } from "../../shards/shard.js";
@@ -10,14 +13,14 @@ import type { Changes } from "./changes.js";
 import type { KeyedChange } from "./kind.js";
 import type { ModernGroup } from "./kinds.js";
 
-/** Size of one append, below the limit of a batch. The targets of a large group take several. */
+/** The maximum size of one append, which is below the batch limit. A large group's assignment needs several appends. */
 const APPEND_BYTES = 500_000;
 const RECORD_OVERHEAD_BYTES = 32;
 
 export interface Appended {
-  /** The error for the client if the log has refused some records; those behind them were not written. */
+  /** The error for the client if the log rejected a batch. Later records were not written. */
   readonly refusal: ErrorName | null;
-  /** How many records the log has taken. */
+  /** The number of records that were appended. */
   readonly appended: number;
 }
 
@@ -43,8 +46,9 @@ export class GroupWriter {
   }
 
   /**
-   * Appends the changes; the group keeps those that the log has taken. A group that is not the entry's yet replaces that one, whose tombstones come first.
-   * @returns the error for the client if the log has refused some
+   * Appends the changes, and applies those that the log accepted. If they belong to a new group that replaces
+   * `entry.group`, the old group's tombstones are written first.
+   * @returns the error for the client if the log rejected any records
    */
   write<Group extends ModernGroup, Change extends KeyedChange>(
     entry: GroupEntry,
@@ -62,7 +66,7 @@ export class GroupWriter {
     return refusal;
   }
 
-  /** In several appends if there is much. The caller applies what the records change. */
+  /** Appends the records, in several batches if necessary. The caller applies their changes. */
   append(entry: GroupEntry, records: readonly CoordinatorRecord[]): Appended {
     const done = { refusal: null as ErrorName | null, appended: 0 };
     for (const piece of cut(records)) {

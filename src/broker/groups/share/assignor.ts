@@ -1,6 +1,8 @@
 /**
- * Kafka's assignor "simple". Every member gets work and every partition a member: with more members than partitions, each partition is shared by equally many. Members
- * differ by one partition at most, and keep what they had where that allows. If all have the same topics this holds over all partitions, otherwise for each topic.
+ * Kafka's "simple" share group assignor. Every member gets a partition, and every partition gets a member. With more
+ * members than partitions, all partitions are shared by the same number of members. Partition counts differ by at most
+ * one, and members keep their previous partitions where balance allows. This holds across all partitions if all
+ * subscriptions are equal, and otherwise per topic.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { groupBy } from "../../../platform/base/group-by.js";
@@ -11,16 +13,16 @@ export const ASSIGNOR = "simple";
 
 export interface AssignedMember {
   readonly id: string;
-  /** Without duplicates. */
+  /** The subscribed topics, without duplicates. */
   readonly topics: readonly Uuid[];
-  /** Its last target. */
+  /** The member's previous target assignment. */
   readonly before: Partitions;
 }
 
 interface Seat {
   readonly topicId: Uuid;
   readonly partition: number;
-  free: number; // how many more members it takes
+  free: number; // How many more members can be assigned to this partition.
 }
 
 interface Hand {
@@ -28,7 +30,7 @@ interface Hand {
   readonly seats: Seat[];
 }
 
-/** @param assignable  of the topics that some member has */
+/** @param assignable the initialized partitions of the topics that any member subscribes to */
 export function assignSimple(
   members: readonly AssignedMember[],
   assignable: Partitions,
@@ -45,7 +47,7 @@ export function assignSimple(
   return new Map(hands.map(({ member, seats }) => [member.id, targetOf(seats)]));
 }
 
-/** Adds these partitions to the hands. Where some get one more than others, the first do. */
+/** Distributes the partitions among the members. If they do not divide evenly, earlier members get the extra ones. */
 function spread(hands: readonly Hand[], partitions: Partitions): void {
   const count = [...partitions.values()].reduce((sum, some) => sum + some.length, 0);
   if (count === 0 || hands.length === 0) return;
@@ -73,7 +75,8 @@ function spread(hands: readonly Hand[], partitions: Partitions): void {
     extras--;
   }
 
-  // One each in turn, so that a topic is spread over the members. If partitions are shared, `least` is 1: nobody gets one twice.
+  // Round robin spreads each topic across the members. If partitions are shared, `least` is 1, so no member gets a
+  // partition twice.
   const open = [...seats.values()].flatMap((topic) => [...topic.values()].flatMap(timesFree)).values();
   for (let short = deals; short.length > 0;) {
     short = short.filter(({ got }) => got.size < least);

@@ -1,6 +1,6 @@
 /**
- * Changes of a share group, and the turn in which the rules decide on them. Each change is the content of one record,
- * and sets one value or deletes it.
+ * Changes to a share group, and the context in which they are made. Each change corresponds to one record, and sets or
+ * deletes one value.
  */
 import type { ShareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -20,8 +20,8 @@ export type Change =
   | { readonly of: "state-partitions"; readonly value: StatePartitions | null };
 
 /**
- * The only way in which a group changes, for the coordinator that decides and for the next one that reads the log.
- * @returns the change that undoes it
+ * Applies a change, both when handling a request and when loading the log. Nothing else may change persistent state.
+ * @returns the inverse change
  */
 export function replay(group: ShareGroup, change: Change): Change {
   if (change.of !== "current") group.checked = null;
@@ -75,7 +75,7 @@ export function removalOf({ members, targets, assignments }: ShareGroup): readon
   ];
 }
 
-// A turn is one event of a share group: what the rules need to handle it, and what they decide on.
+// A turn is the handling of one share group event. It holds the state machine's inputs and collects its changes.
 
 export interface Turn {
   readonly wallMs: number;

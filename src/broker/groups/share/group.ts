@@ -1,11 +1,13 @@
 /**
- * The door of `share/`: a share group (KIP-932) as plain data. Its members take turns at records, not at partitions, so several may have one partition and nothing is ever
- * revoked. The records themselves are handed out by the partitions' leaders (src/broker/share).
+ * The state of a share group (KIP-932), and the entry point of `groups/share/`. Members acquire individual records, so
+ * several members may share a partition and no revocation is needed. Partition leaders deliver the records
+ * (src/broker/share). After a member subscribes:
  *
- *   a member subscribes ──▶ the state of each partition is initialized (lifecycle.ts) ──▶ the group epoch is bumped ──▶ the assignor computes the targets
- *        ──▶ each member gets its whole target with its next heartbeat (heartbeat.ts)
+ * 1. The share state of each partition is initialized (lifecycle.ts).
+ * 2. The group epoch is bumped, and the assignor computes the target assignment.
+ * 3. Each member receives its whole target assignment with its next heartbeat (heartbeat.ts).
  *
- * The part of a group that is in the log changes by `Change` alone (change.ts).
+ * Persistent state changes only through a `Change` (change.ts).
  */
 import type { Partitions } from "../consumer/partitions.js";
 import type { Client } from "../member.js";
@@ -16,9 +18,9 @@ export interface ShareGroup {
   readonly kind: "share";
   readonly id: string;
   epoch: number; // bumped when members, subscriptions or partitions change; 0 before the first member
-  topicsHash: bigint; // of the subscribed topics, when the epoch was last bumped
+  topicsHash: bigint; // The hash of the subscribed topics' metadata at the last epoch bump.
   targetEpoch: number; // the group epoch that the targets were computed for
-  targetMs: number; // wall time of that
+  targetMs: number; // The wall-clock time at which the target assignment was computed.
   readonly members: SizedMap<string, Profile>;
   readonly targets: SizedMap<string, Partitions>; // by member id
   readonly assignments: SizedMap<string, CurrentAssignment>; // by member id
@@ -26,7 +28,10 @@ export interface ShareGroup {
   statePartitionsBytes: number;
 
   readonly sessions: SizedMap<string, Session>; // by member id
-  /** The outcome of comparing the group with the topics, valid while neither changes. So an ordinary heartbeat visits no other member. */
+  /**
+   * The cached result of comparing the group with the topic metadata, valid until either changes. It saves an ordinary
+   * heartbeat from visiting all members.
+   */
   checked: { readonly imagePosition: bigint; readonly lacksState: boolean } | null;
 }
 
@@ -41,7 +46,7 @@ export interface CurrentAssignment {
   readonly assigned: Partitions;
 }
 
-/** Not in the log. One timer watches each of these objects. */
+/** A member's session, which is not persisted. Each session object has one timer. */
 export interface Session {
   deadlineMs: number; // monotonic
 }
@@ -76,7 +81,7 @@ function memberBytes(profile: Profile, id: string): number {
   return SESSION_BYTES + heapBytes(id) + heapBytes(profile);
 }
 
-/** There are no records of it. While the log is loaded, the parts of a group come in any order. */
+/** Whether the group has no records. Every part is checked, because they may be loaded in any order. */
 export function isBlank({ epoch, targetEpoch, members, targets, assignments, statePartitions }: ShareGroup): boolean {
   return epoch === 0 && targetEpoch === 0 && members.size + targets.size + assignments.size === 0 && !statePartitions;
 }

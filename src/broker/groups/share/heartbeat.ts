@@ -1,4 +1,4 @@
-/** ShareGroupHeartbeat: members join, stay and leave by the same request. */
+/** Handles ShareGroupHeartbeat, which members use to join, keep their session alive, and leave. */
 import { samePartitions, type Partitions } from "../consumer/partitions.js";
 import { refuse, type Charged, type Client, type Refusal } from "../member.js";
 import { removalOfMember, type Turn } from "./change.js";
@@ -12,7 +12,7 @@ import {
 } from "./group.js";
 import { bumpEpoch, updateTargets } from "./targets.js";
 
-/** A member gets partitions only in heartbeat responses, so while some are on their way the interval is shorter. */
+/** A shorter heartbeat interval for members that await partitions, which arrive only in heartbeat responses. */
 const WAITING_INTERVAL_MS = 100;
 /** Limits these early heartbeats to 200 a second for each group. */
 const WAITING_MS_PER_MEMBER = 5;
@@ -20,10 +20,10 @@ const WAITING_MS_PER_MEMBER = 5;
 export const JOINS = 0;
 export const LEAVES = -1;
 
-/** The request. Null: unchanged. */
+/** A heartbeat request. Null fields are unchanged since the previous heartbeat. */
 export interface ShareHeartbeat extends Client, Charged {
   readonly memberId: string;
-  /** The member's own, or JOINS or LEAVES. */
+  /** The member epoch, or JOINS or LEAVES. */
   readonly epoch: number;
   readonly rackId: string | null;
   readonly topicNames: readonly string[] | null;
@@ -41,7 +41,7 @@ export type ShareHeartbeatResponse =
       readonly lacksState: boolean;
     };
 
-/** A refusal comes before any change. */
+/** A rejected heartbeat makes no changes to the group. */
 export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Turn): ShareHeartbeatResponse {
   const { memberId: id, epoch } = request;
   const known = group.members.get(id);
@@ -53,7 +53,7 @@ export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Tu
     return { ok: true, epoch, heartbeatIntervalMs: 0, assignment: null, lacksState: false };
   }
   const before = group.assignments.get(id) ?? NO_ASSIGNMENT;
-  // With its previous epoch, the response that had the current one was lost.
+  // The previous epoch is accepted, because the response with the current epoch may have been lost.
   if (epoch !== JOINS && epoch !== before.epoch && (epoch > before.epoch || epoch !== before.previousEpoch))
     return refuse("FENCED_MEMBER_EPOCH", `The member is at epoch ${before.epoch}, not ${epoch}: rejoin.`);
 
@@ -77,13 +77,16 @@ export function onHeartbeat(group: ShareGroup, request: ShareHeartbeat, turn: Tu
   };
 }
 
-/** The others get its partitions with their next heartbeats. */
+/** Removes a member. The remaining members receive its partitions with their next heartbeats. */
 export function removeMember(group: ShareGroup, id: string, turn: Turn): void {
   for (const change of removalOfMember(id)) turn.changes.make(change);
   bumpEpoch(group, turn);
 }
 
-/** The member takes its target, but for topics that it has unsubscribed from since. @returns `before` if nothing changes */
+/**
+ * Moves the member to its target assignment, excluding topics that it has since unsubscribed from.
+ * @returns `before` if nothing changes
+ */
 function reconcile(
   group: ShareGroup,
   id: string,

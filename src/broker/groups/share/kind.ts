@@ -1,4 +1,7 @@
-/** Share groups, as the shared parts of the coordinator see them. They commit no offsets: their progress is with the share coordinators. */
+/**
+ * Plugs share groups into the group coordinator. They commit no offsets, because share coordinators store their
+ * progress.
+ */
 import type { ModernKind } from "../modern/kind.js";
 import { removalOf, replay, type Change } from "./change.js";
 import { bytesOf, isBlank, newShareGroup, stateOf, type ShareGroup } from "./group.js";

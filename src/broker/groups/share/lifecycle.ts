@@ -1,10 +1,14 @@
 /**
- * Initializes, alters and deletes the state of a group's partitions at the share coordinators. Each operation has three steps:
+ * Initializes, alters and deletes the state of a group's partitions on the share coordinators. Each operation has three
+ * steps:
  *
- *   record the intent, and wait until that is committed ──▶ call the persister for each partition ──▶ record what succeeded
+ * 1. Record the intent, and wait until the record is committed.
+ * 2. Call the persister for each partition.
+ * 3. Record which calls succeeded.
  *
- * The first step also shows that this broker still coordinates the group, and gives a state epoch that fences all earlier calls. The operations of a group run one at a
- * time. What a failover interrupts is initialized again at the next heartbeat, or altered or deleted again when the client retries.
+ * The first step also proves that this broker still coordinates the group, and yields a state epoch that fences all
+ * earlier calls. A group's operations run one at a time. After a failover, the next heartbeat repeats an interrupted
+ * initialization, and the client's retry repeats an interrupted alteration or deletion.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { Uuid } from "../../../platform/base/ids.js";
@@ -29,7 +33,7 @@ import {
 
 /** The pause after an initialization has failed. */
 const RETRY_MS = 1_000;
-/** The partition's leader decides, by `share.auto.offset.reset`. */
+/** A start offset that lets the partition leader choose according to `share.auto.offset.reset`. */
 const BY_RESET_POLICY = -1;
 
 type Context = CoordinatorContext<GroupCoordinatorShard>;
@@ -44,12 +48,12 @@ export interface StartOffset extends Place {
   readonly startOffset: number;
 }
 
-/** One refusal for the group; otherwise one or null for each item, in the order of the request. */
+/** Either a group-level error, or an error or null for each item in request order. */
 export type Outcomes = Refusal | { readonly ok: true; readonly each: readonly (Refusal | null)[] };
 
 export class StateLifecycle {
   readonly #lanes = new Map<string, { readonly turns: Semaphore; users: number }>();
-  /** Groups with an initialization that runs or waits. */
+  /** The groups with a running or queued initialization. */
   readonly #initializing = new Set<string>();
   readonly #administered = new Set<string>();
 
@@ -58,12 +62,15 @@ export class StateLifecycle {
     readonly persister: Pick<Persister, "initialize" | "delete" | "readSummary">,
   ) {}
 
-  /** While offsets are altered or deleted nobody may join: leaders look for new state when a member begins to fetch. */
+  /**
+   * Whether the group's offsets are being altered or deleted. No member may join meanwhile, because leaders check for
+   * new state when a member starts fetching.
+   */
   isAdministered(groupId: string): boolean {
     return this.#administered.has(groupId);
   }
 
-  /** Initializes what the members subscribe to, unless that is under way. */
+  /** Starts initializing the subscribed partitions, unless an initialization is already in progress. */
   beginInitialization(groupId: string, charged: Charged = {}): void {
     if (this.#initializing.has(groupId)) return;
     this.#initializing.add(groupId);
@@ -90,23 +97,28 @@ export class StateLifecycle {
     const intent = await this.#write(context, groupId, (state) => withInitializing(state, topics), charged);
     if (!intent.ok) return intent;
     const initializeTopic = async ({ topicId, partitions }: NamedPartitions) => {
-      // A partition that is added to a topic of the group is read from its beginning, or what is produced before the first fetch would be skipped.
+      // A partition that is added to an initialized topic starts at offset 0. Otherwise records produced before the
+      // first fetch would be skipped.
       const state = { stateEpoch: intent.stateEpoch, startOffset: initialized.has(topicId) ? 0 : BY_RESET_POLICY };
       const results = await Promise.all(
         partitions.map((partition) =>
           this.persister.initialize({ groupId, topicId, partition }, state, wanted(context)),
         ),
       );
-      return firstFailure(results.filter((one) => !isFenced(one))); // state of a later epoch will do
+      return firstFailure(results.filter((one) => !isFenced(one))); // Existing state with a later epoch is sufficient.
     };
     const failures = await Promise.all(topics.map(initializeTopic));
-    const done = topics.filter((_, i) => failures[i] === null); // a topic as a whole, so that all its partitions begin by one rule
+    // A topic succeeds or fails as a whole, so that all its partitions use the same start offset rule.
+    const done = topics.filter((_, i) => failures[i] === null);
     if (done.length === 0) return failures[0] ?? null;
     const written = await this.#write(context, groupId, (state) => withInitialized(state, done));
     return written.ok ? (failures.find((one) => one !== null) ?? null) : written;
   }
 
-  /** Sets start offsets, and forgets what was delivered. Creates the group if there is none. @param offsets  of different partitions */
+  /**
+   * Sets start offsets and clears the delivery state. Creates the group if it does not exist.
+   * @param offsets at most one per partition
+   */
   async alter(groupId: string, offsets: readonly StartOffset[], charged: Charged = {}): Promise<Outcomes> {
     return await this.#administer(groupId, { creates: true }, async (context): Promise<Outcomes> => {
       if (offsets.length === 0) return { ok: true, each: [] };
@@ -128,7 +140,10 @@ export class StateLifecycle {
     });
   }
 
-  /** Calls for each partition with the epoch of the intent, and once more with a higher one if that is fenced. */
+  /**
+   * Runs `call` for each partition with the intent's state epoch. If any call is fenced, retries once with a higher
+   * epoch.
+   */
   async #callAll<Item extends Place>(
     context: Context,
     groupId: string,
@@ -144,7 +159,10 @@ export class StateLifecycle {
       : above;
   }
 
-  /** After a call was fenced. Either another broker coordinates the group by now, or the offsets of the log have passed 2^31, and the epochs have begun again. */
+  /**
+   * Returns a state epoch above the stored ones after a call was fenced. Either another broker now coordinates the
+   * group, or the log's offsets have passed 2^31 and the epochs have wrapped around.
+   */
   async #epochAbove(context: Context, groupId: string, places: readonly Place[]): Promise<StateWritten> {
     const stored = await Promise.all(
       places.map(({ topicId, partition }) =>
@@ -152,7 +170,7 @@ export class StateLifecycle {
       ),
     );
     const highest = stored.reduce((max, one) => Math.max(max, one.ok ? one.value.stateEpoch : 0), 0);
-    const written = await this.#write(context, groupId, (state) => state); // only the coordinator can commit a record
+    const written = await this.#write(context, groupId, (state) => state); // Proves that we are still the coordinator.
     return written.ok ? { ok: true, stateEpoch: Math.max(highest + 1, written.stateEpoch) } : written;
   }
 
@@ -200,7 +218,7 @@ export class StateLifecycle {
     return written.ok ? ({ ok: true, failures } as const) : written;
   }
 
-  /** Runs `work` on a group that has no members, and gets none meanwhile. */
+  /** Runs `work` if the group is empty, and blocks joins until it completes. */
   async #administer<Result>(
     groupId: string,
     options: { readonly creates: boolean },
@@ -212,7 +230,7 @@ export class StateLifecycle {
         this.#administered.add(groupId);
         result = await work(context).finally(() => this.#administered.delete(groupId));
       }
-      const error = await this.runtime.confirm(context); // a refusal is a read
+      const error = await this.runtime.confirm(context); // Even an error may be based on uncommitted state.
       return error === null ? result : refuse(error, NO_LONGER_HERE);
     });
   }

@@ -1,4 +1,7 @@
-/** DescribeShareGroupOffsets: start offsets come from the share coordinators, the ends for the lag from the partitions' leaders. */
+/**
+ * Handles DescribeShareGroupOffsets. Start offsets come from the share coordinators, and the end offsets for computing
+ * the lag come from the partition leaders.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { GivenUp } from "../../../protocol/wire/internal/given-up.js";
@@ -8,7 +11,10 @@ import type { TopicPartitions } from "../read-offsets.js";
 import { listedTopics, type StatePartitions } from "./state-partitions.js";
 
 export interface EndOffsetSource {
-  /** High watermarks, by `topic/partition`; those whose leader does not answer are left out. @param wanted  partitions by topic */
+  /**
+   * Returns high watermarks by `topic/partition`, omitting partitions whose leader does not respond.
+   * @param wanted partitions by topic
+   */
   find(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<ReadonlyMap<string, { readonly end: number }>>;
 }
 
@@ -36,7 +42,7 @@ export interface OffsetSources {
 
 const NO_SUMMARY: StateSummary = { stateEpoch: 0, leaderEpoch: 0, startOffset: -1, deliveryCompleteCount: -1 };
 
-/** @param topics  null for all that the group has */
+/** @param topics null for all of the group's topics */
 export async function readShareOffsets(
   { groupId, state }: { readonly groupId: string; readonly state: StatePartitions },
   topics: readonly TopicPartitions[] | null,
@@ -44,7 +50,7 @@ export async function readShareOffsets(
 ): Promise<readonly ShareTopicOffsets[]> {
   const listed = listedTopics(state);
   const asked = (topics ?? initializedTopics(state, image)).map((one) => ({ ...one, known: image.topic(one.topic) }));
-  // Each once, however often it is named: the persister has room for only so many calls, and leaders need it.
+  // Read each partition once, even if the request repeats it. The persister's capacity is limited, and leaders need it.
   const reads = new Map<string, Promise<readonly [string, Persisted<StateSummary>]>>();
   for (const { topic, partitions, known } of asked)
     for (const partition of partitions) {

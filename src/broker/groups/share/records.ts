@@ -15,7 +15,7 @@ import { sortedNames, type CurrentAssignment, type Profile } from "./group.js";
 import { union, type StatePartitions } from "./state-partitions.js";
 
 const VERSION = 0;
-/** The only state of a member: it never waits for another. */
+/** The only member state, because share group members never wait for a revocation. */
 const STABLE = 0;
 
 export function recordOf(groupId: string, change: Change): CoordinatorRecord {

@@ -1,4 +1,4 @@
-/** The requests about share groups that a group coordinator serves, as plain data. */
+/** The group coordinator's API for share groups. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
@@ -31,7 +31,7 @@ export class ShareGroupService {
   readonly #runtime: CoordinatorRuntime<GroupCoordinatorShard>;
   readonly #parts: ShareParts;
   readonly #lifecycle: StateLifecycle;
-  /** Only requests that create a group raise the feature level. Below it there is none for the others to find. */
+  /** Only requests that create a group raise the feature level. Below that level, no share group can exist. */
   readonly #features: NeededFeatures;
 
   constructor(runtime: CoordinatorRuntime<GroupCoordinatorShard>, parts: ShareParts) {
@@ -41,7 +41,7 @@ export class ShareGroupService {
     this.#features = new NeededFeatures(runtime.world, parts.coordination, "share groups");
   }
 
-  /** A member joins, stays or leaves. */
+  /** Handles ShareGroupHeartbeat. */
   async heartbeat(groupId: string, request: ShareHeartbeat): Promise<ShareHeartbeatResponse> {
     const found = this.#runtime.find(groupId);
     if (!found.ok) return refuse(found.error, NOT_HERE);
@@ -57,7 +57,7 @@ export class ShareGroupService {
     );
     if (response.ok && response.lacksState) this.#lifecycle.beginInitialization(groupId, request);
     if (response === NO_MEMORY) await this.#runtime.world.clock.sleep(NO_MEMORY_DELAY_MS);
-    // A refusal is a read: it may rest on a record that is not committed yet.
+    // An error needs full confirmation, because it may be based on an uncommitted record.
     const error = await (response.ok ? this.#runtime.confirmLeadership(context) : this.#runtime.confirm(context));
     return error === null ? response : refuse(error, NO_LONGER_HERE);
   }
@@ -67,7 +67,7 @@ export class ShareGroupService {
     return read.ok ? read.value : refuse(read.error, NOT_HERE);
   }
 
-  /** A group that does not exist has no offsets. @param topics  null for all that the group has */
+  /** Returns no offsets for an unknown group. @param topics null for all of the group's topics */
   async describeOffsets(
     groupId: string,
     topics: readonly TopicPartitions[] | null,
@@ -79,14 +79,14 @@ export class ShareGroupService {
     return { ok: true, topics: await readShareOffsets({ groupId, state: read.value }, topics, sources) };
   }
 
-  /** Sets the start offsets of a group without members, or of a new one. @param offsets  of different partitions */
+  /** Sets the start offsets of an empty or new group. @param offsets at most one per partition */
   async alterOffsets(groupId: string, offsets: readonly StartOffset[], charged: Charged = {}): Promise<Outcomes> {
     const missing = offsets.length === 0 ? null : this.#features.missing();
     if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
     return await this.#lifecycle.alter(groupId, offsets, charged);
   }
 
-  /** A group without members forgets its progress in these topics. */
+  /** Deletes an empty group's offsets for these topics. */
   async deleteOffsets(groupId: string, topicIds: readonly Uuid[]): Promise<Outcomes> {
     return await this.#lifecycle.deleteOffsets(groupId, topicIds);
   }

@@ -1,4 +1,7 @@
-/** Drives the share groups of one partition: finds the group, has the rules decide, and appends their records. Everything is synchronous; replies leave once these are committed. */
+/**
+ * Drives the share groups of one partition of `__consumer_offsets`: looks up the group, runs its state machine, and
+ * appends the resulting records. Everything is synchronous. Responses are sent once the records are committed.
+ */
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { NamedPartitions } from "../consumer/describe.js";
 import type { GroupEntry } from "../group-store.js";
@@ -20,15 +23,15 @@ import { SHARE_KIND } from "./kind.js";
 import { listedTopics, NO_STATE, uninitialized, without, type StatePartitions } from "./state-partitions.js";
 import type { Turn } from "./change.js";
 
-/** When the log has refused to remove a member. */
+/** The retry delay after the log rejected the removal of an expired member. */
 const RETRY_MS = 1_000;
 const STATE_EPOCH_MAX = 0x7fffffff;
 
 type FoundGroup = Refusal | { readonly ok: true; readonly entry: GroupEntry | null; readonly group: ShareGroup };
 
 /**
- * The state epoch comes from the offset of the record, not from the group epoch as in Kafka: that begins anew when a group is deleted and made again, and a leader would take
- * the state that it has cached of the old group for current.
+ * The state epoch is derived from the record's offset. Kafka uses the group epoch, but that restarts when a group is
+ * deleted and recreated, so a leader would mistake its cached state of the old group for current state.
  */
 export type StateWritten = Refusal | { readonly ok: true; readonly stateEpoch: number };
 
@@ -63,7 +66,7 @@ export class ShareGroups implements ModernDriver {
     return found.ok ? { ok: true, ...describeShareGroup(found.group, this.parts.image()) } : found;
   }
 
-  /** Why the state of the group's partitions may not be altered or deleted; null if it may. */
+  /** Returns an error unless the group is empty, which is required for altering or deleting its offsets. */
   checkEmpty(groupId: string, options: { readonly creates: boolean }): Refusal | null {
     const found = this.#find(groupId, options);
     if (!found.ok) return found;
@@ -73,25 +76,28 @@ export class ShareGroups implements ModernDriver {
 
   // ---- the state of partitions
 
-  /** None for a group that does not exist, or is of another kind. */
+  /** Returns the partitions that have share state. The result is empty unless the group exists and is a share group. */
   statePartitions(groupId: string): StatePartitions {
     const found = this.#find(groupId, { creates: false });
     return (found.ok ? found.group.statePartitions : null) ?? NO_STATE;
   }
 
-  /** Of the topics that the members subscribe to. */
+  /** Returns the uninitialized partitions of the subscribed topics. */
   uninitialized(groupId: string): readonly NamedPartitions[] {
     const found = this.#find(groupId, { creates: false });
     if (!found.ok) return [];
     return uninitialized(found.group.statePartitions ?? NO_STATE, subscribedTopics(found.group), this.parts.image());
   }
 
-  /** Creates the group if there is none. Topics that have been deleted are left out: the share coordinators drop their state themselves. */
+  /**
+   * Updates the list of partitions with share state, and creates the group if necessary. Deleted topics are omitted,
+   * because the share coordinators remove their state independently.
+   */
   writeState(
     groupId: string,
     update: (state: StatePartitions) => StatePartitions,
     reply: (written: StateWritten) => void,
-    charged: Charged | null = null, // null for a step that completes or deletes, which is never rejected
+    charged: Charged | null = null, // Null skips the memory check, for steps that complete or delete.
   ): void {
     const found = this.#find(groupId, { creates: true });
     if (!found.ok) return reply(found);
@@ -108,7 +114,9 @@ export class ShareGroups implements ModernDriver {
     );
   }
 
-  /** If the log refuses that, the group's next record of its partitions does it. */
+  /**
+   * Removes deleted topics from the group's state. If the log rejects the write, the next `writeState` removes them.
+   */
   forgetDeletedTopics({ group }: GroupEntry): void {
     if (group.kind !== "share" || this.#deletedTopics(group.statePartitions ?? NO_STATE).size === 0) return;
     this.writeState(
@@ -141,7 +149,7 @@ export class ShareGroups implements ModernDriver {
     const deadlineMs = this.parts.deadlines.clock.nowMs() + timeoutMs;
     const known = group.sessions.get(memberId);
     if (known !== undefined && known.deadlineMs <= deadlineMs) {
-      known.deadlineMs = deadlineMs; // its timer finds that when it fires
+      known.deadlineMs = deadlineMs; // The existing timer sees the new deadline when it fires.
       return;
     }
     const session = { deadlineMs };
@@ -177,7 +185,7 @@ export class ShareGroups implements ModernDriver {
     );
   }
 
-  // ---- inside
+  // ---- Helpers
 
   /** A new group has no entry yet: it gets one with its first record. */
   #find(groupId: string, { creates }: { readonly creates: boolean }): FoundGroup {

@@ -1,9 +1,11 @@
 /**
- * The partitions for which a share group has state at the share coordinators. A partition is listed before its state is made and until that is gone, so that none is forgotten.
+ * Tracks the partitions for which a share group has state on the share coordinators. A partition is listed from before
+ * its state is created until after it is deleted, so that no state is leaked.
  *
  *   unlisted ──▶ initializing ──▶ initialized ──▶ deleting ──▶ unlisted
  *
- * Only initialized partitions are assigned. So initializing any other one, however often, loses no acknowledgement.
+ * Only initialized partitions are assigned. Any other partition can therefore be initialized repeatedly without losing
+ * acknowledgements.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
@@ -15,7 +17,7 @@ export interface StatePartitions {
   readonly deleting: ReadonlyMap<Uuid, string>; // topic names
 }
 
-/** Partitions are ascending, and no topic is without one. */
+/** Each topic has at least one partition, and partitions are in ascending order. */
 export type ByTopic = ReadonlyMap<Uuid, NamedPartitions>;
 
 export const NO_STATE: StatePartitions = { initializing: new Map(), initialized: new Map(), deleting: new Map() };
@@ -37,7 +39,7 @@ export function uninitialized(
   });
 }
 
-/** Partitions that are initialized stay so: their offsets are being altered. */
+/** Marks partitions as initializing. Initialized partitions, whose offsets are only being altered, keep their state. */
 export function withInitializing(state: StatePartitions, some: readonly NamedPartitions[]): StatePartitions {
   const added = some.flatMap((topic) => except(topic, state.initialized));
   return {
@@ -82,7 +84,7 @@ export function union(known: ByTopic, more: readonly NamedPartitions[]): ByTopic
   return all;
 }
 
-/** What is left of the topic: one entry or none. */
+/** Returns the topic without the partitions in `others`, or an empty list if none remain. */
 function except(topic: NamedPartitions, others: ByTopic): readonly NamedPartitions[] {
   const taken = new Set(others.get(topic.topicId)?.partitions);
   const partitions = topic.partitions.filter((partition) => !taken.has(partition));

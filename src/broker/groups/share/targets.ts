@@ -1,4 +1,4 @@
-/** When the epoch of a share group is bumped, and when its targets are computed. */
+/** Bumps a share group's epoch and computes its target assignment when necessary. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { samePartitions, type Partitions } from "../consumer/partitions.js";
 import { hashTopics, nextEpoch } from "../modern/epochs.js";
@@ -36,10 +36,10 @@ export function updateTargets(
   return checked;
 }
 
-/** Changes within the assignment interval are combined, unless nobody has anything to do. */
+/** Changes within the assignment interval are combined, unless no member has any partitions. */
 function assignmentIsDue(group: ShareGroup, turn: Turn): boolean {
   if (group.epoch === group.targetEpoch) return false;
-  const sinceMs = turn.wallMs - group.targetMs; // negative after a clock that ran ahead
+  const sinceMs = turn.wallMs - group.targetMs; // Negative if the stored time came from a clock that ran ahead.
   if (sinceMs < 0 || sinceMs >= turn.settings.assignmentIntervalMs) return true;
   for (const target of group.targets.values()) if (target.size > 0) return false;
   return true;

@@ -30,7 +30,9 @@ export function bumpEpochIf(memberChanged: boolean, group: StreamsGroup, running
   if (memberChanged || !isSame) bumpEpoch(group, turn, { topicsHash, readyTopologyEpoch, standbys });
 }
 
-/** @returns why the assignment has to wait, and for how long; null if the targets are now those of the group's epoch */
+/**
+ * @returns the reason and remaining time if the assignment is delayed, or null if the target assignment is up to date
+ */
 export function assignIfDue(
   group: StreamsGroup,
   running: Running,
@@ -44,7 +46,7 @@ export function assignIfDue(
       "Assignment is delayed so that more members can join (streams.initial.rebalance.delay.ms).",
     );
   if (epochOf(group) === targetEpochOf(group)) return null;
-  const sinceMs = turn.wallMs - (group.targetMetadata?.atMs ?? 0); // negative after a clock that ran ahead
+  const sinceMs = turn.wallMs - (group.targetMetadata?.atMs ?? 0); // Negative after clock skew.
   const leftMs = turn.rules.assignmentIntervalMs - sinceMs;
   if (group.targets.size > 0 && sinceMs >= 0 && leftMs > 0)
     return delayed(

@@ -1,6 +1,6 @@
 /**
- * Changes of a streams group, and the turn in which the rules decide on them. Each change is the content of one
- * record, and sets one value or deletes it.
+ * Changes to a streams group, and the context in which they are made. Each change corresponds to one record, and sets
+ * or deletes one value.
  */
 import type { StreamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import { unreachable } from "../../../platform/base/assert.js";
@@ -28,7 +28,7 @@ export type Change =
   | { readonly of: "target"; readonly id: string; readonly value: Tasks | null }
   | { readonly of: "current"; readonly id: string; readonly value: CurrentAssignment | null };
 
-/** The only way in which a group changes. @returns the change that undoes it */
+/** Applies a change. Nothing else may modify persistent state. @returns the inverse change */
 export function replay(group: StreamsGroup, change: Change): Change {
   const undo = undoOf(group, change);
   switch (change.of) {
@@ -51,7 +51,7 @@ export function replay(group: StreamsGroup, change: Change): Change {
       put(group.targets, change.id, change.value);
       break;
     case "current": {
-      // In a compacted log it may come before the profile, or after the member was removed.
+      // In a compacted log, the assignment may precede the member's metadata, or follow the member's removal.
       const { id, value } = change;
       const profile = group.members.get(id)?.profile ?? (value && NO_PROFILE);
       setMember(group, id, profile && { id, profile, current: value ?? NO_ASSIGNMENT });
@@ -127,7 +127,7 @@ function keysOf({ assigned, revoking }: CurrentAssignment): readonly string[] {
   return ROLES.flatMap((role) => [...eachTask(assigned[role]), ...eachTask(revoking[role])]).map(keyOf);
 }
 
-// A turn is one event of a streams group: what the rules need to handle it, and what they decide on.
+// A turn is the handling of one streams group event. It holds the state machine's inputs and collects its changes.
 
 export interface Turn {
   readonly nowMs: number; // monotonic

@@ -1,4 +1,7 @@
-/** A topology on the topics of this cluster: how many tasks it has, which internal topics are to be created, or what keeps it from running. */
+/**
+ * Resolves a Streams topology against the cluster's topics, to determine its task counts, the internal topics to
+ * create, or the reason why it cannot run.
+ */
 import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
 import { hashTopics } from "../modern/epochs.js";
 import { listed, type Status } from "./status.js";
@@ -18,15 +21,15 @@ export type Topics = Pick<MetadataImage, "topic">;
 export const TASKS_MAX = 100_000;
 
 export interface ConfiguredTopology {
-  /** Null: tasks can be assigned. */
+  /** Why tasks cannot be assigned, or null if they can. */
   readonly problem: Status | null;
   /** Internal topics to create, with their numbers of partitions. */
   readonly missing: readonly InternalTopic[];
-  /** By subtopology id. Empty while there is a problem. */
+  /** The number of tasks by subtopology id. Empty if `problem` is set. */
   readonly taskCounts: ReadonlyMap<string, number>;
-  /** Partitions of each internal topic. Empty while there is a problem. */
+  /** The partition count of each internal topic. Empty if `problem` is set. */
   readonly internalCounts: ReadonlyMap<string, number>;
-  /** The topics that it was computed from: null for one that does not exist. */
+  /** The topic metadata that this result is based on, with null for a missing topic. */
   readonly topics: ReadonlyMap<string, Pick<TopicImage, "id" | "partitionCount"> | null>;
   readonly topicsHash: bigint;
 }
@@ -45,7 +48,7 @@ export function configure(topology: Topology, image: Topics): ConfiguredTopology
   return { ...layOut(topology, (name) => topics.get(name)?.partitionCount), topics, topicsHash };
 }
 
-/** Have none of its topics been created, deleted or enlarged since? */
+/** Whether the result is still valid, because none of its topics has been created, deleted or expanded. */
 export function isCurrent({ topics }: ConfiguredTopology, image: Topics): boolean {
   for (const [name, before] of topics) {
     const topic = image.topic(name);
@@ -56,7 +59,8 @@ export function isCurrent({ topics }: ConfiguredTopology, image: Topics): boolea
 
 function layOut(topology: Topology, existing: CountOf): Layout {
   const { subtopologies } = topology;
-  const invalid = whyInvalid(topology); // members cannot join with one, but another coordinator may have stored it
+  // Joins with an invalid topology are rejected, but another coordinator may have stored one.
+  const invalid = whyInvalid(topology);
   if (invalid !== null) return misfit(invalid);
   const absent = subtopologies.flatMap((one) => one.sourceTopics).filter((name) => existing(name) === undefined);
   if (absent.length > 0)
@@ -90,8 +94,9 @@ function layOut(topology: Topology, existing: CountOf): Layout {
 }
 
 /**
- * Gives the repartition topics of each join the count of its source topics, or the count that the topology fixes, or else the largest among them.
- * @returns why that is impossible, or null
+ * Sets the partition count of the repartition topics in each co-partition group: to that of its source topics, to the
+ * count that the topology specifies, or otherwise to the largest count in the group.
+ * @returns an error message if the counts conflict, otherwise null
  */
 function copartition({ subtopologies }: Topology, counts: Map<string, number>, countOf: (topic: string) => number) {
   for (const { sources, repartitions } of subtopologies.flatMap(joinsOf)) {

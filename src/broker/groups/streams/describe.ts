@@ -8,7 +8,7 @@ export interface StreamsGroupDescription {
   readonly state: string;
   readonly epoch: number;
   readonly targetEpoch: number;
-  /** Once it can run, with the number of partitions of each internal topic. */
+  /** Includes the partition count of each internal topic once the topology is ready to run. */
   readonly topology: Topology | null;
   readonly members: readonly (Member & { readonly target: Tasks })[];
 }
@@ -35,7 +35,7 @@ function withCounts(topology: Topology, topics: Topics): Topology {
     repartitionSinkTopics: one.repartitionSinkTopics.toSorted(),
     stateChangelogTopics: counted(one.stateChangelogTopics),
     repartitionSourceTopics: counted(one.repartitionSourceTopics),
-    copartitionGroups: [], // not described
+    copartitionGroups: [], // Not part of the response.
   }));
   return { epoch: topology.epoch, subtopologies };
 }

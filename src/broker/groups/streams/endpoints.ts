@@ -1,4 +1,4 @@
-/** Which instance of the application has the state of which partitions, for interactive queries. */
+/** Maps each application instance to the partitions whose state it hosts, for interactive queries. */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import type { Topics } from "./configure.js";
 import type { Profile, StreamsGroup, Endpoints } from "./group.js";
@@ -25,7 +25,8 @@ export function endpointsOf(group: StreamsGroup, topics: Topics): Endpoints {
     toTaskIds(taskSet(threads.flatMap((tasks) => eachTask(tasks[role]))))
       .flatMap(({ subtopologyId, partitions }) =>
         (inputs.get(subtopologyId) ?? []).map((topic) => {
-          const count = topics.topic(topic)?.partitionCount ?? 0; // an input may have fewer partitions than there are tasks
+          // An input may have fewer partitions than there are tasks.
+          const count = topics.topic(topic)?.partitionCount ?? 0;
           return { topic, partitions: partitions.filter((partition) => partition < count) };
         }),
       )

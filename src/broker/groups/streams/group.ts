@@ -1,11 +1,15 @@
 /**
- * The door of `streams/`: a streams group (KIP-1071) as plain data. Its members are the threads of a Kafka Streams application, and they are assigned tasks.
+ * The state of a streams group (KIP-1071), and the entry point of `streams/`. Its members are the threads of a Kafka
+ * Streams application, and they are assigned tasks.
  *
- *   the first member brings the topology (topology.ts) ──▶ it is laid out on the cluster's topics (configure.ts), and missing ones are created (internal-topics.ts)
- *   members, topics or the number of standbys change ──▶ the group epoch is bumped ──▶ the assignor computes targets (sticky.ts)
- *        ──▶ each member reconciles by its own heartbeats (reconcile.ts): first it revokes tasks, then it gets those that others have released
+ * 1. The first member supplies the topology (topology.ts). It is resolved against the cluster's topics (configure.ts),
+ *    and missing internal topics are created (internal-topics.ts).
+ * 2. A change of members, topics or the standby count bumps the group epoch, and the assignor computes the target
+ *    assignment (sticky.ts).
+ * 3. Each member reconciles through its own heartbeats (reconcile.ts): it first revokes tasks, and then receives the
+ *    tasks that other members have released.
  *
- * The part of a group that is in the log changes by `Change` alone (change.ts).
+ * Persistent state changes only through a `Change` (change.ts).
  */
 import type { Client } from "../member.js";
 import { heapBytes, MAP_BYTES, MAP_ENTRY_BYTES, SESSION_BYTES, SizedMap, weightless } from "../sized-map.js";
@@ -19,24 +23,24 @@ export interface StreamsGroup {
   readonly id: string;
   metadata: GroupMetadata | null;
   topology: Topology | null;
-  topologyBytes: number; // with `readers` and `configured`
+  topologyBytes: number; // Includes the memory of `readers` and `configured`.
   targetMetadata: TargetMetadata | null;
   readonly members: SizedMap<string, Member>;
   readonly targets: SizedMap<string, Tasks>; // by member id
-  /** By task: the members that have it in some role, or have not revoked it yet. */
+  /** For each task, the members that own it in any role or are still revoking it. */
   readonly holders: SizedMap<string, Set<string>>;
   /** The subtopology that reads a topic. */
   readers: ReadonlyMap<string, string>;
 
-  // Not in the log. Times are monotonic.
+  // The remaining fields are not persisted. Times are monotonic.
   readonly sessions: SizedMap<string, Session>; // by member id
-  delayedUntilMs: number; // the first assignment waits for further members
-  shutdownBy: string | null; // the member that has asked all to shut down
-  configured: ConfiguredTopology | null; // a cache
-  endpoints: Endpoints | null; // a cache
+  delayedUntilMs: number; // The end of the initial rebalance delay.
+  shutdownBy: string | null; // The member that requested an application shutdown.
+  configured: ConfiguredTopology | null; // The cached result of `configure`.
+  endpoints: Endpoints | null; // The cached result of `endpointsOf`.
 }
 
-/** The group epoch, and what it was last bumped for. */
+/** The group epoch, and the assignment inputs at its last bump. */
 export interface GroupMetadata {
   readonly epoch: number;
   readonly topicsHash: bigint;
@@ -46,7 +50,7 @@ export interface GroupMetadata {
 
 export interface TargetMetadata {
   readonly epoch: number; // the group epoch that the targets were computed for
-  readonly atMs: number; // wall time of that, or of when the group became empty
+  readonly atMs: number; // The wall-clock time at which the targets were computed or the group became empty.
 }
 
 export interface Member {
@@ -68,23 +72,31 @@ export interface Profile extends Client {
 export interface CurrentAssignment {
   readonly epoch: number;
   readonly previousEpoch: number;
-  /** stable: it has the target of `epoch`. unrevoked: it has to revoke tasks. unreleased: it waits for tasks of others. unknown: written by a newer Kafka. */
+  /**
+   * - stable: the member has its target assignment for `epoch`.
+   * - unrevoked: the member must revoke tasks.
+   * - unreleased: the member waits for other members to revoke tasks.
+   * - unknown: the state was written by a newer Kafka version.
+   */
   readonly state: "stable" | "unrevoked" | "unreleased" | "unknown";
   readonly assigned: Tasks;
   readonly revoking: Tasks;
-  /** By task: the member epoch in which each active one was assigned. Commits with that epoch or a later one are accepted. */
+  /** The member epoch in which each active task was assigned. Commits with that epoch or a later one are accepted. */
   readonly assignedIn: ReadonlyMap<string, number>;
 }
 
 export interface Session {
   deadlineMs: number;
-  revokeMs: number; // when it must have revoked tasks; Infinity if it has none to revoke
-  armedMs: number; // when its next timer fires; Infinity without one
-  connection: number; // the newest connection that it has used
+  revokeMs: number; // The deadline for revoking tasks, or Infinity if there are none to revoke.
+  armedMs: number; // When the member's timer fires, or Infinity if no timer is set.
+  connection: number; // The sequence number of the newest connection that the member has used.
 }
 
 export interface Endpoints {
-  /** Members get the list when they send another epoch. It is a checksum, so that every coordinator has the same; 0 for an empty list. */
+  /**
+   * A checksum of the list, so that every coordinator computes the same value, or 0 for an empty list. A member
+   * receives the list if it reports a different epoch.
+   */
   readonly epoch: number;
   readonly list: readonly {
     readonly userEndpoint: NonNullable<Profile["endpoint"]>;
@@ -160,7 +172,7 @@ function holdersBytes(_holders: unknown, task: string): number {
   return MAP_BYTES + MAP_ENTRY_BYTES + heapBytes(task);
 }
 
-/** There are no records of it. While the log is loaded, the parts of a group come in any order. */
+/** Whether the group has no records. Every part is checked, because they may be loaded in any order. */
 export function isBlank({ metadata, topology, targetMetadata, members, targets }: StreamsGroup): boolean {
   return metadata === null && topology === null && targetMetadata === null && members.size + targets.size === 0;
 }
@@ -173,7 +185,7 @@ export function targetEpochOf(group: StreamsGroup): number {
   return group.targetMetadata?.epoch ?? FIRST_EPOCH;
 }
 
-/** By Kafka's names. */
+/** Returns the group's state, as Kafka names it. */
 export function stateOf(group: StreamsGroup): "Empty" | "NotReady" | "Assigning" | "Reconciling" | "Stable" {
   if (group.members.size === 0) return "Empty";
   if (group.topology?.epoch !== (group.metadata ?? NO_METADATA).readyTopologyEpoch) return "NotReady";
@@ -182,7 +194,7 @@ export function stateOf(group: StreamsGroup): "Empty" | "NotReady" | "Assigning"
   return "Stable";
 }
 
-/** Has the member its whole newest target? */
+/** Whether the member has fully reconciled with the latest target assignment. */
 export function isSettled(current: CurrentAssignment, group: StreamsGroup): boolean {
   return current.state === "stable" && current.epoch === targetEpochOf(group);
 }

@@ -1,4 +1,7 @@
-/** StreamsGroupHeartbeat: members join, stay and leave by the same request. If nothing changes, its cost does not depend on the size of the group. */
+/**
+ * Handles StreamsGroupHeartbeat, which members use to join, keep their session alive, and leave. The cost of a
+ * heartbeat that changes nothing is independent of the group size.
+ */
 import { refuse, type Charged, type Client, type Found, type Refusal } from "../member.js";
 import { assignIfDue, bumpEpoch, bumpEpochIf, type Running } from "./assign.js";
 import { removalOfMember, type Turn } from "./change.js";
@@ -19,19 +22,19 @@ import type { Status } from "./status.js";
 import { eachTask, has, includes, keyOf, NO_TASKS, ROLES, sameTasks, type Tasks } from "./tasks.js";
 import { sameTopology, type InternalTopic, type Topology } from "./topology.js";
 
-/** A member gets tasks only in heartbeat responses, so while it waits for some the interval is shorter. */
+/** A shorter heartbeat interval for members that await tasks, which arrive only in heartbeat responses. */
 export const WAITING_INTERVAL_MS = 500;
 /** Limits these early heartbeats to 500 a second for each group. */
 const WAITING_MS_PER_MEMBER = 2;
 
-/** The request. Null: unchanged. */
+/** A heartbeat request. Null fields are unchanged since the previous heartbeat. */
 export interface Heartbeat extends Client, Charged {
   readonly memberId: string;
-  /** The member's own; 0 to join, -1 to leave. */
+  /** The member epoch, or 0 to join, or -1 to leave. */
   readonly epoch: number;
   readonly rackId: string | null;
   readonly rebalanceTimeoutMs: number | null;
-  /** Valid, and given when a member joins. */
+  /** Present when a member joins, and already validated. */
   readonly topology: Topology | null;
   readonly processId: string | null;
   readonly endpoint: Profile["endpoint"];
@@ -39,7 +42,7 @@ export interface Heartbeat extends Client, Charged {
   readonly owned: Tasks | null;
   /** Asks all members to shut down. */
   readonly shutdown: boolean;
-  /** Rises with each connection that this broker accepts. */
+  /** The connection's sequence number, which increases with each connection that this broker accepts. */
   readonly connection: number;
 }
 
@@ -50,7 +53,7 @@ export interface Accepted {
   /** Null: unchanged. */
   readonly assignment: Tasks | null;
   readonly statuses: readonly Status[];
-  /** For the broker to create. */
+  /** The internal topics that the broker should create. */
   readonly missingTopics: readonly InternalTopic[];
 }
 
@@ -70,18 +73,19 @@ export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn)
   const before = found.member;
   const { id } = before;
   if (request.shutdown) group.shutdownBy ??= id;
-  // A request on an older connection than the last one may report tasks as they were long ago.
+  // A request on an older connection may report stale tasks.
   const isStale = isLate(group, request);
   const profile = isStale ? before.profile : profileFrom(before.profile, request);
   if (profile !== before.profile) turn.changes.make({ of: "profile", id, value: profile });
-  const wasLeftOut = !group.targets.has(id) && epochOf(group) === targetEpochOf(group); // the log took only a part of its first heartbeat
+  // A member has no target if the log accepted only some of the records of its first heartbeat.
+  const wasLeftOut = !group.targets.has(id) && epochOf(group) === targetEpochOf(group);
   bumpEpochIf(profile !== before.profile || wasLeftOut, group, running, turn);
   const delay = assignIfDue(group, running, turn);
   const isDone = isStale || isSettled(before.current, group);
   const current = isDone ? before.current : reconcile(group, { ...before, profile }, request.owned);
   if (current !== before.current) turn.changes.make({ of: "current", id, value: current });
 
-  // What the member reports shows whether a response was lost.
+  // Resend the assignment if the reported tasks show that a response was lost.
   const mayLack = request.epoch === 0 || (request.owned !== null && !sameTasks(request.owned, current.assigned));
   const waitMs = current.state === "unreleased" ? 0 : (delay?.leftMs ?? Infinity);
   return {
@@ -100,7 +104,7 @@ export function onHeartbeat(group: StreamsGroup, request: Heartbeat, turn: Turn)
 export function removeMember(group: StreamsGroup, id: string, turn: Turn): void {
   for (const change of removalOfMember(id)) turn.changes.make(change);
   bumpEpoch(group, turn, group.metadata ?? NO_METADATA);
-  // Records since when the group is empty: the retention of its offsets counts from there.
+  // Record when the group became empty, which starts the retention period of its offsets.
   if (group.members.size === 0)
     turn.changes.make({ of: "target-epoch", value: { epoch: targetEpochOf(group), atMs: turn.wallMs } });
 }
@@ -110,7 +114,7 @@ export function isLate(group: StreamsGroup, { memberId, connection }: Heartbeat)
 }
 
 function leave(group: StreamsGroup, request: Heartbeat, turn: Turn): Accepted | Refusal {
-  if (request.shutdown) group.shutdownBy ??= request.memberId; // even of a member that was removed
+  if (request.shutdown) group.shutdownBy ??= request.memberId; // Honored even if the member was already removed.
   if (!group.members.has(request.memberId)) return unknown(request.memberId);
   if (!isLate(group, request)) removeMember(group, request.memberId, turn);
   return { ok: true, epoch: request.epoch, heartbeatIntervalMs: 0, assignment: null, statuses: [], missingTopics: [] };
@@ -138,7 +142,9 @@ function unknown(memberId: string): Refusal {
   return refuse("UNKNOWN_MEMBER_ID", `The group has no member ${memberId}.`);
 }
 
-/** The first member's topology becomes the group's. As in Kafka 4.3 it cannot be replaced, not even in an empty group. */
+/**
+ * The first member's topology becomes the group's. As in Kafka 4.3 it cannot be replaced, not even in an empty group.
+ */
 function runningOf(group: StreamsGroup, sent: Topology | null, turn: Turn): Running | Refusal {
   if (group.topology === null && sent !== null) turn.changes.make({ of: "topology", value: sent });
   const { topology } = group;
@@ -158,7 +164,7 @@ function checkOwned({ current }: Member, owned: Tasks | null, { configured }: Ru
   if (current.state === "unknown" && (owned === null || !includes(NO_TASKS, owned)))
     return refuse("FENCED_MEMBER_EPOCH", "Unknown member assignment: release all tasks and rejoin.");
   if (owned === null || configured.problem !== null) return null;
-  // A task that it was given may be gone by now, with the partitions of a topic that was created anew.
+  // Assigned tasks are not checked, because they may no longer exist if a topic was recreated with fewer partitions.
   const wrong = ROLES.flatMap((role) =>
     eachTask(owned[role]).filter((task) => !has(current.assigned[role], task) && !has(current.revoking[role], task)),
   ).find(({ subtopology, partition }) => partition < 0 || partition >= (configured.taskCounts.get(subtopology) ?? 0));
@@ -183,7 +189,7 @@ function profileFrom(before: Profile, request: Heartbeat): Profile {
 }
 
 function intervalOf(group: StreamsGroup, { configured }: Running, waitMs: number, { rules }: Turn): number {
-  // Kafka Streams gives up after two intervals without its source topics.
+  // Do not shorten the interval: Kafka Streams fails after two intervals with missing source topics.
   if (configured.problem?.code === "MISSING_SOURCE_TOPICS") return rules.heartbeatIntervalMs;
   const soonMs = Math.max(Math.ceil(waitMs), WAITING_INTERVAL_MS, group.members.size * WAITING_MS_PER_MEMBER);
   return Math.min(rules.heartbeatIntervalMs, soonMs);

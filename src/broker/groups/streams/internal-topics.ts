@@ -1,4 +1,7 @@
-/** Creates the repartition and changelog topics of streams groups. No heartbeat waits for that: later ones find the topics, or learn why they are missing. */
+/**
+ * Creates the repartition and changelog topics of streams groups in the background. Later heartbeats find the topics,
+ * or report why they are missing.
+ */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { World } from "../../../platform/world/world.js";
@@ -6,7 +9,7 @@ import type { InternalTopic } from "./topology.js";
 
 const DEADLINE_MS = 30_000;
 const RETRY_MS = 5_000;
-/** Topics that are being created, and failures that are remembered. */
+/** Limits on concurrent topic creations and on remembered failures. */
 const PENDING_MAX = 1_000;
 const FAILURES_MAX = 10_000;
 
@@ -19,7 +22,7 @@ export class InternalTopics {
     readonly coordination: Pick<Coordination, "admin">,
   ) {}
 
-  /** Those that are not being created, and have not failed just now. */
+  /** Returns the topics to create now, excluding pending creations and recent failures. */
   due(topics: readonly InternalTopic[]): readonly InternalTopic[] {
     const nowMs = this.world.clock.nowMs();
     const isDue = ({ name }: InternalTopic) =>
@@ -27,7 +30,7 @@ export class InternalTopics {
     return topics.filter(isDue).slice(0, PENDING_MAX - this.#pending.size);
   }
 
-  /** Why the last attempt failed, for each topic where it did. */
+  /** Returns the error of each topic whose last creation attempt failed. */
   failures(topics: readonly InternalTopic[]): readonly string[] {
     return topics.flatMap(({ name }) => {
       const failure = this.#failures.get(name);
@@ -35,7 +38,7 @@ export class InternalTopics {
     });
   }
 
-  /** @param done gets the outcome of each */
+  /** @param done receives one error code per topic */
   create(topics: readonly InternalTopic[], done: (errors: readonly ErrorName[]) => void): void {
     if (topics.length === 0) return;
     for (const { name } of topics) this.#pending.add(name);
@@ -60,7 +63,7 @@ export class InternalTopics {
     });
   }
 
-  /** Members keep asking, so each reason is logged once. */
+  /** Logs each distinct error only once, because heartbeats keep triggering retries. */
   #noteFailure(topic: string, error: ErrorName, why: string): void {
     if (this.#failures.get(topic)?.why !== why)
       this.world.logger.warn({ topic, error, detail: why }, "internal topic of a streams group was not created");

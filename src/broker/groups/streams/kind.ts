@@ -1,4 +1,4 @@
-/** Streams groups as the shared parts of the coordinator see them, with the rules for their offsets. */
+/** Plugs streams groups into the group coordinator, and defines the rules for their offsets. */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Caller } from "../member.js";
 import type { OffsetRules, ModernKind } from "../modern/kind.js";
@@ -8,13 +8,13 @@ import { removalOf, replay, type Change } from "./change.js";
 import { changeOf, recordOf } from "./records.js";
 import { keyOf } from "./tasks.js";
 
-/** Who may commit and fetch offsets, which of them may be deleted, and when they expire. */
+/** Validates offset commits, fetches and deletions, and determines when offsets expire. */
 const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
   checkCommit,
 
-  /** Producers know only the errors of generations. */
+  /** Producers understand ILLEGAL_GENERATION, but not STALE_MEMBER_EPOCH. */
   checkTransactionalCommit(group, caller, items) {
-    // Producers from before KIP-447 name no member: they are fenced by their epoch.
+    // Producers that predate KIP-447 send no member id, and are fenced by their producer epoch.
     if (caller.generation < 0 && caller.memberId === "" && caller.instanceId === null) return "NONE";
     const error = checkCommit(group, caller, items);
     return error === "STALE_MEMBER_EPOCH" ? "ILLEGAL_GENERATION" : error;
@@ -37,8 +37,8 @@ const STREAMS_OFFSETS: OffsetRules<StreamsGroup> = {
 };
 
 /**
- * With its current epoch a member may commit any offset. With an older one, those of the active tasks that it had by
- * then and still has.
+ * With its current epoch, a member may commit any offset. With an older epoch, it may commit only for active tasks that
+ * it has owned since that epoch.
  */
 function checkCommit(group: StreamsGroup, caller: Caller, items: readonly TopicPartition[]): ErrorName {
   if (caller.generation < 0 && group.members.size === 0) return "NONE"; // from an admin client

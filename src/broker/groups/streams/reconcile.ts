@@ -1,6 +1,7 @@
 /**
- * Reconciles a member with its target: it keeps the tasks that are in both, revokes the others first, and gets new ones once they are released. So a task is never active in
- * two members, and never twice in one process, where both copies would use the same state directory.
+ * Reconciles a member with its target: it keeps the tasks that are in both, revokes the others first, and gets new ones
+ * once they are released. So a task is never active in two members, and never twice in one process, where both copies
+ * would use the same state directory.
  */
 import { targetEpochOf, type CurrentAssignment, type Member, type StreamsGroup } from "./group.js";
 import {
@@ -18,8 +19,8 @@ import {
 } from "./tasks.js";
 
 /**
- * @param owned the tasks that the member reports; null if it reports none
- * @returns the member's own object if nothing changes
+ * @param owned the tasks that the member reports, or null if the request omits them
+ * @returns `member.current` if nothing changes
  */
 export function reconcile(group: StreamsGroup, member: Member, owned: Tasks | null): CurrentAssignment {
   const { current } = member;
@@ -30,7 +31,7 @@ export function reconcile(group: StreamsGroup, member: Member, owned: Tasks | nu
   const target = group.targets.get(member.id) ?? NO_TASKS;
   const revoking = filterTasks(current.assigned, (task, role) => !has(target[role], task));
   if (mayOwn(revoking)) {
-    // It stays behind the target's epoch, but has completed its own if it has just revoked tasks.
+    // The member cannot move to the target epoch yet, but advances by one if it has just completed a revocation.
     const epoch = current.state === "unrevoked" ? Math.min(current.epoch + 1, targetEpoch) : current.epoch;
     const assigned = filterTasks(current.assigned, (task, role) => has(target[role], task));
     return next(current, { state: "unrevoked", epoch, assigned, revoking });

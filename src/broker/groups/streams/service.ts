@@ -1,4 +1,4 @@
-/** The requests of streams groups, as plain data. Each goes to the shard of its group. */
+/** The group coordinator's API for streams groups. Each request is routed to its group's shard. */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { NeededFeatures } from "../../../controller/coordination/needed-features.js";
 import type { CoordinatorRuntime, Outcome } from "../../shards/runtime.js";
@@ -24,7 +24,7 @@ export class StreamsGroupService {
   async heartbeat(groupId: string, request: Heartbeat): Promise<HeartbeatResponse> {
     const found = this.#runtime.find(groupId);
     if (!found.ok) return refuse(found.error, NOT_HERE);
-    const missing = request.epoch === 0 ? this.#features.missing() : null; // only a member that joins can write the first record
+    const missing = request.epoch === 0 ? this.#features.missing() : null; // Only a join can create a group.
     if (missing !== null) return refuse("COORDINATOR_NOT_AVAILABLE", missing);
     const { streams } = found.context.shard;
     const response = await new Promise<HeartbeatResponse>((resolve) => streams.heartbeat(groupId, request, resolve));

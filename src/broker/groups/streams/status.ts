@@ -1,4 +1,4 @@
-/** What a heartbeat's response tells a member of its group's condition. */
+/** The group status codes in a StreamsGroupHeartbeat response. */
 import { someNames } from "../../../platform/format/lists.js";
 
 export const STATUS_CODES = {

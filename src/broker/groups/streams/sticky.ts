@@ -1,9 +1,12 @@
 /**
- * The assignor of streams groups. A member is a stream thread; the threads of a process share its state directory.
+ * The sticky task assignor for streams groups. A member is a stream thread, and the threads of a process share its
+ * state directory.
  *
- * Active tasks: the counts of any two members differ by at most one, and as few tasks as possible change their member.
- * One that has to move goes to a process that has its state, if there is room. Standby tasks: never two copies of a
- * task in one process. They stay where they are, unless a member with at least two tasks fewer can take them.
+ * Active tasks: the counts of any two members differ by at most one, and as few tasks as possible move. A task that
+ * must move goes to a process that has its state, if that process has capacity.
+ *
+ * Standby tasks: a process never gets two copies of a task. A standby moves only if a member with at least two fewer
+ * tasks can take it.
  */
 import { assert } from "../../../platform/base/assert.js";
 import { Heap } from "../../../platform/base/heap.js";
@@ -27,7 +30,7 @@ interface Thread {
   readonly process: Process;
   readonly active: Placement[];
   readonly standby: Set<Placement>;
-  /** Its active tasks in the last assignment, as far as they still exist. */
+  /** The thread's active tasks in the previous assignment, if they still exist. */
   readonly before: Placement[];
 }
 
@@ -84,7 +87,7 @@ function prepare({ members, subtopologies }: AssignorInput) {
 
 function assignActive(tasks: readonly Placement[], threads: readonly Thread[], processes: readonly Process[]): void {
   const share = Math.floor(tasks.length / threads.length);
-  let spare = tasks.length % threads.length; // so many members get one more
+  let spare = tasks.length % threads.length; // The number of members that get one extra task.
   const hasRoom = ({ active }: Thread) => active.length < share || (active.length === share && spare > 0);
   const give = (task: Placement, thread: Thread) => {
     if (thread.active.length === share) spare--;
@@ -94,8 +97,8 @@ function assignActive(tasks: readonly Placement[], threads: readonly Thread[], p
     task.processes.add(thread.process);
   };
 
-  // A member with too many gives up those that have a standby where there is room, and then its highest partitions, so
-  // that it keeps some of each subtopology.
+  // An overloaded member first loses the tasks that have a standby on a member with capacity, and then its highest
+  // partitions, so that it keeps some tasks of each subtopology.
   const isWarm = (task: Placement) => Number(task.standbysBefore.some(({ before }) => before.length < share));
   for (const thread of threads)
     for (const task of thread.before.sort((a, b) => isWarm(a) - isWarm(b) || a.partition - b.partition))
@@ -146,7 +149,7 @@ function assignStandbys(tasks: readonly Placement[], threads: readonly Thread[],
     }
   }
 
-  // Each move lowers the sum of the squared loads, so this ends.
+  // Each move lowers the sum of the squared loads, so the loop terminates.
   for (let hasMoved = true; hasMoved;) {
     hasMoved = false;
     for (const from of threads) {
@@ -195,7 +198,7 @@ export class ByLoad<Item> {
   add(item: Item, by: 1 | -1): void {
     const from = this.#positions.get(item) ?? -1;
     const entry = this.#at(from);
-    // It changes places with the last, or the first, of those with the same load.
+    // Swapping with the last (or first) item of the same load keeps the array sorted.
     const to = by === 1 ? this.#firstFrom(entry.load + 1) - 1 : this.#firstFrom(entry.load);
     const other = this.#at(to);
     [this.#sorted[from], this.#sorted[to]] = [other, entry];

@@ -1,4 +1,7 @@
-/** Drives the streams groups of one partition: has the rules decide, appends their records, and keeps the members' timers. Everything is synchronous. */
+/**
+ * Drives the streams groups of one partition of `__consumer_offsets`: runs their state machine, appends the resulting
+ * records, and manages the members' timers. Everything is synchronous.
+ */
 import { streamsGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
 import type { GroupEntry } from "../group-store.js";
 import { isEmpty } from "../kinds.js";
@@ -13,7 +16,7 @@ import { isLate, onHeartbeat, removeMember, type Accepted, type Heartbeat } from
 import { STREAMS_KIND } from "./kind.js";
 import type { Turn } from "./change.js";
 
-/** When a member's removal is tried again after the log has refused it. */
+/** The retry delay after the log rejected the removal of an expired member. */
 const RETRY_MS = 1_000;
 
 export type HeartbeatResponse = Refusal | (Accepted & { readonly endpoints: Endpoints });
@@ -21,7 +24,7 @@ export type HeartbeatResponse = Refusal | (Accepted & { readonly endpoints: Endp
 export class StreamsGroups implements ModernDriver {
   constructor(readonly parts: DriverParts) {}
 
-  /** The reply leaves when all that it rests on is committed. */
+  /** The response is sent once all records that it depends on are committed. */
   heartbeat(groupId: string, request: Heartbeat, reply: (response: HeartbeatResponse) => void): void {
     this.parts.watch.request(groupId, request, () => this.#heartbeat(groupId, request, reply));
   }
@@ -87,7 +90,10 @@ export class StreamsGroups implements ModernDriver {
     };
   }
 
-  /** Extends a member's session, or ends it if the member is gone. The time to revoke tasks begins with the assignment that asks for it. */
+  /**
+   * Extends a member's session, or ends it if the member was removed. The revocation timeout starts when a new
+   * assignment requires a revocation.
+   */
   #renew(
     group: StreamsGroup,
     id: string,
@@ -106,7 +112,7 @@ export class StreamsGroups implements ModernDriver {
   }
 
   #arm(group: StreamsGroup, id: string, session: Session, atMs: number): void {
-    if (session.armedMs <= atMs) return; // the armed timer arms the next one
+    if (session.armedMs <= atMs) return; // An earlier timer is set, and reschedules itself when it fires.
     session.armedMs = atMs;
     const isNeeded = () => group.sessions.get(id) === session && session.armedMs === atMs;
     this.parts.deadlines.at(atMs, () => isNeeded() && this.#wake(group, id, session), isNeeded);
@@ -133,7 +139,9 @@ export class StreamsGroups implements ModernDriver {
   }
 }
 
-/** A member that joins creates the group, or takes over an empty classic one with its offsets. */
+/**
+ * Looks up the streams group. A joining member creates it, or converts an empty classic group and keeps its offsets.
+ */
 function groupFor(groupId: string, entry: GroupEntry | null, { epoch }: Heartbeat): StreamsGroup | Refusal {
   const group = entry?.group;
   if (group?.kind === "streams") return group;

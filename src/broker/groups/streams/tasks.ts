@@ -14,7 +14,7 @@ export interface Task {
   readonly partition: number;
 }
 
-/** As in messages and records. */
+/** The format of tasks in requests, responses and records. */
 export interface TaskIds {
   readonly subtopologyId: string;
   readonly partitions: readonly number[];
@@ -47,7 +47,7 @@ export function has(set: TaskSet, { subtopology, partition }: Task): boolean {
   return set.get(subtopology)?.has(partition) === true;
 }
 
-/** For maps by task. */
+/** Returns a map key for the task. */
 export function keyOf({ subtopology, partition }: Task): string {
   return `${subtopology}_${partition}`;
 }
@@ -60,7 +60,7 @@ export function someTask(tasks: Tasks, test: (task: Task, role: Role) => boolean
   return ROLES.some((role) => eachTask(tasks[role]).some((task) => test(task, role)));
 }
 
-/** Has `all` each of `some`, in the same role? */
+/** Whether `all` contains every task of `some`, in the same role. */
 export function includes(all: Tasks, some: Tasks): boolean {
   return !someTask(some, (task, role) => !has(all[role], task));
 }
@@ -81,7 +81,7 @@ export function fromTaskIds(list: readonly TaskIds[]): TaskSet {
   );
 }
 
-/** Sorted. */
+/** Converts a task set to the wire format, sorted by subtopology and partition. */
 export function toTaskIds(set: TaskSet): readonly TaskIds[] {
   return [...set.keys()]
     .sort()

@@ -13,7 +13,7 @@ export interface Subtopology {
   readonly stateChangelogTopics: readonly InternalTopic[];
   readonly repartitionSinkTopics: readonly string[];
   readonly repartitionSourceTopics: readonly InternalTopic[];
-  /** Topics that are joined, and need the same number of partitions: positions in the two lists of sources. */
+  /** Groups of topics that must have the same partition count, as indexes into the two lists of source topics. */
   readonly copartitionGroups: readonly {
     readonly sourceTopics: readonly number[];
     readonly repartitionSourceTopics: readonly number[];
@@ -28,11 +28,14 @@ export interface InternalTopic {
 }
 
 export const SUBTOPOLOGIES_MAX = 1_000;
-/** Each place where a topic is named counts. */
+/** The maximum number of topic references in a topology, including repeats. */
 export const TOPICS_MAX = 10_000;
-/** An id is part of the key of each of its tasks. Kafka Streams numbers them. */
+/** The maximum length of a subtopology id, which every task key repeats. Kafka Streams uses short numeric ids. */
 const ID_MAX_LENGTH = 255;
-/** Of one topic; in Kafka Streams it is one. Each has a task for every partition, so a small request could make a huge group. */
+/**
+ * The maximum number of subtopologies that read one topic (Kafka Streams uses one). Each has a task per partition, so a
+ * small request could otherwise create a huge group.
+ */
 const READERS_MAX = 10;
 
 /** Normalizes the topology of a request or record, so that two can be compared. */
@@ -61,7 +64,7 @@ export function sameTopology(a: Topology, b: Topology): boolean {
   return JSON.stringify(a) === JSON.stringify(b);
 }
 
-/** The topics that its tasks read. */
+/** Returns the topics that the subtopology's tasks read. */
 export function inputsOf({ sourceTopics, repartitionSourceTopics }: Subtopology): readonly string[] {
   return [...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)];
 }
@@ -70,7 +73,7 @@ export function internalTopicsOf(one: Subtopology): readonly InternalTopic[] {
   return [...one.repartitionSourceTopics, ...one.stateChangelogTopics];
 }
 
-/** Every topic that it names, with repeats. */
+/** Returns every topic that the topology references, including duplicates. */
 export function topicsOf({ subtopologies }: Topology): readonly string[] {
   return subtopologies.flatMap((one) => [
     ...one.sourceTopics,
@@ -79,7 +82,7 @@ export function topicsOf({ subtopologies }: Topology): readonly string[] {
   ]);
 }
 
-/** Why no cluster could run it, whatever topics it has; null if it is valid. */
+/** Validates the topology independently of the cluster's topics. Returns an error message, or null if it is valid. */
 export function whyInvalid(topology: Topology): string | null {
   const { subtopologies } = topology;
   const joined = subtopologies
@@ -119,7 +122,10 @@ function whyInvalidSubtopology(one: Subtopology): string | null {
   return isJoinValid ? null : "copartitions a topic that it does not read";
 }
 
-/** Unless the topology fixes its count, a repartition topic has as many partitions as the largest known input of its first writer. */
+/**
+ * Unless the topology fixes its count, a repartition topic has as many partitions as the largest known input of its
+ * first writer.
+ */
 export function repartitionCounts({ subtopologies }: Topology, sourceCount: (topic: string) => number) {
   const counts = new Map<string, number>();
   for (const { name, partitions } of subtopologies.flatMap((one) => one.repartitionSourceTopics))

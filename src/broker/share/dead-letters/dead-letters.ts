@@ -1,38 +1,39 @@
 /**
- * The door of `dead-letters/`: records that a share group gives up on go to the group's dead-letter topic (KIP-1191).
+ * The entry point of `dead-letters/`. A record that is rejected or reaches the delivery limit (a "dead record") is
+ * reported in its share group's dead-letter topic (KIP-1191):
  *
- *   rejected, or deliveries used up ─▶ archiving, persisted ─▶ send ─▶ on all in-sync replicas ─▶ archived, persisted
+ *   persist as archiving ─▶ produce the dead letter with acks=all ─▶ persist as archived
  *
- * A leader that finds archiving records in the state sends them again. So each record gets at least one letter.
+ * A new leader resends all records that it loads as archiving, so dead letters are written at least once.
  */
 import type { SharePartitionKey } from "../persister.js";
 
-/** Consecutive records of one share partition. Each gets a letter of its own. */
+/** A range of dead records in one share partition. Each record gets its own dead letter. */
 export interface DeadRecords {
   readonly firstOffset: number;
   readonly lastOffset: number;
   readonly deliveryCount: number;
-  /** It is not persisted. For records that were loaded as archiving: "delivery-limit" if the count has reached the limit. */
+  /** The cause is not persisted. After loading, it is "delivery-limit" if the delivery count has reached the limit. */
   readonly cause: "rejected" | "delivery-limit";
-  /** What the consumer gave with its rejection. */
+  /** The reason that the consumer supplied when it rejected the records. */
   readonly reason: string | null;
 }
 
 /**
- * - "written": all letters are committed, and the records may be archived;
- * - "disabled": the group no longer has a dead-letter topic, and they may be archived too;
- * - "abandoned": they are no longer wanted, or the broker stops. The records stay archiving.
+ * - "written": all dead letters are committed, so the records may be archived.
+ * - "disabled": the group no longer has a dead-letter topic, so the records may be archived.
+ * - "abandoned": the caller cancelled or the broker is stopping. The records remain in the archiving state.
  */
 export type SendOutcome = "written" | "disabled" | "abandoned";
 
 export interface DeadLetters {
-  /** Does the group name a dead-letter topic? */
+  /** Whether the group is configured with a dead-letter topic. */
   isEnabled(groupId: string): boolean;
   /**
-   * Reads the records from the partition, which this broker leads, and writes their letters. It retries for as long as `isWanted` returns true, and never rejects.
-   * Any number of calls may be in flight.
+   * Reads the records from the local leader replica and writes their dead letters. Retries while `isWanted` returns
+   * true, and never rejects. Concurrent calls are allowed.
    */
   send(key: SharePartitionKey, records: readonly DeadRecords[], isWanted: () => boolean): Promise<SendOutcome>;
-  /** Why the letters of this share partition cannot be written now, in a sentence for an operator; null if nothing is in the way. */
+  /** Returns a message for operators that explains why the share partition's dead letters are blocked, or null. */
   obstacle(key: SharePartitionKey): string | null;
 }

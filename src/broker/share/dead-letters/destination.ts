@@ -1,6 +1,7 @@
 /**
- * Where a group's letters go. Brokers write them with their own rights, so whoever may alter a group's settings must not be able to name just any topic: as in
- * Kafka, the topic needs the cluster's prefix and has to opt in. That is checked before each write, since settings change.
+ * Resolves and validates a group's dead-letter topic. Brokers write with their own permissions, so a user who may alter
+ * a group's settings must not be able to target an arbitrary topic. As in Kafka, the topic must have the cluster's
+ * prefix and must opt in. Settings can change, so this is checked before each write.
  */
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { shareGroupSettings } from "../../../controller/metadata/effective-group-settings.js";
@@ -22,7 +23,7 @@ export interface LetterSettings {
 
 export interface LetterPartition {
   readonly topic: string;
-  /** Letters are produced by id: a topic that is made again under the same name has not opted in. */
+  /** Dead letters are produced by topic id, because a recreated topic with the same name may not have opted in. */
   readonly topicId: Uuid;
   readonly partition: number;
   readonly leader: NodeId;

@@ -1,4 +1,4 @@
-/** Reads dead records from their partition, and makes their letters. */
+/** Reads rejected or exhausted records from their source partition, and fills a batch with their dead letters. */
 import type { Slice } from "../../../platform/world/slices.js";
 import { readBatchHeader, splitBatches } from "../../../protocol/records/batch.js";
 import { CodecError } from "../../../protocol/records/codecs.js";
@@ -9,9 +9,11 @@ import type { SharePartitionKey } from "../persister.js";
 import type { DeadRecords } from "./dead-letters.js";
 import type { LetterBatch, Source } from "./letter.js";
 
-/** Of one read; the first batch is read whole. */
+/** The size limit of one read. The first batch is always read completely. */
 const READ_BYTES = 128 * 1024;
-/** A compressed batch can have millions of records. Only those this close to the wanted one are kept. */
+/**
+ * A compressed batch can have millions of records, so only those within this distance of the requested offset are kept.
+ */
 const NEARBY_RECORDS = 2_000;
 const AT_ONCE: FetchOptions = {
   maxWaitMs: 0,
@@ -24,13 +26,13 @@ const AT_ONCE: FetchOptions = {
 
 export type SourceReplicas = Pick<ReplicaManager, "fetch" | "replica">;
 
-/** Where to go on: `ranges[index]`, from `offset`. */
+/** The position at which to resume: `offset` within `ranges[index]`. */
 export interface Progress {
   readonly index: number;
   readonly offset: number;
 }
 
-/** What one read has shown of the offsets `from` up to `end`. */
+/** The result of one read, which covers the offsets from `from` to `end` (exclusive). */
 interface Window {
   readonly from: number;
   readonly end: number;
@@ -38,7 +40,10 @@ interface Window {
   at(offset: number, slice?: Slice): Promise<Source | null>;
 }
 
-/** Adds letters until the batch is full. Ranges that are close to each other share a read. @returns why the partition cannot be read, if so */
+/**
+ * Adds dead letters until the batch is full. Nearby ranges share a read.
+ * @returns the position at which to resume, or an error message if the partition cannot be read
+ */
 export async function fillBatch(
   replicas: SourceReplicas,
   key: SharePartitionKey,

@@ -1,9 +1,9 @@
-/** The dead records of one share partition that wait for their letters, in the order in which they were handed in. Pure. */
+/** A FIFO queue of one share partition's records whose dead letters are not written yet. It performs no I/O. */
 import type { DeadRecords, SendOutcome } from "./dead-letters.js";
 import type { Progress } from "./fill-batch.js";
 
 interface Send {
-  /** What is left. */
+  /** The ranges that remain to be written. */
   ranges: readonly DeadRecords[];
   readonly isWanted: () => boolean;
   readonly resolve: (outcome: SendOutcome) => void;
@@ -32,7 +32,9 @@ export class LetterQueue {
     this.#sends = this.#sends.filter(({ isWanted, resolve }) => isWanted() || void resolve("abandoned"));
   }
 
-  /** @param progress within what `ranges` returned; nothing may have been dropped since */
+  /**
+   * Removes the written records. The position refers to `ranges`, so nothing may have been dropped since that was read.
+   */
   written({ index, offset }: Progress): void {
     let done = index;
     for (let send = this.#sends[0]; send !== undefined; send = this.#sends[0]) {

@@ -1,17 +1,20 @@
-/** A dead letter as a record: Kafka's six headers in Kafka's order, and the key and value of the source if the group asks for them. Pure. */
+/**
+ * Builds dead-letter records. Each has Kafka's six headers in Kafka's order, and the original key and value if the
+ * group is configured to copy them.
+ */
 import { HEADER_BYTES } from "../../../protocol/records/batch.js";
 import { buildBatch, Section, type NewRecord } from "../../../protocol/records/builder.js";
 import { LETTER_HEADERS, type NotCopied } from "../../../protocol/records/dead-letter-headers.js";
 import type { DeadRecords } from "./dead-letters.js";
 
-/** Kafka's texts, by which tools tell the causes apart. */
+/** Kafka's exact messages, which tools use to distinguish the causes. */
 const MESSAGES = {
   rejected: "Offset rejected by client.",
   "delivery-limit": "Offset delivery count exceeded the threshold.",
 } as const;
-/** A longer reason is cut. */
+/** Longer rejection reasons are truncated. */
 export const REASON_MAX_CHARS = 1_000;
-/** Of a batch with more than one letter. */
+/** The size limit of a batch with more than one dead letter. */
 const BATCH_MAX_BYTES = 1_000_000;
 
 export interface Origin {
@@ -29,11 +32,11 @@ interface Letter {
   readonly lacksCopy: boolean;
 }
 
-/** Letters for one produce request. */
+/** The dead letters for one Produce request. */
 export class LetterBatch {
   readonly #letters: NewRecord[] = [];
   #bytes = HEADER_BYTES;
-  /** Letters that were to have the key and value of their record, and have not. */
+  /** The number of dead letters whose original key and value should have been copied, but could not be. */
   notCopied = 0;
 
   constructor(
@@ -50,7 +53,11 @@ export class LetterBatch {
     return this.#letters.length;
   }
 
-  /** The first letter is always taken; without its copy if it fits only so. The source's bytes are copied. @returns false if the batch is full */
+  /**
+   * Adds a dead letter, copying the source's bytes. The first one is always accepted, without the original key and
+   * value if it only fits that way.
+   * @returns false if the batch is full
+   */
   add(offset: number, dead: DeadRecords, source: Source): boolean {
     const { copies, maxBytes, maxLetters } = this.rules;
     const whole = this.#letter(offset, dead, copies ? source : null);

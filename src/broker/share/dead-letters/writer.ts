@@ -1,6 +1,7 @@
 /**
- * Writes dead letters. Each share partition with dead records has a loop: find the destination, read, produce with acks=all. Whatever fails is tried again, with
- * each new image and after a pause, so nothing is given up. An obstacle that lasts is logged, counted and shown by `kontiki groups describe`.
+ * Writes dead letters. Each share partition with pending dead letters runs a loop: resolve the destination, read the
+ * records, and produce with acks=all. Failures are retried indefinitely, after a backoff or a metadata update. A
+ * persistent failure is logged, counted and shown by `kontiki groups describe`.
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
@@ -18,15 +19,17 @@ import { LetterMetrics } from "./letter-metrics.js";
 import { LetterQueue } from "./letter-queue.js";
 
 const RETRY = { leastMs: 10, mostMs: 1_000 };
-/** A shorter obstacle is not reported: a change of leader, a topic that is being created. */
+/** Shorter failures, such as a leader change or a pending topic creation, are not reported. */
 export const BLOCKED_AFTER_MS = 2_000;
 const CREATE_DEADLINE_MS = 30_000;
-/** Batches in memory at a time. */
+/** The maximum number of batches in memory at a time. */
 const WRITING_MAX = 64;
 const TOO_LARGE: ReadonlySet<ErrorName> = new Set(["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE"]);
 
 export interface LetterProducer {
-  /** NONE once all in-sync replicas have the batch. After any other error it may have been written or not. */
+  /**
+   * Returns NONE once all in-sync replicas have the batch. After an error, the batch may or may not have been written.
+   */
   produce(
     to: LetterPartition,
     batch: Uint8Array,
@@ -43,7 +46,10 @@ export interface WriterParts {
 interface Lane {
   readonly key: SharePartitionKey;
   readonly queue: LetterQueue;
-  /** Halved when a batch is refused as too large although it seemed to fit. No copy is left out for that: the leader may not know the new limit yet. */
+  /**
+   * The record limit per batch. It is halved if the leader rejects a batch as too large although it seemed to fit. Keys
+   * and values are still copied, because the leader may not know the new size limit yet.
+   */
   maxLetters: number;
   failure: { readonly sinceMs: number; why: string; logged: string | null } | null;
 }
@@ -112,11 +118,11 @@ export class DeadLetterWriter implements DeadLetters {
     lane.queue.end("abandoned");
   }
 
-  /** @returns what is in the way; null after progress */
+  /** @returns why the attempt failed, or null if it made progress */
   async #attempt(lane: Lane): Promise<string | null> {
     lane.queue.dropUnwanted();
     if (this.#closed || lane.queue.isEmpty) {
-      lane.failure = null; // it is the next leader's to report
+      lane.failure = null; // If the failure persists, the next leader reports it.
       return null;
     }
     const destination = destinationOf(this.parts.coordination.image, this.parts.settings, lane.key);
@@ -163,7 +169,7 @@ export class DeadLetterWriter implements DeadLetters {
     return null;
   }
 
-  /** @returns why letters still wait */
+  /** Creates the dead-letter topic. @returns a message that explains why the dead letters are still pending */
   #create(topic: string): Promise<string> {
     const create = async () => {
       const configs = [{ name: OPT_IN, value: "true" }];
@@ -182,7 +188,7 @@ export class DeadLetterWriter implements DeadLetters {
     return creating;
   }
 
-  /** Logs each obstacle that lasts once, and its end. @returns the pause before the next attempt */
+  /** Logs each persistent failure once, and logs the recovery. @returns the backoff before the next attempt */
   #note(lane: Lane, why: string | null): number {
     const { clock, logger } = this.world;
     const { groupId: group, topicId, partition } = lane.key;

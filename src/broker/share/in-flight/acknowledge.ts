@@ -1,18 +1,18 @@
-/** Acknowledgements of one member for one partition. All of them take effect, or none. The errors are those of Apache Kafka 4.3. */
+/** Applies one member's acknowledgements for one partition atomically. The errors match Apache Kafka 4.3. */
 import { unreachable } from "../../../platform/base/assert.js";
 import { RENEW_SETTING } from "../../../platform/base/wire-phrases.js";
 import { givenUp, inState, released, rewriteSpans } from "./ranges.js";
 import type { Delay, InFlight, Limits, Range, Span } from "./ranges.js";
 
-/** By their number in the protocol. */
+/** The acknowledgement types, indexed by their protocol code. */
 export const ACKNOWLEDGE_TYPES = ["gap", "accept", "release", "reject", "renew"] as const;
 export type AcknowledgeType = (typeof ACKNOWLEDGE_TYPES)[number];
 
 export interface Acknowledgement extends Span {
   readonly type: AcknowledgeType;
-  /** Of a rejection, for its dead letter. */
+  /** The reason for a rejection, which is included in the dead letter. */
   readonly reason: string | null;
-  /** Of a release. */
+  /** The redelivery delay of a release. */
   readonly delay?: Delay;
 }
 
@@ -26,7 +26,10 @@ export type Acknowledged =
   | { readonly ok: true; readonly state: InFlight }
   | { readonly ok: false; readonly error: "INVALID_RECORD_STATE" | "INVALID_REQUEST"; readonly message: string };
 
-/** Offsets below the start are done, whoever acknowledges them: a retry succeeds. @param acknowledgements ascending */
+/**
+ * Offsets below the start offset are already complete and are ignored, so that a retry succeeds.
+ * @param acknowledgements in ascending offset order
+ */
 export function acknowledge(
   state: InFlight,
   acknowledgements: readonly Acknowledgement[],

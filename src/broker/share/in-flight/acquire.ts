@@ -1,8 +1,10 @@
 /**
- * Which records a fetch gets: first those that wait to be delivered again, then new ones. The amounts are those of Apache Kafka 4.3.
+ * Selects the records that a share fetch acquires: redeliveries first, then new records. The amounts match Apache Kafka
+ * 4.3.
  *
- * Records that have used half of their deliveries come in ever smaller portions, and for the last one alone. So a record that crashes its consumer does not take its whole
- * batch to the dead letters.
+ * Records that have used half of their delivery attempts are throttled: they are delivered in ever smaller groups, and
+ * alone on the last attempt. A record that crashes its consumer therefore does not cause its whole batch to be
+ * dead-lettered.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { giveUpExhausted } from "./release.js";
@@ -11,22 +13,24 @@ import type { Holder, InFlight, Limits, Range, Span } from "./ranges.js";
 
 export interface Demand {
   readonly maxRecords: number;
-  /** New records are cut into acquisitions of about this size. */
+  /** New records are split into acquired ranges of about this size. */
   readonly batchSize: number;
-  /** record_limit (KIP-1206). Otherwise batch_optimized: `maxRecords` is exceeded up to the end of a batch. */
+  /**
+   * True for record_limit mode (KIP-1206). In batch_optimized mode, `maxRecords` may be exceeded to complete a batch.
+   */
   readonly isStrict: boolean;
 }
 
 export interface LogBatch extends Span {
-  /** Only under read_committed. */
+  /** Whether the batch belongs to an aborted transaction. Set only under read_committed. */
   readonly isAborted: boolean;
 }
 
-/** What the log has from `from` to `next`, exclusive. */
+/** The log's contents from offset `from` to `next` (exclusive). */
 export interface LogRead {
   readonly from: number;
   readonly next: number;
-  /** Those with records, ascending. The first may begin below `from`. */
+  /** The non-empty batches in offset order. The first may begin below `from`. */
   readonly batches: readonly LogBatch[];
 }
 
@@ -36,8 +40,8 @@ export function nextOffset(state: InFlight, limits: Limits): number {
 }
 
 /**
- * The batches that begin below this offset are enough for the demand. Behind a delayed record any number of records may be done, so a read skips no more than the
- * in-flight limit: what lies further on is left to the next fetch.
+ * Returns the offset up to which the log must be read to satisfy the demand. Any number of completed records may follow
+ * a delayed record, so a read skips at most the in-flight limit and leaves the rest to the next fetch.
  */
 export function readEnd(state: InFlight, demand: Demand, limits: Limits): number {
   let left = budgetOf(state, demand, limits);
@@ -58,8 +62,9 @@ export function readEnd(state: InFlight, demand: Demand, limits: Limits): number
 }
 
 /**
- * As in Kafka, all offsets from the first that is not done count as in flight. But a record that was delayed counts only for itself, or its wait would stop the partition.
- * What is done behind it still takes memory, so the limit holds for the number of ranges too.
+ * Returns the remaining capacity under the in-flight limit. As in Kafka, all offsets from the first incomplete one
+ * count as in flight. A delayed record counts only as itself, however, or its delay would block the partition.
+ * Completed records after it still use memory, so the limit also applies to the number of ranges.
  */
 function roomOf({ end, ranges }: InFlight, limits: Limits): number {
   let used = 0;
@@ -71,15 +76,15 @@ function roomOf({ end, ranges }: InFlight, limits: Limits): number {
   return limits.partitionMaxRecordLocks - Math.max(used, ranges.length);
 }
 
-/** At the in-flight limit, records are still delivered again. */
+/** Returns how many records to acquire. Redeliveries continue even at the in-flight limit. */
 function budgetOf(state: InFlight, { maxRecords }: Demand, limits: Limits): number {
   const room = roomOf(state, limits);
   return room > 0 ? Math.min(maxRecords, room) : maxRecords;
 }
 
 /**
- * Locks records of `read` for `holder`; `heldBy` lists them. As in Kafka, offsets between two batches and those of transaction markers are acquired like records: the
- * client acknowledges them as gaps.
+ * Locks records of `read` for `holder`; `heldBy` lists them. As in Kafka, offsets between two batches and those of
+ * transaction markers are acquired like records: the client acknowledges them as gaps.
  */
 export function acquire(before: InFlight, read: LogRead, holder: Holder, demand: Demand, limits: Limits): InFlight {
   const first = read.batches[0]?.first ?? read.next;
@@ -110,7 +115,7 @@ export function heldBy(state: InFlight, holder: Holder): readonly Range[] {
   return state.ranges.filter(({ lock }) => lock?.holder === holder);
 }
 
-/** Offsets that the log does not have, after compaction. */
+/** Archives offsets that compaction has removed from the log. */
 function skipGap(state: InFlight, gap: Span): InFlight {
   if (gap.last < gap.first) return state;
   const beyond = gap.last < state.end ? [] : [undelivered({ first: state.end, last: gap.last })];
@@ -120,7 +125,9 @@ function skipGap(state: InFlight, gap: Span): InFlight {
 
 const firstOf = ({ first, last }: Span, count: number): Span => ({ first, last: Math.min(last, first + count - 1) });
 
-/** Available records within `read`, batch by batch. A throttled batch shares its response with no other. */
+/**
+ * Picks available in-flight records within `read`, batch by batch. A throttled batch is never combined with another.
+ */
 function pickAgain(
   state: InFlight,
   read: Span,
@@ -147,7 +154,7 @@ function pickAgain(
 
 const throttledFrom = ({ deliveryCountLimit }: Limits): number => Math.max(2, Math.ceil(deliveryCountLimit / 2));
 
-/** Each delivery from `throttledFrom` on halves the portion. */
+/** Picks records from one batch. Each delivery from `throttledFrom` onward halves their number. */
 function pickOfBatch(ranges: readonly Range[], maxRecords: number, limits: Limits): readonly Span[] {
   const { deliveryCountLimit } = limits;
   const picks: Span[] = [];
@@ -168,7 +175,10 @@ function pickOfBatch(ranges: readonly Range[], maxRecords: number, limits: Limit
   return picks;
 }
 
-/** From `first` to the end of the log's batch that has the last wanted record, cut where batches of the log begin. */
+/**
+ * Returns ranges of new offsets from `first` through the log batch with the last wanted record, split at batch
+ * boundaries.
+ */
 function newBatches(first: number, batches: readonly Span[], wanted: number, demand: Demand): readonly Span[] {
   if (wanted <= 0) return [];
   const cut: Span[] = [];
@@ -185,7 +195,7 @@ function newBatches(first: number, batches: readonly Span[], wanted: number, dem
   return last < from ? cut : [...cut, { first: from, last }];
 }
 
-/** The log no longer has anything below `logStart`. Members may still acknowledge it, without effect. */
+/** Drops in-flight records below the log start offset. Members may still acknowledge them, without effect. */
 export function dropBelow(state: InFlight, logStart: number): InFlight {
   if (logStart <= state.start) return state;
   const kept = state.ranges

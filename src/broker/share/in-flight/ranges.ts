@@ -1,13 +1,16 @@
 /**
- * The in-flight records of one share partition, as ranges of offsets with the same state. All of `in-flight/` is pure: a function takes the state and returns the next one.
+ * The in-flight records of one share partition, as ranges of offsets with the same state. All functions in `in-flight/`
+ * are pure: they take a state and return the next one.
  *
- *              ┌── released, or lock expired ──┐
- *              ▼                               │
- *          available ────── acquire ──────▶ acquired ── accepted ──▶ acknowledged
- *                                              │
- *                                              └── rejected, or deliveries used up ──▶ archiving ── dead letter written ──▶ archived
+ *       ┌── released, or lock expired ──┐
+ *       ▼                               │
+ *   available ────── acquire ──────▶ acquired ── accepted ──▶ acknowledged
+ *                                       │ rejected, or delivery limit reached
+ *                                       ▼
+ *                                   archiving ── dead letter written ──▶ archived
  *
- * Without dead letters the driver ends archiving at once, before it is stored. Offsets without a record, and aborted records under read_committed, are archived at once.
+ * Without a dead-letter topic, archiving records are archived immediately, before the state is stored. Offsets without
+ * a record, and aborted records under read_committed, are archived directly.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { DeadRecords } from "../dead-letters/dead-letters.js";
@@ -18,7 +21,9 @@ export interface Span {
   readonly last: number;
 }
 
-/** One acquisition. Compared by identity. */
+/**
+ * The member that acquired records in one fetch. Each acquisition has its own object, which is compared by identity.
+ */
 export interface Holder {
   readonly memberId: string;
   readonly clientId: string;
@@ -28,24 +33,29 @@ export interface Holder {
 
 export interface Lock {
   readonly holder: Holder;
-  /** NOT_STARTED until the records leave. */
+  /** When the lock expires. NOT_STARTED until the records are sent to the member. */
   readonly untilMs: number;
 }
 
-/** A lock runs only once the raised delivery count is stored: a slow coordinator does not take the member's time. */
+/**
+ * A lock's timer starts only after the new delivery count is stored, so a slow coordinator does not shorten the lock.
+ */
 export const NOT_STARTED = Infinity;
 
 export interface Letter extends Pick<DeadRecords, "cause" | "reason"> {
   readonly isSending: boolean;
 }
 
-/** The wait of released records for their next delivery. Compared by identity. It is not stored: a new leader delivers them at once. */
+/**
+ * The redelivery delay of released records, compared by identity. It is not persisted, so a new leader redelivers them
+ * immediately.
+ */
 export interface Delay {
   readonly ms: number;
 }
 
 export interface Batch extends Span {
-  /** It comes from the stored state, where the acquisitions of many members have run together. */
+  /** The batch was loaded from stored state, which may merge the acquisitions of many members. */
   readonly isLoaded?: true;
 }
 
@@ -54,20 +64,20 @@ export interface Range extends Span {
   readonly deliveryCount: number;
   /** The offsets that were first acquired together: they are delivered again together. Compared by identity. */
   readonly batch: Batch;
-  /** Of acquired records. */
+  /** Set only in the acquired state. */
   readonly lock: Lock | null;
-  /** Of archiving records. */
+  /** The pending dead letter. Set only in the archiving state. */
   readonly letter: Letter | null;
-  /** "over": they have waited before. Null: never. */
+  /** The current redelivery delay, "over" if it has elapsed, or null if the records were never delayed. */
   readonly delay: Delay | "over" | null;
 }
 
 export interface InFlight {
-  /** Everything below is done. */
+  /** The start offset. All earlier records are acknowledged or archived. */
   readonly start: number;
-  /** Nothing from here on was delivered. */
+  /** The end offset. No record at or after it has been delivered. */
   readonly end: number;
-  /** From `start` to `end`, without holes. */
+  /** Contiguous ranges that cover the offsets from `start` to `end`. */
   readonly ranges: readonly Range[];
 }
 
@@ -104,18 +114,21 @@ export function inState(range: Range, state: "available" | "acknowledged" | "arc
   return { ...range, state, lock: null, letter: null };
 }
 
-/** Records that the group gives up on. */
+/** Moves rejected or exhausted records to the archiving state. */
 export function givenUp(range: Range, why: Omit<Letter, "isSending">): Range {
   return { ...range, state: "archiving", lock: null, letter: { ...why, isSending: false }, delay: null };
 }
 
-/** Available, unless their deliveries are used up. */
+/** Makes the records available again, unless they have reached the delivery limit. */
 export function released(range: Range, limits: Limits): Range {
   if (range.deliveryCount < limits.deliveryCountLimit) return inState(range, "available");
   return givenUp(range, { cause: "delivery-limit", reason: null });
 }
 
-/** Joins equal neighbours, and moves the start past what is done. @param ranges without holes, up to `end` */
+/**
+ * Merges equal adjacent ranges, and advances the start offset past completed records.
+ * @param ranges contiguous, and ending at `end`
+ */
 export function inFlight(ranges: readonly Range[], end: number): InFlight {
   const joined: Range[] = [];
   for (const range of ranges) {
@@ -172,7 +185,7 @@ export function rewriteSpans<S extends Span>(
   return inFlight(ranges, state.end);
 }
 
-/** Holds after every change. */
+/** Asserts the invariants that hold after every change. */
 export function checkInFlight({ start, end, ranges }: InFlight): void {
   let next = start;
   for (const range of ranges) {

@@ -1,11 +1,13 @@
-/** What happens to in-flight records without an acknowledgement: locks begin and end, and dead letters are written. */
+/**
+ * State transitions of in-flight records that need no acknowledgement: starting and expiring locks, and dead-lettering.
+ */
 import type { DeadRecords } from "../dead-letters/dead-letters.js";
 import { inState, isAvailable, NOT_STARTED, released, rewriteSpans, rewriteWhere } from "./ranges.js";
 import type { Delay, Holder, InFlight, Limits, Range } from "./ranges.js";
 
 const isUnsent = ({ lock }: Range, holder: Holder): boolean => lock?.holder === holder && lock.untilMs === NOT_STARTED;
 
-/** The records of this acquisition leave now. */
+/** Starts the lock timeout when the acquired records are sent to the member. */
 export function startLocks(state: InFlight, holder: Holder, untilMs: number): InFlight {
   const lock = { holder, untilMs };
   return rewriteWhere(
@@ -15,7 +17,7 @@ export function startLocks(state: InFlight, holder: Holder, untilMs: number): In
   );
 }
 
-/** The records of this acquisition will not leave, so it is no delivery. */
+/** Undoes an acquisition whose records will not be sent, so that it does not count as a delivery. */
 export function undoAcquisition(state: InFlight, holder: Holder): InFlight {
   return rewriteWhere(
     state,
@@ -40,12 +42,14 @@ export function endDelay(state: InFlight, delay: Delay): InFlight {
   );
 }
 
-/** Infinity if no lock runs. */
+/** Returns the earliest lock expiration, or Infinity if no lock has started. */
 export function nextExpiryMs({ ranges }: InFlight): number {
   return ranges.reduce((earliest, { lock }) => Math.min(earliest, lock?.untilMs ?? Infinity), Infinity);
 }
 
-/** The member's session has ended. The deliveries count: a record may be what has crashed it. */
+/**
+ * Releases a member's records when its session ends. The deliveries still count, because a record may have crashed it.
+ */
 export function releaseMember(state: InFlight, memberId: string, limits: Limits): InFlight {
   return rewriteWhere(
     state,
@@ -54,7 +58,10 @@ export function releaseMember(state: InFlight, memberId: string, limits: Limits)
   );
 }
 
-/** Available records without a delivery left: the previous leader had handed them out for the last time, or the limit was lowered. */
+/**
+ * Starts archiving available records that have reached the delivery limit. They occur if the previous leader made the
+ * last delivery, or if the limit was lowered.
+ */
 export function giveUpExhausted(state: InFlight, limits: Limits): InFlight {
   return rewriteWhere(
     state,
@@ -63,7 +70,7 @@ export function giveUpExhausted(state: InFlight, limits: Limits): InFlight {
   );
 }
 
-/** The archiving records whose letters nobody is writing yet. They are marked, so that each is returned once. */
+/** Returns the archiving records whose dead letters are not being written yet, and marks them as being written. */
 export function takeLetters(before: InFlight): { readonly state: InFlight; readonly letters: readonly DeadRecords[] } {
   const letters: DeadRecords[] = [];
   const state = rewriteWhere(

@@ -1,4 +1,7 @@
-/** The in-flight state as the share coordinator stores it. It has no locks: an acquired record is stored as available, with its raised count. */
+/**
+ * The in-flight state as the share coordinator stores it. Locks are not stored: an acquired record is stored as
+ * available, with its incremented delivery count.
+ */
 import { DELIVERY_STATE, type StateBatch } from "../persister.js";
 import { inFlight, inState, undelivered } from "./ranges.js";
 import type { InFlight, Limits, Range } from "./ranges.js";
@@ -53,6 +56,7 @@ function rangeOf({ firstOffset, lastOffset, deliveryState, deliveryCount }: Stat
   if (deliveryState === DELIVERY_STATE.acknowledged) return inState(range, "acknowledged");
   if (deliveryState === DELIVERY_STATE.archived) return inState(range, "archived");
   if (deliveryState !== DELIVERY_STATE.archiving) return range;
-  const cause = deliveryCount >= limits.deliveryCountLimit ? "delivery-limit" : "rejected"; // it is not stored
+  // The cause is not stored, so it is inferred from the delivery count.
+  const cause = deliveryCount >= limits.deliveryCountLimit ? "delivery-limit" : "rejected";
   return { ...range, state: "archiving", letter: { cause, reason: null, isSending: false } };
 }

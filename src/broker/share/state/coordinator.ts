@@ -1,6 +1,7 @@
 /**
- * The door of `state/`: the share coordinator (KIP-932). It keeps, for each share partition, the start offset and the states of the records above it, in the
- * partition of `__share_group_state` that the key hashes to. Partition leaders and group coordinators reach it through a `Persister`.
+ * The share coordinator (KIP-932), and the entry point of `state/`. For each share partition, it stores the start
+ * offset and the states of later records in the partition of `__share_group_state` that the key hashes to. Partition
+ * leaders and group coordinators call it through a `Persister`.
  *
  *   request ─▶ decide.ts ─▶ state-records.ts ─▶ log ─▶ committed ─▶ reply
  */
@@ -24,7 +25,7 @@ import { ShareProgress } from "./progress.js";
 import { hasPartition, keyText, NO_STATE, type StateView } from "./share-state.js";
 import { PRUNE_LEAST_BYTES, stateBytes, StateShard } from "./state-shard.js";
 
-/** Below the default max.message.bytes of a topic, with room for a header. */
+/** Leaves space for the batch header below the default `max.message.bytes`. */
 const BATCH_MAX_BYTES = 1_000_000;
 const NOT_IN_USE = "No share group has been used since this cluster was upgraded.";
 const MESSAGES: { readonly [error in ErrorName]?: string } = {
@@ -39,10 +40,13 @@ export interface StateRefusal {
   readonly message: string;
 }
 
-/** With the state after the request. */
+/** On success, `value` is the state after the request. */
 export type StateOutcome = { readonly ok: true; readonly value: StateView } | StateRefusal;
 
-/** A broker of this cluster, with the time at which its connection was accepted (Infinity for this broker), or a client with CLUSTER_ACTION. */
+/**
+ * A broker of this cluster, with the time at which its connection was accepted (Infinity for this broker), or a client
+ * with CLUSTER_ACTION.
+ */
 export type Sender = { readonly linkedMs: number } | "client";
 
 export interface ShareCoordinatorParts {
@@ -95,13 +99,16 @@ export class ShareCoordinator {
     });
   }
 
-  /** The coordinator of a share partition, on the listener that the client connected to. The first call creates the topic. */
+  /**
+   * The coordinator of a share partition, on the listener that the client connected to. The first call creates the
+   * topic.
+   */
   find(key: SharePartitionKey, listener: string): CoordinatorLocation {
     const place = findCoordinator(this.#coordination.image, SHARE_STATE_TOPIC, keyText(key), listener);
     return place ?? coordinatorUnknown("COORDINATOR_NOT_AVAILABLE", this.#createTopic());
   }
 
-  /** The same for this broker. @returns the reason while there is none */
+  /** Returns the coordinator's node id, or the reason why there is no coordinator. */
   coordinatorOf(key: SharePartitionKey): NodeId | string {
     const topic = this.#coordination.image.topic(SHARE_STATE_TOPIC);
     if (topic === null) return this.#createTopic();
@@ -109,7 +116,7 @@ export class ShareCoordinator {
     return topic.partition(index)?.leader ?? `${SHARE_STATE_TOPIC}-${index} has no leader.`;
   }
 
-  /** Decides in this turn, and resolves once what the outcome rests on is committed. */
+  /** Processes the request synchronously, and resolves once all records that the result depends on are committed. */
   async serve(key: SharePartitionKey, request: StateRequest, sender: Sender): Promise<StateOutcome> {
     const { image } = this.#coordination;
     const name = keyText(key);
@@ -118,7 +125,8 @@ export class ShareCoordinator {
     if (image.featureLevel < SHARE_GROUPS_LEVEL) return refusal("COORDINATOR_NOT_AVAILABLE", NOT_IN_USE);
     const { context } = found;
     const { shard } = context;
-    // These two do not commute. One that was sent before this broker became coordinator may have been retried elsewhere since, and followed by others.
+    // Initialize and delete do not commute. A request that was sent before this broker became the coordinator may since
+    // have been retried elsewhere, and superseded by later requests.
     if ((request.kind === "initialize" || request.kind === "delete") && sender !== "client")
       if (sender.linkedMs < shard.loadedMs)
         return refusal(
@@ -158,7 +166,7 @@ export class ShareCoordinator {
       }
   }
 
-  /** Plain data, by partition led here. The states include what is not committed yet. */
+  /** Returns diagnostic data, including uncommitted state, for each partition that this broker leads. */
   inspect() {
     return this.#runtime.contexts().map(({ partition, loaded, shard }) => ({
       partition,

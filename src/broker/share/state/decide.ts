@@ -1,16 +1,22 @@
-/** Decides on a request about one share partition: Kafka's checks in Kafka's order, then the next state. */
+/**
+ * Validates a share coordinator request with Kafka's checks in Kafka's order, and computes the share partition's next
+ * state.
+ */
 import type { InitialState, StateWrite } from "../persister.js";
 import { applyUpdate, NEVER_READ, snapshotOf, type StateUpdate, type StoredState } from "./share-state.js";
 import { isValidBatch, mergeBatches } from "./state-batches.js";
 
-/** Of one share partition: its snapshot has to fit into a record. Leaders have at most a quarter as many records in flight. */
+/**
+ * The maximum number of state batches per share partition, whose snapshot must fit in one record. Leaders have at most
+ * a quarter as many records in flight.
+ */
 export const STATE_BATCHES_MAX = 40_000;
 
 export type StateRequest =
   | { readonly kind: "initialize"; readonly state: InitialState }
   | { readonly kind: "read"; readonly leaderEpoch: number }
   | { readonly kind: "write"; readonly write: StateWrite }
-  /** State of a higher epoch stays, unless this one is negative. */
+  /** The deletion is fenced if the stored epoch is higher, unless `stateEpoch` is negative. */
   | { readonly kind: "delete"; readonly stateEpoch: number }
   | { readonly kind: "summary" };
 
@@ -100,7 +106,7 @@ function write(state: StoredState | null, update: StateWrite, context: DecideCon
   if (state === null) return UNINITIALIZED;
   if (state.leaderEpoch > update.leaderEpoch) return FENCED_LEADER;
   if (state.stateEpoch > update.stateEpoch) return FENCED_STATE;
-  // The epochs of a group that was deleted and made again begin anew, so what the leader has cached of the old one may have any epoch.
+  // The epochs of a recreated group may restart, so a leader's cached state of the old group can have any epoch.
   const isOfOtherState = state.stateEpoch !== update.stateEpoch || state.leaderEpoch === NEVER_READ;
   if (context.isFromBroker && isOfOtherState) return FENCED_STATE;
   if (!context.exists) return UNKNOWN_PARTITION;

@@ -1,9 +1,11 @@
-/** How many records each share group has finished over the last hour, in the partitions whose state is stored here. */
+/**
+ * Counts the records that each share group completed during the last hour, in the share partitions of this coordinator.
+ */
 import type { MemoryShare } from "../../../platform/world/memory.js";
 import { History } from "../../../platform/base/history.js";
 import { DELIVERY_STATE, type ShareState } from "../persister.js";
 
-/** Beyond this many groups, all counts restart when the share is full. */
+/** With at least this many groups, all counts are reset when the memory budget is exhausted. */
 const GROUPS_MIN = 100;
 const GROUP_BYTES = 2_500;
 
@@ -13,7 +15,7 @@ export class ShareProgress {
 
   constructor(private readonly share: MemoryShare) {}
 
-  /** @param before null: it had no state */
+  /** @param before null if the share partition had no state */
   note(groupId: string, before: ShareState | null, after: ShareState | null, wallMs: number): void {
     if (after === null || after.startOffset < 0) return;
     const hadBegun = before !== null && before.startOffset >= 0;
@@ -30,13 +32,13 @@ export class ShareProgress {
     if (hadBegun) group.moved.add(wallMs, 0, doneUpTo(after) - doneUpTo(before));
   }
 
-  /** `sinceMs`: wall time from which every change here is counted. */
+  /** Returns a group's progress. `sinceMs` is the wall-clock time since which all changes have been counted. */
   of(groupId: string): { readonly sinceMs: number; readonly moved: History | null } {
     return this.#groups.get(groupId) ?? { sinceMs: this.#clearedMs, moved: null };
   }
 }
 
-/** Where the group would be if all that it has done had no gaps. */
+/** Returns the start offset plus the number of acknowledged or archived records after it. */
 export function doneUpTo({ startOffset, stateBatches }: ShareState): number {
   let offset = startOffset;
   for (const { firstOffset, lastOffset, deliveryState } of stateBatches)

@@ -1,4 +1,4 @@
-/** What the coordinator keeps of one share partition, and how an update changes it. */
+/** The share coordinator's state for one share partition, and how an update changes it. */
 import { uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { mergeGivenUp } from "../../../protocol/wire/internal/given-up.js";
@@ -12,9 +12,9 @@ export type StateView = ShareState & StateSummary;
 
 export interface StoredState extends StateView {
   readonly snapshotEpoch: number;
-  /** Wall time of its initialization. */
+  /** The wall-clock time at which the state was initialized. */
   readonly createdMs: number;
-  /** Update records since its last snapshot. */
+  /** The number of update records since the last snapshot. */
   readonly updates: number;
 }
 
@@ -43,14 +43,16 @@ export function applyUpdate(state: StoredState, update: StateUpdate): StoredStat
   };
 }
 
-/** The count belongs to a start offset, and only rises while that stays. */
+/**
+ * The count of completed records is relative to a start offset, and can only increase while that offset is unchanged.
+ */
 function completeCount(state: StoredState, { startOffset, deliveryCompleteCount }: StateUpdate): number {
   if (startOffset > state.startOffset) return deliveryCompleteCount;
   const isCurrent = startOffset === state.startOffset || startOffset === -1;
   return isCurrent ? Math.max(state.deliveryCompleteCount, deliveryCompleteCount) : state.deliveryCompleteCount;
 }
 
-/** The state as a new snapshot has it. */
+/** Returns the state for a new snapshot record. */
 export function snapshotOf(state: StoredState): StoredState {
   return { ...state, snapshotEpoch: (state.snapshotEpoch + 1) | 0, updates: 0 };
 }
@@ -60,7 +62,7 @@ export function keyText({ groupId, topicId, partition }: SharePartitionKey): str
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** Null if the text is no such key. A group id may contain colons. */
+/** Returns null for a malformed key. A group id may contain colons. */
 export function parseKey(text: string): SharePartitionKey | null {
   const [, groupId, topicId, partition] = /^(.+):([\w-]{22}):([+-]?\d{1,10})$/s.exec(text) ?? [];
   if (groupId === undefined || topicId === undefined || groupId.trim() === "") return null;

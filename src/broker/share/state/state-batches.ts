@@ -1,6 +1,6 @@
 /**
- * Merges the states of records. For each record the further state wins, whichever came first: the merge is commutative, associative and idempotent. That is why
- * a write that is retried or late undoes nothing.
+ * Merges record states. For each record the more advanced state wins, regardless of arrival order. The merge is
+ * commutative, associative and idempotent, so a retried or late write undoes nothing.
  */
 import { DELIVERY_STATE, type StateBatch } from "../persister.js";
 
@@ -31,7 +31,9 @@ export function isValidBatch({ firstOffset, lastOffset, deliveryState, deliveryC
   );
 }
 
-/** Kafka compares counts first, so that there a late release can bring back an acknowledged record. */
+/**
+ * Compares states before delivery counts. Kafka compares counts first, so a late release can undo an acknowledgement.
+ */
 function isFurther(a: StateBatch, b: StateBatch): boolean {
   return (stageOf(a) - stageOf(b) || a.deliveryCount - b.deliveryCount || a.deliveryState - b.deliveryState) > 0;
 }
@@ -47,7 +49,7 @@ function ordered(batches: readonly StateBatch[]): readonly StateBatch[] {
   return half === 0 ? batches : mergeOrdered(ordered(batches.slice(0, half)), ordered(batches.slice(half)), 0);
 }
 
-/** One pass over both. `from` is the first offset that is not decided yet. */
+/** Merges two sorted lists in one pass. `from` is the first offset that has not been merged yet. */
 function mergeOrdered(left: readonly StateBatch[], right: readonly StateBatch[], from: number): StateBatch[] {
   const merged: StateBatch[] = [];
   for (let i = 0, j = 0; ;) {

@@ -1,6 +1,7 @@
 /**
- * Makes the states of share partitions from their log. Consumers wait for that after a failover, so it does little: records are only sorted by key while the log is read,
- * and the last snapshot of a key and the updates since are decoded only when that share partition is asked for. Their batches are merged in one go.
+ * Loads share partition states from the log. Consumers wait for this after a failover, so loading only groups the
+ * records by key. A key's last snapshot and later updates are decoded on first access, and their batches are merged in
+ * one step.
  */
 import { SHARE_STATE_KEYS } from "../../../protocol/wire/internal/prefix.js";
 import { ProtocolError } from "../../../protocol/wire/schema.js";
@@ -14,7 +15,7 @@ const TYPE_BYTES = 2;
 
 export interface FoundState {
   readonly key: SharePartitionKey;
-  /** Of its last snapshot. */
+  /** The size of the last snapshot record. */
   readonly bytes: number;
   /** @throws ProtocolError */
   decode(): StoredState;
@@ -27,10 +28,10 @@ interface History {
 }
 
 export class StateLoader {
-  /** By the fields of the key, which both types of record share. */
+  /** The records of each share partition, indexed by the key fields that snapshots and updates have in common. */
   readonly #histories = new Map<string, History>();
 
-  /** An update whose snapshot was pruned is followed by a newer snapshot, or by the deletion. */
+  /** An update whose snapshot was pruned is ignored, because a newer snapshot or a tombstone follows it. */
   add(record: StoredRecord): void {
     const { bytes, keyAt, keyBytes, value } = record;
     if (keyBytes < TYPE_BYTES) return;
@@ -42,13 +43,13 @@ export class StateLoader {
     else this.#histories.set(name, { key: Buffer.from(record.key), snapshot: Buffer.from(value), updates: [] });
   }
 
-  /** Once. @returns the states, and why the keys of others could not be decoded */
+  /** May be called only once. @returns the states, and an error message for each key that could not be decoded */
   finish(): { readonly entries: readonly FoundState[]; readonly faults: readonly string[] } {
     const faults: string[] = [];
     return { entries: [...this.drain(faults)], faults };
   }
 
-  /** The same, one state at a time. */
+  /** Like `finish`, but yields one state at a time. */
   *drain(faults: string[]): Iterable<FoundState> {
     for (const history of this.#histories.values()) {
       try {

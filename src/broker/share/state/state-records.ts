@@ -1,4 +1,7 @@
-/** The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition, an update a change; a snapshot without a value deletes it. */
+/**
+ * The records of `__share_group_state`, as Kafka 4.3 writes them. A snapshot has the whole state of a share partition,
+ * an update a change; a snapshot without a value deletes it.
+ */
 import { givenUpFromWire, givenUpToWire } from "../../../protocol/wire/internal/given-up.js";
 import {
   decodeKey,
@@ -52,7 +55,7 @@ export function stateRecord(key: SharePartitionKey, change: Change, wallMs: numb
   return { key: encodeKey(ShareSnapshotKey, SHARE_STATE_KEYS.snapshot, key), value };
 }
 
-/** Of either type. @throws ProtocolError on other bytes, as the next two do */
+/** Decodes the key of a snapshot or update. @throws ProtocolError on malformed input, as do the next two functions */
 export function decodeStateKey(key: Uint8Array): SharePartitionKey {
   return decodeKey(ShareSnapshotKey, key);
 }

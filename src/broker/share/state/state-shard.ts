@@ -1,8 +1,10 @@
 /**
  * The share partitions in one partition of `__share_group_state`.
  *
- * The topic is not compacted, since all updates of a share partition have one key. Instead, once the log has grown enough, every share partition gets a new
- * snapshot, idle ones too, and the log start is raised to the first of them. So the log's size, and the time to load it, follow the state and not its history.
+ * The topic is not compacted, because all updates of a share partition have the same key. Instead, the log is pruned
+ * when it has grown enough: every share partition, even an idle one, gets a new snapshot, and the log start offset
+ * advances to the first of them. The log's size and load time therefore depend on the current state, not on its
+ * history.
  */
 import { assert } from "../../../platform/base/assert.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -18,38 +20,44 @@ import { hasPartition, keyText, snapshotOf, type StoredState } from "./share-sta
 import { StateLoader, type FoundState } from "./state-loader.js";
 import { stateRecord } from "./state-records.js";
 
-/** Bytes of keys and values between two prunings: some 200 updates. Each pruning costs every replica a sync, and each update a new coordinator 20 µs. */
+/**
+ * The minimum size of keys and values at which the log is pruned: about 200 updates. Each pruning costs every replica
+ * an fsync, while each retained update costs a new coordinator 20 µs.
+ */
 export const PRUNE_LEAST_BYTES = 16 * 1024;
-/** A larger state is pruned once the log has this many times its size, so that snapshots are at most a third of what is written. */
+/**
+ * The log is pruned when it reaches this multiple of the snapshots' size, so that snapshots are at most a third of all
+ * writes.
+ */
 const PRUNE_AT_FACTOR = 3;
 
 const ENTRY_BYTES = 480;
 const BATCH_BYTES = 80;
-/** Decoding or encoding a state without batches, in steps of a slice. */
+/** The cost of decoding or encoding a state without batches, in time-slicing steps. */
 const STATE_STEPS = 10;
 
-/** The heap that a share partition takes. Its group id is in its key and in its name. */
+/** The heap usage of a share partition. The group id counts twice, for the key object and the key string. */
 export function stateBytes({ groupId }: SharePartitionKey, state: StoredState | null): number {
   return ENTRY_BYTES + 2 * stringBytes(groupId) + (state?.stateBatches.length ?? 0) * BATCH_BYTES;
 }
 
 interface StateEntry extends Omit<FoundState, "decode"> {
-  /** Null until it is first needed after loading. */
+  /** Null after loading, until the state is decoded on first access. */
   state: StoredState | null;
 }
 
 export class StateShard implements CoordinatorShard {
-  /** On the monotonic clock. */
+  /** When loading finished, on the monotonic clock. */
   loadedMs = Infinity;
   readonly #entries = new Map<string, StateEntry>();
-  /** Loaded, and not asked for since. */
+  /** States that were loaded but not accessed yet. */
   readonly #undecoded = new Map<string, FoundState>();
   /** Share partitions with a record that is not appended yet. */
   readonly #queued = new Set<string>();
   readonly #replies = new PendingReplies();
   readonly #loader = new StateLoader();
   #log: PrunedLog | null = null;
-  /** Keys and values in the log, and those of the snapshots in force. */
+  /** The total size of keys and values in the log, and in the current snapshots. */
   #logBytes = 0;
   #snapshotBytes = 0;
   #isPruning = false;
@@ -66,7 +74,7 @@ export class StateShard implements CoordinatorShard {
     return this.#log;
   }
 
-  /** With all that was decided before. */
+  /** Returns a share partition's state, after appending any queued write. */
   state(name: string): StoredState | null {
     if (this.#queued.has(name)) this.log.flush();
     this.#decode(name);
@@ -81,7 +89,10 @@ export class StateShard implements CoordinatorShard {
     }
   }
 
-  /** @param change decided on what `state` returned in this turn. @param reply null once it is committed */
+  /**
+   * @param change must be based on the result of `state`, with no `await` in between
+   * @param reply receives null once the change is committed, or an error
+   */
   change(name: string, key: SharePartitionKey, change: Change, reply: Reply): void {
     const record = stateRecord(key, change, this.world.clock.wallMs());
     const bytes = record.key.length + (record.value?.length ?? 0);
@@ -105,7 +116,7 @@ export class StateShard implements CoordinatorShard {
     });
   }
 
-  /** What is refused now is dropped with the next pruning, or after the next load. */
+  /** Deletes the state of deleted topics. If the log rejects a tombstone, the next pruning or load retries. */
   dropDeletedTopics(): void {
     const task = "dropping the share state of deleted topics";
     const dropped = this.#forEach(task, (name, key) => {
@@ -121,7 +132,7 @@ export class StateShard implements CoordinatorShard {
   }
 
   replayMarker(): void {
-    // No transaction writes here.
+    // This topic has no transactional writes.
   }
 
   *prepare(): Iterable<number> {

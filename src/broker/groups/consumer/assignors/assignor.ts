@@ -1,11 +1,14 @@
-/** What the server-side assignors share. An assignor is a pure function that computes the target of each member. */
+/**
+ * Common types of the server-side assignors. An assignor is a pure function that computes each member's target
+ * assignment.
+ */
 import type { Uuid } from "../../../../platform/base/ids.js";
 import type { Partitions } from "../partitions.js";
 
 export interface AssignorInput {
   /**
-   * Members with the same subscribed topics form a class: any of them may get any partition of these. The order of
-   * classes and members is fixed.
+   * Members with the same subscribed topics form a class, and are interchangeable for assignment. The order of classes
+   * and members is deterministic.
    */
   readonly classes: readonly MemberClass[];
   readonly topics: ReadonlyMap<Uuid, number>; // number of partitions
@@ -18,7 +21,7 @@ export interface MemberClass {
 
 export interface AssignedMember {
   readonly id: string;
-  /** Its last target, to move as few partitions as possible. */
+  /** The member's previous target assignment, which is used to minimize partition movement. */
   readonly before: Partitions;
 }
 
@@ -27,15 +30,15 @@ export type Assignor = (input: AssignorInput) => ReadonlyMap<string, Partitions>
 export const UNASSIGNED = -1;
 
 /**
- * Topics, partitions and classes of members by number, so that tens of thousands of partitions are assigned within
- * milliseconds.
+ * An assignor's working state. Topics, partitions and member classes are array indexes, so that tens of thousands of
+ * partitions can be assigned within milliseconds.
  */
 export class Board {
   readonly topicIds: readonly Uuid[];
   readonly #numbers: ReadonlyMap<Uuid, number>;
-  /** Topic t has the partitions from first[t] to below first[t + 1]. */
+  /** The partitions of topic t have the indexes from first[t] (inclusive) to first[t + 1] (exclusive). */
   readonly first: Int32Array;
-  readonly topicOf: Int32Array; // by partition
+  readonly topicOf: Int32Array; // The topic index of each partition.
   /** The class that a partition is assigned to. */
   readonly place: Int32Array;
   /** The topics of each class. */
@@ -60,7 +63,7 @@ export class Board {
     this.wantedBy = wantedBy;
   }
 
-  /** The number of a topic's partition; UNASSIGNED where there is none. */
+  /** Returns a partition's index, or UNASSIGNED if the partition does not exist. */
   numberOf(topicId: Uuid, partition: number): number {
     const topic = this.#numbers.get(topicId);
     if (topic === undefined) return UNASSIGNED;

@@ -1,6 +1,7 @@
 /**
- * The assignor `range`: each topic is divided into ranges, one for each member. Topics with the same number of partitions and the same subscribers are divided alike, so that
- * one member gets partition 3 of both, and can join their records.
+ * The assignor `range`: each topic is divided into ranges, one for each member. Topics with the same number of
+ * partitions and the same subscribers are divided alike, so that one member gets partition 3 of both, and can join
+ * their records.
  */
 import type { Uuid } from "../../../../platform/base/ids.js";
 import { samePartitions, type Partitions } from "../partitions.js";
@@ -25,7 +26,7 @@ export function range({ classes, topics }: AssignorInput): ReadonlyMap<string, P
   );
 }
 
-/** Topics with the same subscribers, the largest first. */
+/** Groups the topics by their subscribers, and sorts each group by descending partition count. */
 function alike({ classes, topics }: AssignorInput) {
   const classesOf = new Map<Uuid, number[]>([...topics.keys()].map((id) => [id, []]));
   classes.forEach((one, i) => one.topics.forEach((topicId) => classesOf.get(topicId)?.push(i)));
@@ -37,11 +38,15 @@ function alike({ classes, topics }: AssignorInput) {
     if (others === undefined) found.set(key, { wantedBy, topicIds: [topicId] });
     else others.topicIds.push(topicId);
   }
-  for (const { topicIds } of found.values()) topicIds.sort((a, b) => (topics.get(b) ?? 0) - (topics.get(a) ?? 0)); // a stable sort
+  // A stable sort.
+  for (const { topicIds } of found.values()) topicIds.sort((a, b) => (topics.get(b) ?? 0) - (topics.get(a) ?? 0));
   return found.values();
 }
 
-/** Members keep the order of their ranges in the largest topic that was assigned before, so that a new member, at the end, takes a little of each range. */
+/**
+ * Sorts the members by their previous ranges in the largest previously assigned topic. New members come last, so the
+ * existing ranges shift only slightly.
+ */
 function inOrder(members: readonly AssignedMember[], topicIds: readonly Uuid[]): readonly AssignedMember[] {
   const before = new Set(members.flatMap((member) => [...member.before.keys()]));
   const known = topicIds.find((topicId) => before.has(topicId));
@@ -50,7 +55,10 @@ function inOrder(members: readonly AssignedMember[], topicIds: readonly Uuid[]):
   return [...members].sort((a, b) => place(a) - place(b));
 }
 
-/** The first ones get one more where the topic does not divide evenly; with more members than partitions the last ones get none. */
+/**
+ * Divides `count` partitions into ranges. If they do not divide evenly, the first members get one extra partition. With
+ * more members than partitions, the last members get none.
+ */
 function cut(
   count: number,
   members: readonly AssignedMember[],
@@ -64,7 +72,7 @@ function cut(
     give(
       members[i] as AssignedMember,
       Array.from({ length: size }, (_, at) => first + at),
-    ); // sizes add up before the members end
+    ); // The sizes sum to `count`, so `i` stays within `members`.
     first += size;
   }
 }

@@ -1,12 +1,13 @@
 /**
- * The number of partitions of each topic for each class of members, if classes subscribe to different topics. Partitions are moved from class to class, along chains of common
- * topics, until no move makes the load of members more equal.
+ * Computes how many partitions of each topic each member class gets. A class consists of members with the same
+ * subscription. Partitions move between classes, along chains of common topics, until no move improves the balance.
  */
 import { Heap } from "../../../../platform/base/heap.js";
 import { type Board, type MemberClass, UNASSIGNED } from "./assignor.js";
 
 /**
- * Limit on visited pairs of class and topic. Some hundred different subscriptions stay below it; thousands that overlap may end slightly unbalanced.
+ * The maximum number of (class, topic) pairs to visit. A few hundred distinct subscriptions stay below the limit.
+ * Thousands of overlapping subscriptions may remain slightly unbalanced.
  */
 const STEPS_MAX = 500_000;
 
@@ -18,10 +19,10 @@ export function balanceShares(classes: readonly MemberClass[], board: Board): Sh
 }
 
 export class Shares {
-  /** By topic and class: how many partitions the class has, and how many it gets. */
+  /** The current (`#has`) and target (`#gets`) partition counts, indexed by topic and class. */
   readonly #has: readonly Int32Array[];
   readonly #gets: readonly Int32Array[];
-  readonly #loads: Float64Array; // partitions by class
+  readonly #loads: Float64Array; // The total partition count of each class.
   #steps = 0;
 
   constructor(
@@ -53,7 +54,7 @@ export class Shares {
       }
       for (; free > 0; free--) {
         const one = lightest.pop();
-        if (one === undefined) break; // without subscribers
+        if (one === undefined) break; // The topic has no subscribers.
         this.#add(counts, one, 1);
         lightest.push(one);
       }
@@ -76,7 +77,9 @@ export class Shares {
     );
   }
 
-  /** Once every surplus is given up: assigns the free partitions to classes below their share. */
+  /**
+   * Assigns the free partitions to classes below their target count. Call it after all surplus partitions are released.
+   */
   fill(): void {
     const { place, topicOf, wantedBy } = this.board;
     let topic = UNASSIGNED;
@@ -108,7 +111,7 @@ export class Shares {
     const reached = [from];
     let to = from;
     for (const at of reached) {
-      // grows while it is walked
+      // Breadth-first search: `reached` grows during the iteration.
       if (this.#least(at) < this.#least(to)) to = at;
       const wanted = this.board.wants[at] as Int32Array;
       this.#steps += wanted.length;
@@ -137,7 +140,7 @@ export class Shares {
     return true;
   }
 
-  /** How many to move so that both classes are equal, at least one. */
+  /** The number of partitions to move to equalize the load per member of both classes, at least 1. */
   #difference(from: number, to: number): number {
     const [a, b] = [this.#size(from), this.#size(to)];
     return Math.max(1, Math.floor(((this.#loads[from] as number) * b - (this.#loads[to] as number) * a) / (a + b)));

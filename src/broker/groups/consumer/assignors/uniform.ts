@@ -1,8 +1,9 @@
 /**
- * The assignor `uniform`: all members get the same number of partitions, give or take one, as far as their subscriptions allow, and as few partitions as possible move.
+ * The assignor `uniform`: all members get the same number of partitions, give or take one, as far as their
+ * subscriptions allow, and as few partitions as possible move.
  *
- * First each class of members gets its share of each topic (shares.ts), then that is divided among its members. With equal subscriptions there is one class, and the time is
- * linear in members and partitions.
+ * First each class of members gets its share of each topic (shares.ts), then that is divided among its members. With
+ * equal subscriptions there is one class, and the time is linear in members and partitions.
  */
 import { assert } from "../../../../platform/base/assert.js";
 import type { Uuid } from "../../../../platform/base/ids.js";
@@ -10,10 +11,13 @@ import type { Partitions } from "../partitions.js";
 import { type AssignedMember, type AssignorInput, Board, UNASSIGNED } from "./assignor.js";
 import { balanceShares } from "./shares.js";
 
-/** The partitions of a member during the assignment. The last is taken away first: it is of the topic that the member has most of. */
+/**
+ * A member's partitions during the assignment. They are removed from the end, which holds the topic with the most
+ * partitions.
+ */
 interface Hand {
   readonly member: AssignedMember;
-  readonly held: number[]; // partitions by their number on the board
+  readonly held: number[]; // Partition indexes in the `Board`.
   changed: boolean;
 }
 
@@ -46,7 +50,8 @@ function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: U
   for (const [, partitions] of topics) most = Math.max(most, partitions.length);
   for (let i = 0; i < most; i++) {
     for (let j = 0; j < topics.length; j++) {
-      const [topicId, partitions] = topics[(nth + j) % topics.length] as (typeof topics)[0]; // members begin with different topics, so that not all lose partitions of the same one
+      // Each member starts at a different topic, so that they do not all lose partitions of the same topic.
+      const [topicId, partitions] = topics[(nth + j) % topics.length] as (typeof topics)[0];
       const partition = partitions[i];
       if (partition === undefined) continue;
       const number = board.numberOf(topicId, partition);
@@ -59,7 +64,7 @@ function takeBefore(member: AssignedMember, nth: number, board: Board, wanted: U
   return hand;
 }
 
-/** Takes away what a class has above its share of a topic, first from the members with the most partitions. */
+/** Unassigns a class's surplus partitions of each topic, starting with the most loaded members. */
 function giveBack(hands: readonly Hand[], surplus: Int32Array, board: Board): void {
   let left = surplus.reduce((sum, count) => sum + count, 0);
   if (left === 0) return;
@@ -87,11 +92,15 @@ function freeByClass(hands: readonly (readonly Hand[])[], board: Board): readonl
   return free;
 }
 
-/** Each member of a class keeps partitions up to its part, and the rest is assigned round robin, which spreads each topic too. */
+/**
+ * Each member of a class keeps partitions up to its quota. The rest are assigned round robin, which also spreads each
+ * topic across members.
+ */
 function divide(hands: readonly Hand[], free: number[]): void {
   const total = hands.reduce((sum, { held }) => sum + held.length, free.length);
   const least = Math.floor(total / hands.length);
-  let larger = total % hands.length; // so many members get one more, first those that have it already
+  // The number of members that get one extra partition. Members that already have it take priority.
+  let larger = total % hands.length;
   const parts = hands.map(({ held }) => (held.length > least && larger > 0 ? (larger--, least + 1) : least));
   let short: { readonly hand: Hand; readonly part: number }[] = [];
   hands.forEach((hand, i) => {

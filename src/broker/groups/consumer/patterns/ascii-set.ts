@@ -1,5 +1,5 @@
 /** Sets of characters. Topic names are ASCII, so nothing above it is needed. */
-export type AsciiSet = Uint8Array; // 128 of 0 or 1, by character code
+export type AsciiSet = Uint8Array; // 128 flags (0 or 1), indexed by character code.
 
 export const ASCII = 128;
 
@@ -11,7 +11,7 @@ export function rangeSet(first: number, last: number): AsciiSet {
   return setOf((code) => first <= code && code <= last);
 }
 
-/** Characters of a JavaScript class. */
+/** Builds a set from the body of a JavaScript regex character class. */
 export function classSet(source: string): AsciiSet {
   const one = new RegExp(`^[${source}]$`, "u");
   return setOf((code) => one.test(String.fromCharCode(code)));
@@ -25,7 +25,7 @@ export function united(sets: readonly AsciiSet[]): AsciiSet {
   return setOf((code) => sets.some((set) => set[code] === 1));
 }
 
-/** Ignoring case. */
+/** Makes a set case-insensitive. */
 export function caseless(set: AsciiSet): AsciiSet {
   return setOf((code) => set[code] === 1 || set[otherCase(code)] === 1);
 }

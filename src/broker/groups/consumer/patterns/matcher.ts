@@ -1,17 +1,17 @@
 /**
- * Matches whole names against a regular expression by simulating an NFA: all paths through the pattern are followed
- * at once, a character at a time. So the work is at most the name's length times the pattern's size.
+ * Matches whole topic names against a regular expression by simulating an NFA. All paths through the pattern advance
+ * together, one character at a time, so the work is at most the name's length times the pattern's size.
  *
- * The package re2js (2.10) cannot replace this folder. It refuses patterns that groups may have stored, such as
- * `([a-z]{1,63}\.){1,20}`, and it takes seconds to compile some that any client can send.
+ * The package re2js (2.10) cannot replace this directory. It rejects patterns that groups may have stored, such as
+ * `([a-z]{1,63}\.){1,20}`, and it takes seconds to compile some patterns that any client can send.
  */
 import { ASCII, type AsciiSet } from "./ascii-set.js";
 import { parsePattern, PatternError, type Edge, type Node } from "./parse.js";
 
-/** States of the NFA, with repetitions written out. A list of 300 names of 30 characters stays below it. */
+/** The maximum number of NFA states after expanding repetitions. It allows 300 alternatives of 30 characters. */
 const STEPS_MAX = 10_000;
 const PATTERN_MAX_LENGTH = 20_000;
-/** Nodes visited to build them: repetitions of an empty group add no state, but take time all the same. */
+/** The maximum number of syntax nodes to compile. Repeating an empty group adds no states, but still takes time. */
 const WRITES_MAX = 100_000;
 
 type Step =
@@ -24,7 +24,8 @@ export class Matcher {
   readonly #steps: Step[] = [{ is: "found" }];
   #writes = 0;
   readonly #start: number;
-  // While a name is matched: the steps that wait for the next character, those still to be followed, and at which place each was reached last.
+  // Scratch buffers for matching: the active states before and after a character, the stack of states to expand, and
+  // the position in the name at which each state was last reached.
   #waiting: Int32Array;
   #following: Int32Array;
   readonly #open: Int32Array;
@@ -59,7 +60,7 @@ export class Matcher {
     return this.#seen[0] === name.length;
   }
 
-  /** Follows all that needs no character from here on. @returns how many steps wait for one now */
+  /** Adds the states that are reachable without consuming a character. @returns the new number of active states */
   #reach(from: number, name: string, at: number, count: number): number {
     const [open, seen, following] = [this.#open, this.#seen, this.#following];
     open[0] = from;
@@ -77,7 +78,7 @@ export class Matcher {
     return count;
   }
 
-  /** Writes the steps of a node that leads on to `next`, and returns the first of them. */
+  /** Compiles a node into NFA states that lead to `next`, and returns the entry state. */
   #write(node: Node, next: number): number {
     if (++this.#writes > WRITES_MAX) throw new PatternError("the pattern is too large");
     switch (node.is) {

@@ -1,6 +1,6 @@
 /**
- * Parses regular expressions in the syntax of RE2, like Kafka's brokers (KIP-848): without back references and lookaround, so that matching takes linear time. Patterns that
- * Kafka refuses are refused here.
+ * Parses regular expressions in RE2 syntax, as Kafka does (KIP-848). There are no backreferences or lookarounds, so
+ * matching takes linear time. Patterns that Kafka rejects are also rejected here.
  *
  * @see https://github.com/google/re2/wiki/Syntax
  */
@@ -9,9 +9,9 @@ import { unicodeClass } from "./unicode-classes.js";
 
 export type Node =
   | { readonly is: "one"; readonly of: AsciiSet }
-  | { readonly is: "all"; readonly of: readonly Node[] } // one after the other
+  | { readonly is: "all"; readonly of: readonly Node[] } // Concatenation.
   | { readonly is: "any"; readonly of: readonly Node[] }
-  | { readonly is: "repeat"; readonly of: Node; readonly least: number; readonly most: number } // Infinity: without end
+  | { readonly is: "repeat"; readonly of: Node; readonly least: number; readonly most: number } // Infinity: unbounded
   | { readonly is: "edge"; readonly at: Edge };
 
 export type Edge = "begin" | "end" | "word" | "no-word";
@@ -48,10 +48,13 @@ const ESCAPES: { readonly [letter: string]: number } = { a: 7, f: 12, t: 9, n: 1
 
 const EDGES: { readonly [letter: string]: Edge } = { A: "begin", z: "end", b: "word", B: "no-word" };
 
-/** The flags m and U are accepted and ignored: names have one line, and greediness does not change whether a name matches. */
+/**
+ * The flags m and U are accepted and ignored: names have one line, and greediness does not change whether a name
+ * matches.
+ */
 interface Flags {
-  readonly i: boolean; // any case
-  readonly s: boolean; // a dot is a new line too
+  readonly i: boolean; // Case-insensitive.
+  readonly s: boolean; // A dot also matches a newline.
 }
 
 /** @throws PatternError */
@@ -92,13 +95,14 @@ class Parser {
         if (last !== undefined) parts.push(this.#repeated(last)); // a repetition belongs to the last character
         continue;
       }
-      const atom = this.#atom(depth) ?? parts.pop(); // after what only sets flags, a repetition belongs to what stands before them
+      // After a flag group such as `(?i)`, a quantifier applies to the preceding atom.
+      const atom = this.#atom(depth) ?? parts.pop();
       if (atom !== undefined) parts.push(this.#repeated(atom));
     }
     return { is: "all", of: parts };
   }
 
-  /** Null for what only sets flags. */
+  /** Returns null for a group that only sets flags. */
   #atom(depth: number): Node | null {
     const character = this.#next();
     switch (character) {
@@ -125,7 +129,7 @@ class Parser {
     }
   }
 
-  /** A brace that does not begin a count is a literal, but RE2 does not allow to repeat it. */
+  /** A brace that does not start a repetition count is a literal, but RE2 does not allow a quantifier after it. */
   #brace(): Node {
     this.#at--;
     if (this.#count() !== null) throw new PatternError("nothing to repeat before {");
@@ -153,7 +157,9 @@ class Parser {
     this.#names.add(name);
   }
 
-  /** @returns true for `(?i)`, which holds until the group around it ends; after `(?i:` a group follows */
+  /**
+   * @returns true for `(?i)`, which applies until the enclosing group ends, and false for `(?i:`, which opens a group
+   */
   #setFlags(): boolean {
     const said = /^([imsU]*)(?:-([imsU]+))?([:)])/.exec(this.text.slice(this.#at, this.#at + 20));
     const [whole = "", on = "", off = "", end] = said ?? [];

@@ -1,4 +1,7 @@
-/** Resolves the regular expressions of a group against all topics, a few milliseconds at a time, so that other requests are served meanwhile. */
+/**
+ * Resolves the regular expressions of a group against all topics, a few milliseconds at a time, so that other requests
+ * are served meanwhile.
+ */
 import type { MetadataImage } from "../../../../controller/metadata/image.js";
 import type { World } from "../../../../platform/world/world.js";
 import type { ResolvedPattern } from "../group.js";
@@ -6,8 +9,8 @@ import { Matcher } from "./matcher.js";
 import { PatternError } from "./parse.js";
 
 /**
- * @param may  which topics the member that sends the heartbeat may describe
- * @returns no entry for an invalid pattern, which only the log of another implementation can have
+ * @param may whether the member that sent the heartbeat may describe a topic
+ * @returns the matching topics by pattern, with no entry for an invalid pattern
  */
 export async function resolvePatterns(
   patterns: Iterable<string>,
@@ -31,7 +34,7 @@ export async function resolvePatterns(
   return found;
 }
 
-/** The message for the client. */
+/** Returns the error message for an invalid pattern. */
 export function whyInvalid(pattern: string): string {
   const read = tryOut(pattern);
   return read instanceof PatternError ? `Invalid regular expression: ${read.message}.` : "";

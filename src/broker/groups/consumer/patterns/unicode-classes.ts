@@ -4,7 +4,7 @@ import { classSet, setOf, type AsciiSet } from "./ascii-set.js";
 const CATEGORIES: ReadonlySet<string> = new Set(
   "C Cc Cf Co Cs L Ll Lm Lo Lt Lu M Mc Me Mn N Nd Nl No P Pc Pd Pe Pf Pi Po Ps S Sc Sk Sm So Z Zl Zp Zs".split(" "),
 );
-/** Of RE2/J 1.8, which Kafka 4.3 uses. */
+/** The script names of RE2/J 1.8, which Kafka 4.3 uses. */
 const SCRIPTS: ReadonlySet<string> = new Set(
   (
     "Arabic Armenian Avestan Balinese Bamum Batak Bengali Bopomofo Brahmi Braille Buginese Buhid Canadian_Aboriginal Carian Cham " +
