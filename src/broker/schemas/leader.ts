@@ -6,7 +6,7 @@
  *             ▼ │     one at a time: decide ──▶ log.write ──▶ replay into state/ ┘
  *           parsing/ (a thread)
  *
- * The state holds committed records only, so a read never waits for a write and never shows what may yet be lost.
+ * The state contains only committed records, so a read never waits for a write or returns data that could be lost.
  */
 import { isPromise } from "../../platform/base/realm.js";
 import type { Clock } from "../../platform/world/clock.js";
@@ -36,7 +36,7 @@ export function createRegistryLeader(world: World, log: RegistryLog): RegistryLe
 
 class Call implements PendingCall {
   isAnswered = false;
-  /** Its records are with the log, and may be committed whatever happens here. */
+  /** The call's records have been passed to the log, and may be committed even if the call fails. */
   isWriting = false;
 
   constructor(
@@ -54,11 +54,11 @@ class Call implements PendingCall {
 class Leader implements RegistryLeader {
   readonly #state = new RegistryState();
   readonly #writes: CallQueue;
-  /** Listings take turns, because each holds a large response while it pauses. */
+  /** Listings run one at a time, because each holds a large response in memory while it yields. */
   readonly #listings: CallQueue;
   readonly #thread: ParserThread;
   readonly #parser: SchemaParser;
-  /** The calls that wait, each with the function that answers it. */
+  /** The pending calls and their response callbacks. */
   readonly #pending = new Map<Call, (response: RegistryResponse) => void>();
   #warnings = 0;
   #countedBytes = 0;
@@ -115,7 +115,7 @@ class Leader implements RegistryLeader {
     this.#isClosed = true;
     this.#count();
     this.#thread.end();
-    // The log answers those that are writing: it knows whether they were committed.
+    // Calls that are writing get their result from the log, which knows whether the records were committed.
     for (const [call, respond] of this.#pending)
       if (!call.isWriting) respond(this.#responseTo(new RegistryRefusal("noLeader", NOT_LEADER)));
   }
@@ -149,7 +149,7 @@ class Leader implements RegistryLeader {
     this.#countedBytes = bytes;
   }
 
-  /** A state that outgrows the heap would end each broker in turn, as it becomes the leader and loads it. */
+  /** State that exceeds the heap would crash every broker in turn, as each becomes the leader and loads it. */
   #checkMemory(records: readonly RegistryRecord[]): void {
     const bytes = addedBytes(this.#state, records);
     if (bytes === 0) return;
@@ -194,7 +194,7 @@ class Leader implements RegistryLeader {
     });
   }
 
-  /** A fault in a route has changed nothing, since the state changes by `replay` alone. So the node goes on. */
+  /** A handler's exception need not stop the node, because only `replay` modifies the state. */
   #responseTo(error: unknown): RegistryResponse {
     if (error instanceof RegistryRefusal) return registryError(error.code, error.message);
     this.world.logger.error({ cause: error }, "schema registry request failed");

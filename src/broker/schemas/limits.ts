@@ -1,33 +1,33 @@
-/** The limits of the registry's API. Those of a schema's text are in protocol/schemas/format.ts. */
+/** The limits of the registry API. The limits on schema text are in protocol/schemas/format.ts. */
 import type { MemoryBudget } from "../../platform/world/memory.js";
 
 const MIB = 1024 * 1024;
 
 export const REGISTRY_LIMITS = {
   subjectChars: 1_000,
-  /** Of a request's body, and of a record's value. JSON's escapes make both larger than the schema in them. */
+  /** Maximum size of a request body or record value. JSON escaping makes both larger than the schema itself. */
   bodyBytes: 8 * MIB,
-  /** Of JSON values in a body, which is parsed on the broker's thread: a million take it 200 ms and 100 MB. */
+  /** Maximum number of JSON values in a body. Parsing a million costs the broker's thread 200 ms and 100 MB. */
   bodyValues: 30_000,
-  /** Of a schema's metadata, and of its rule set. */
+  /** Maximum size of a schema's metadata, and separately of its rule set. */
   metadataBytes: 64 * 1024,
-  /** Of all the texts that one schema refers to. */
+  /** Maximum total size of the schemas that one schema references. */
   importsBytes: 16 * MIB,
   responseBytes: 16 * MIB,
-  /** Of the calls that wait to write, and likewise of those that wait for the parser. */
+  /** Maximum length of each call queue, such as the write queue and the parser queue. */
   waitingCalls: 1_000,
   waitingBytes: 64 * MIB,
-  /** Of parsing one schema or comparing two, with the start of the thread. */
+  /** Timeout for parsing one schema or comparing two, including thread startup. */
   parseMs: 10_000,
   parseHeapMb: 512,
-  /** Of a whole call, with its waiting. */
+  /** Timeout for a whole call, including time in queues. */
   answerMs: 20_000,
 } as const;
 
-/** The cached fingerprints of a text, with their key. */
+/** The memory used by one entry of the fingerprint cache, including its key. */
 export const FINGERPRINT_BYTES = 360;
 const FINGERPRINTS_MAX = 10_000;
-/** Some schemas can be registered under any limit. */
+/** The minimum budget, so that some schemas can be registered however low the memory limit is. */
 const SHARE_MIN_BYTES = MIB;
 
 /** The limits that depend on the broker's memory. */
@@ -42,7 +42,7 @@ export function memoryLimits({ shares, limits }: MemoryBudget) {
   };
 }
 
-/** The setting that bounds the state, which is in the heap of whichever broker leads. */
+/** The setting that limits the registry state, which the leader keeps on its heap. */
 export const BYTES_MAX_SETTING = "kontiki.schemas.max.bytes";
 
 /** Ids and versions are int32 in records and in clients. */

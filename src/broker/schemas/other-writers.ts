@@ -1,22 +1,25 @@
-/** Signs that another program writes the registry's topic. Two writers would give one id to two schemas. */
+/** Detects other programs that write to the registry's topic. Two writers could assign the same id to two schemas. */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { BatchHeader } from "../../protocol/records/batch.js";
 import { eachRecord } from "../../protocol/records/record.js";
 import type { Clock } from "../../platform/world/clock.js";
 import { SCHEMAS_TOPIC } from "./registry.js";
 
-/** On each record that this registry writes. Confluent's ignores headers. */
+/** Marks each record that this registry writes. Confluent's registry ignores headers. */
 export const OWN_HEADER = { key: "kontiki", value: null } as const;
 
-/** How long nothing is written after a record of another writer. */
+/** How long writes are blocked after a record from another writer. */
 export const QUIET_MS = 10_000;
-/** Less than `QUIET_MS`: Confluent's registry writes a record when it starts, which covers the time until its group is seen. */
+/**
+ * How long the group list is cached. Confluent's registry writes a record at startup, so the longer `QUIET_MS` blocks
+ * writes until its group is detected.
+ */
 const SURVEY_KEPT_MS = 5_000;
 
-/** The groups of protocol type "sr" that have members: Confluent's registry and Karapace elect their writer in one. */
+/** The non-empty groups of protocol type "sr", which Confluent's registry and Karapace use to elect their writer. */
 export interface RegistryGroups {
   readonly names: readonly string[];
-  /** False if a coordinator has not answered. */
+  /** False if a coordinator did not respond. */
   readonly isComplete: boolean;
 }
 
@@ -38,12 +41,12 @@ export class OtherWriters {
     });
   }
 
-  /** A batch that this leader has not written has come just now. */
+  /** Records that another writer has just appended a batch. */
   noteArrival(): void {
     this.#quietFromMs = this.clock.nowMs() + QUIET_MS;
   }
 
-  /** A batch that was there before this leader began: only its timestamp says when it came. */
+  /** Checks a batch that predates this leader. Its age is known only from its timestamp. */
   noteStored(batch: Uint8Array, { maxTimestamp }: BatchHeader): void {
     const ageMs = this.clock.wallMs() - maxTimestamp;
     if (Math.abs(ageMs) >= QUIET_MS) return;
@@ -52,12 +55,12 @@ export class OtherWriters {
     this.#quietFromMs = Math.max(this.#quietFromMs, this.clock.nowMs() + QUIET_MS - Math.max(0, ageMs));
   }
 
-  /** Looks for other registries, unless that was done a moment ago. */
+  /** Checks for other registries, unless the last result is still fresh. */
   async survey(): Promise<void> {
     if (this.clock.nowMs() - this.#surveyedMs >= SURVEY_KEPT_MS) await this.#survey.run();
   }
 
-  /** Why nothing may be written now; null if there is no reason. */
+  /** The reason why writes are blocked, or null if they are allowed. */
   get obstacle(): string | null {
     const [group] = this.#groups;
     if (group !== undefined)

@@ -2,23 +2,23 @@ import { Semaphore } from "../../platform/base/semaphore.js";
 import { REGISTRY_LIMITS } from "./limits.js";
 import { refuse } from "./refusal.js";
 
-/** A call while it is being answered. */
+/** A registry call in progress. */
 export interface PendingCall {
-  /** What it holds in memory while it waits. */
+  /** The memory that the call holds while it is queued. */
   readonly bytes: number;
-  /** @throws RegistryRefusal once the call has been answered, so that no more is done for it */
+  /** @throws RegistryRefusal if a response has already been sent, which cancels the remaining work */
   checkWanted(): void;
-  /** Lets the broker's other work run, if the call is large: each pass over its schema takes milliseconds. */
+  /** Yields to the event loop if the call is large, because each pass over its schema takes milliseconds. */
   pause(): Promise<void>;
 }
 
-/** Runs the work of one call at a time, in order, and refuses when too much waits. */
+/** A serial queue of calls, which rejects new calls when it is full. */
 export class CallQueue {
   readonly #turns = new Semaphore(1);
   #calls = 0;
   #bytes = 0;
 
-  /** @param purpose ends the sentence "Too many requests wait to …" */
+  /** @param purpose completes the message "Too many requests are waiting to …" */
   constructor(
     private readonly purpose: string,
     private readonly bytesMax: number,

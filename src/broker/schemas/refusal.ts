@@ -1,4 +1,4 @@
-/** The ways in which the registry says no, with Confluent's codes. */
+/** The registry's errors, with Confluent's error codes. */
 
 const CODES = {
   badRequest: 400,
@@ -31,7 +31,7 @@ const CODES = {
   noLeader: 50004,
 } as const;
 
-/** Ends a call from any depth. The leader makes the response of it. */
+/** Aborts a call. The leader converts the exception to an error response. */
 export class RegistryRefusal extends Error {
   override readonly name = "RegistryRefusal";
   readonly code: number;

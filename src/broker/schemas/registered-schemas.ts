@@ -1,6 +1,6 @@
 /**
- * Tells a partition's leader whether the schemas of a batch are registered for its topic. It remembers only that one
- * is, so a schema passes as soon as it is registered, and a deleted one is refused a little later.
+ * Checks for a partition leader that a batch's schemas are registered for its topic. Only positive results are cached,
+ * so a new schema is accepted immediately, and a deleted schema is rejected after a delay.
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import { validationSetting, type SchemaUse } from "../../protocol/records/schema-uses.js";
@@ -13,13 +13,16 @@ import { schemasUnchecked, type SchemaVerifier } from "../replication/schema-ver
 import type { SchemaRegistry } from "./registry.js";
 
 export const REGISTERED_LIMITS = {
-  /** A batch holds up its connection meanwhile. It is well below REMEMBERED_MS, for which a refused sequence is kept. */
+  /**
+   * How long a batch may block its connection. This is well below `REMEMBERED_MS`, the retention of a rejected sequence
+   * number.
+   */
   waitMs: 2_000,
-  /** From this age on, an answer is asked for again while batches pass. */
+  /** The age at which a cached result is refreshed in the background. */
   refreshMs: 30_000,
-  /** From this age on, it counts no more. */
+  /** The age at which a cached result expires. */
   expiryMs: 300_000,
-  /** Pairs of subject and schema. The oldest answer makes room for a new one. */
+  /** Maximum number of cached (subject, schema) pairs. The oldest is evicted first. */
   answers: 10_000,
   lookups: 1_000,
 } as const;
@@ -27,9 +30,9 @@ export const REGISTERED_LIMITS = {
 type Answer = "registered" | "not-registered" | { readonly why: string };
 
 interface Lookup {
-  /** A batch never shares a question that was sent before it came: the schema may be newer. */
+  /** A batch never shares a request that was sent before it arrived, because its schema may be newer. */
   readonly question: Coalesced<Answer>;
-  /** Of the question that is out now. */
+  /** When the in-flight request was sent. */
   sentMs: number;
   askers: number;
 }
@@ -38,7 +41,7 @@ const NO_ANSWER = { why: `no response within ${REGISTERED_LIMITS.waitMs} ms` };
 const SCHEMA_NOT_FOUND = 40403;
 
 export class RegisteredSchemas implements SchemaVerifier {
-  /** When the registry was asked, by subject and id; the oldest first. */
+  /** The time of each successful lookup, by subject and id, oldest first. */
   readonly #registered = new Map<string, number>();
   readonly #lookups = new Map<string, Lookup>();
 
@@ -49,7 +52,7 @@ export class RegisteredSchemas implements SchemaVerifier {
     readonly isOn: () => boolean,
   ) {}
 
-  /** One schema after the other, so that a batch of arbitrary ids costs one call. */
+  /** Checks the schemas sequentially, so that a batch of arbitrary ids costs only one registry call. */
   async verify(topic: string, uses: readonly SchemaUse[]): Promise<Refused | null> {
     const { clock } = this.world;
     const untilMs = clock.nowMs() + REGISTERED_LIMITS.waitMs;
@@ -62,7 +65,8 @@ export class RegisteredSchemas implements SchemaVerifier {
           this.world.own(this.#lookUp(key, subject, id), "asking whether a schema is still registered");
         continue;
       }
-      // Otherwise each request that a producer has in flight would wait in turn, and with them those for other topics.
+      // Fail fast if the registry is stalled. Otherwise each of the producer's in-flight requests would time out in
+      // turn, delaying its requests for other topics.
       const waitMs = this.#isStalled() ? 0 : Math.max(0, untilMs - clock.nowMs());
       const answer = await within(clock, waitMs, this.#lookUp(key, subject, id), NO_ANSWER);
       if (answer === "registered") continue;
@@ -101,7 +105,7 @@ export class RegisteredSchemas implements SchemaVerifier {
 
   async #ask(lookup: Lookup, key: string, subject: string, id: SchemaId): Promise<Answer> {
     const sentMs = (lookup.sentMs = this.world.clock.nowMs());
-    if (this.#ageMs(key) < REGISTERED_LIMITS.refreshMs) return "registered"; // by the question before this one
+    if (this.#ageMs(key) < REGISTERED_LIMITS.refreshMs) return "registered"; // cached by the previous lookup
     const answer = await isRegistered(this.registry(), subject, id);
     if (typeof answer === "string") this.#registered.delete(key);
     if (answer !== "registered") return answer;
@@ -129,7 +133,7 @@ async function isRegistered(registry: SchemaRegistry, subject: string, id: Schem
 /** Empty if there is no such schema. */
 async function list<T>(registry: SchemaRegistry, target: string): Promise<readonly T[] | { readonly why: string }> {
   const { status, body } = await registry.call({ method: "GET", target, body: "" }, { principal: NODE, host: "" });
-  const json: unknown = JSON.parse(body); // of this cluster's own registry, so the shapes are known
+  const json: unknown = JSON.parse(body); // the cluster's own registry sent this, so the casts are safe
   if (status === 200) return json as readonly T[];
   const { error_code, message } = json as { readonly error_code: number; readonly message: string };
   return error_code === SCHEMA_NOT_FOUND ? [] : { why: message };

@@ -1,48 +1,48 @@
-/** The schema registry as a broker offers it, and what its decisions need of the log. */
+/** The schema registry's interfaces to the broker and to its log. */
 import type { RegistryCall, RegistryResponse } from "../../protocol/schemas/call.js";
 import type { Principal } from "../../protocol/security/principal.js";
 import type { CoordinatorRecord } from "../shards/shard.js";
 
 export { SCHEMAS_TOPIC } from "../../protocol/schemas/topic.js";
 
-/** Who asks, after the login. */
+/** The authenticated client. */
 export interface Caller {
   readonly principal: Principal;
   readonly host: string;
 }
 
-/** Every broker has one. It does nothing, and holds nothing, before its first call. */
+/** The registry's entry point on every broker. It uses no resources before the first call. */
 export interface SchemaRegistry {
-  /** Answers here if this broker leads `_schemas`, and else by the one that does. It never rejects. */
+  /** Handles the call locally if this broker leads `_schemas`, and otherwise forwards it. Never rejects. */
   call(call: RegistryCall, caller: Caller): Promise<RegistryResponse>;
 }
 
 export type RegistryAction = "read" | "register" | "delete" | "configure";
 
-/** Whether the caller may do that. A subject of null stands for the whole registry. */
+/** Whether the caller is authorized for the action. A null subject means the whole registry. */
 export type Rights = (action: RegistryAction, subject: string | null) => boolean;
 
-/** The log during one leader epoch. The state holds committed records only, and gets each of them by `replay`. */
+/** The `_schemas` log during one leader epoch. Committed records reach the state through `replay`. */
 export interface RegistryLog {
-  /** How many records the state has been given. */
+  /** The number of records replayed into the state. */
   readonly replayed: number;
-  /** From this size of the state on, no version is added. */
+  /** The state size at which new versions are rejected. */
   readonly bytesMax: number;
-  /** Deleted records may have assigned ids up to this one. Left out: 0. */
+  /** The highest id that deleted records may have assigned. Defaults to 0. */
   readonly idFloor?: number;
   /**
-   * Appends the records as one batch, unless others have come since the decision at `replayed`: that is "outdated".
-   * It stays pending for as long as the batch may still be committed in this epoch, and is "committed" once the state
-   * has it. An error is the response: either nothing was written, or this epoch is over.
+   * Appends the records as one batch, or returns "outdated" if other records have arrived since `replayed`. Stays
+   * pending while the batch may still be committed in this epoch, and returns "committed" once it has been replayed. An
+   * error response means that nothing was written or that the epoch has ended.
    */
   write(records: readonly CoordinatorRecord[], replayed: number): Promise<"committed" | "outdated" | RegistryResponse>;
 }
 
 /** The registry's state and decisions during one leader epoch. */
 export interface RegistryLeader {
-  /** Takes a committed record, of whichever writer. The bytes are only lent. It skips what it cannot read. */
+  /** Applies a committed record from any writer, or skips it if unreadable. The buffers must not be retained. */
   replay(key: Uint8Array, value: Uint8Array | null): void;
-  /** It never rejects, and answers within a stated time, even if a write stays pending. */
+  /** Never rejects, and responds within the call timeout even if a write is still pending. */
   answer(call: RegistryCall, may: Rights): Promise<RegistryResponse>;
   close(): void;
 }

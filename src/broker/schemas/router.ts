@@ -1,9 +1,10 @@
 /**
- * The door of `schemas/`: takes a call to the broker that leads the registry's topic, and waits with it while that broker loads or changes.
+ * The entry point of `schemas/`. Routes a call to the leader of the registry's topic, and retries while the leader is
+ * loading or changing.
  *
- *   call ─┬─ no topic ────▶ an empty registry answers; if it wants to write, the topic is created
- *         ├─ led here ────▶ confirm leadership ─▶ catch up ─▶ RegistryLeader
- *         └─ led by another broker ──CallRegistry──▶ the same there
+ *   call ─┬─ no topic ──────▶ an empty registry responds; a write creates the topic
+ *         ├─ local leader ──▶ confirm leadership ─▶ catch up ─▶ RegistryLeader
+ *         └─ remote leader ─▶ CallRegistry ─▶ the same steps on that broker
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Epoch, NodeId } from "../../platform/base/ids.js";
@@ -22,13 +23,13 @@ import { SCHEMAS_TOPIC, type Caller, type RegistryLeader, type Rights, type Sche
 import { RegistryShard } from "./shard.js";
 import { partitionsFault, schemasTopic } from "./topic.js";
 
-/** No attempt begins later. A machine that loses power is replaced well within it. */
+/** No attempt starts after this time. Failover after a power loss takes much less. */
 const PATIENCE_MS = 20_000;
 const RETRY_MS = { first: 10, most: 250 };
 const CONFIRM_MS = 5_000;
-/** Of one attempt, while the leader loads. */
+/** How long one attempt waits for the leader to load the topic. */
 const CATCH_UP_MS = 2_000;
-/** How often a forwarded call looks whether its broker still leads: one that hangs does not close its connections. */
+/** How often a forwarded call checks that its target is still the leader. A hung broker keeps its connections open. */
 const WATCH_MS = 250;
 const TARGET_MAX_CHARACTERS = 8 * 1024;
 
@@ -37,7 +38,7 @@ const PROBE: RegistryCall = { method: "GET", target: "/schemas/types", body: "" 
 
 /** An attempt without a response. */
 export interface Miss {
-  /** In a sentence. */
+  /** The reason, as a complete sentence. */
   readonly why: string;
   readonly mayHaveRun: boolean;
 }
@@ -50,10 +51,10 @@ export interface RouterParts {
   readonly coordination: Coordination;
   readonly settings: { number(name: string): number };
   readonly replicas: Pick<ReplicaManager, "onLeadership" | "leaderLog">;
-  /** Until it is open, this broker's metadata and ACLs may be incomplete. */
+  /** Until admission is open, this broker's metadata and ACLs may be incomplete. */
   readonly admission: { readonly isOpen: boolean };
   readonly access: {
-    /** Runs `answer` with the caller's rights, and logs a refusal. */
+    /** Runs `answer` with the caller's permissions, and logs any denial. */
     check(caller: Caller, answer: (may: Rights) => Promise<RegistryResponse>): Promise<RegistryResponse>;
   };
   readonly peers: {
@@ -64,12 +65,12 @@ export interface RouterParts {
 
 export class RegistryRouter implements SchemaRegistry {
   #shard: RegistryShard | null = null;
-  /** Answers while there is no topic. Calls share it, since each leader has a thread for parsing. */
+  /** Handles calls until the topic exists. Calls share one instance, because each has its own parser thread. */
   #empty: RegistryLeader | null = null;
   #isListening = false;
   #closed = false;
   #creation: InternalTopicCreation | null = null;
-  /** Callers share the question, but never one that was sent before they came. */
+  /** Callers share a lease confirmation, but only if it was sent after they arrived. */
   readonly #lease: Coalesced<boolean>;
   readonly #metrics: RegistryMetrics;
 
@@ -87,10 +88,10 @@ export class RegistryRouter implements SchemaRegistry {
     return response;
   }
 
-  /** One attempt, if this broker leads. */
+  /** Makes one attempt to handle the call as the leader. */
   async answerHere(call: RegistryCall, caller: Caller): Promise<Attempt> {
     const { access, coordination, nodeId } = this.parts;
-    // A replaced leader would answer without what its successor has acknowledged.
+    // A deposed leader's response would miss writes that its successor has acknowledged.
     if (!coordination.undisputed && !(await this.#lease.run())) return this.#unconfirmed;
     const shard = this.#ownShard();
     if (shard === null) return notRun(`Broker ${nodeId} does not lead the topic ${SCHEMAS_TOPIC}.`);
@@ -144,7 +145,7 @@ export class RegistryRouter implements SchemaRegistry {
     if (leader === null) return notRun(`The topic ${SCHEMAS_TOPIC} has no leader.`);
     if (leader === nodeId) return await this.answerHere(call, caller);
     if (!isRepeatable(call)) {
-      // It has one try, which is not spent on a leader that is gone.
+      // The call cannot be retried, so first check that the leader is reachable.
       const probe = await this.#forward(leader, PROBE, caller);
       if (!("status" in probe)) return notRun(probe.why);
     }
@@ -161,7 +162,7 @@ export class RegistryRouter implements SchemaRegistry {
     }
   }
 
-  /** Only a call that writes creates the topic, so that `copy` and `restore` can still bring one after a read. */
+  /** Only a write creates the topic, so that `copy` and `restore` can still create it after a read. */
   async #answerEmpty(call: RegistryCall, caller: Caller): Promise<Attempt> {
     const { access, coordination, settings } = this.parts;
     const creation = (this.#creation ??= new InternalTopicCreation(this.world, coordination, schemasTopic(settings)));
@@ -175,7 +176,7 @@ export class RegistryRouter implements SchemaRegistry {
     return response === NEEDS_TOPIC ? notRun(creation.begin()) : response;
   }
 
-  /** The first call in a leader epoch begins to load it. */
+  /** The first call in a leader epoch starts loading the shard. */
   #ownShard(): RegistryShard | null {
     const { peers, replicas, settings } = this.parts;
     if (this.#shard?.leading === true) return this.#shard;
@@ -217,7 +218,7 @@ export function notRun(why: string): Miss {
   return { why, mayHaveRun: false };
 }
 
-/** A second registration finds the first. A second deletion of the latest version would delete another. */
+/** Registration is idempotent, but repeating a deletion of the latest version would delete another version. */
 function isRepeatable({ method }: RegistryCall): boolean {
   return method !== "DELETE";
 }

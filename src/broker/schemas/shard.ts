@@ -1,9 +1,10 @@
 /**
- * The registry during one leader epoch of its partition. Unlike a coordinator it is not the only writer of its log. So it reads its own records as it reads those of
- * others, once they are committed, and appends only while it has read the log to its end.
+ * The registry during one leader epoch of its partition. Unlike a coordinator, it is not the only writer of its log. It
+ * therefore replays all records, including its own, after they are committed, and appends only when it has read to the
+ * log end.
  *
  *   call ─▶ decide ─▶ append ─▶ high watermark ─▶ read ─▶ replay ─▶ response
- *                       └─ only if the state that decided has every record of the log
+ *                       └─ only if the decision was based on the whole log
  */
 import { ifRoom } from "../../platform/world/full-disk.js";
 import { offset } from "../../platform/base/ids.js";
@@ -23,7 +24,7 @@ import { SCHEMAS_TOPIC, type RegistryLeader, type RegistryLog } from "./registry
 import { writeFault } from "./topic.js";
 
 const READ_BYTES = 1024 * 1024;
-/** Parsing and indexing a record, in steps of a slice. */
+/** The cost of parsing and indexing a record, in time slice steps. */
 const RECORD_STEPS = 20;
 const RETRY_MS = 10;
 /** How long a write waits for earlier records to be committed. */
@@ -37,11 +38,11 @@ export class RegistryShard implements RegistryLog {
   /** Why the log cannot be read; null while it can. */
   damage: string | null = null;
   readonly #others: OtherWriters;
-  /** The end of the log when this shard was made. All that earlier leaders have acknowledged is below it. */
+  /** The log end offset when this shard was created. It covers all writes that earlier leaders acknowledged. */
   readonly #inherited: number;
   /** The state has all records below this offset. */
   #next: number;
-  /** The offset of this shard's newest batch. It has never more than one that it has not read. */
+  /** The base offset of the last batch that this shard wrote. At most one of its batches is unread at any time. */
   #ownBase = -1;
   #closed = false;
   readonly #waiting = new Set<() => void>();
@@ -82,11 +83,11 @@ export class RegistryShard implements RegistryLog {
     return this.settings.number(BYTES_MAX_SETTING);
   }
 
-  /** Resolves true once the state has all that is committed by now; false if that takes longer, or will not happen. */
+  /** Waits until all currently committed records are replayed. Resolves to false on timeout or failure. */
   async catchUp(timeoutMs: number): Promise<boolean> {
     let stable: number | null = null;
     return await this.#until(timeoutMs, () => {
-      if (this.log.highWatermark < this.#inherited) return false; // a new leader's lags behind that of the old one
+      if (this.log.highWatermark < this.#inherited) return false; // a new leader's high watermark may be stale
       return this.#next >= (stable ??= this.log.lastStable);
     });
   }
@@ -126,7 +127,7 @@ export class RegistryShard implements RegistryLog {
       : `Earlier records of the topic ${SCHEMAS_TOPIC} are not replicated yet. Nothing was written: try again.`;
   }
 
-  /** Reads what is committed, for as long as this broker leads. */
+  /** Replays committed records while this broker is the leader. */
   async #follow(): Promise<void> {
     const { log, world } = this;
     const fromMs = world.clock.nowMs();
@@ -189,7 +190,7 @@ export class RegistryShard implements RegistryLog {
     this.#wake();
   }
 
-  /** Resolves false if the time is over, the epoch has ended or the log is damaged before `holds` does. */
+  /** Waits until `holds` returns true. Resolves to false on timeout, loss of leadership or log corruption. */
   async #until(timeoutMs: number, holds: () => boolean): Promise<boolean> {
     const isOver = () => !this.leading || this.damage !== null;
     if (isOver()) return false;

@@ -1,8 +1,8 @@
-/** What the registry needs of its topic, which is an ordinary one: clients may have created it, and may change it. */
+/** The requirements on the `_schemas` topic. It is an ordinary topic, which clients may create and reconfigure. */
 import type { InternalTopic } from "../shards/internal-topic.js";
 import { SCHEMAS_TOPIC } from "./registry.js";
 
-/** JSON takes up to six bytes for one of a schema's text. `copy` and `restore` refuse a batch above this setting. */
+/** JSON escaping can expand a schema sixfold. `copy` and `restore` reject batches above this limit. */
 const MESSAGE_MAX_BYTES = 32 * 1024 * 1024;
 const SEGMENT_BYTES = 100 * 1024 * 1024;
 
@@ -19,7 +19,7 @@ export function schemasTopic(settings: { number(name: string): number }): Intern
     settings: new Map([
       ["cleanup.policy", "compact"],
       ["max.message.bytes", String(MESSAGE_MAX_BYTES)],
-      // The cluster's defaults may allow the loss of records. Here that would give an id twice.
+      // The cluster's defaults may allow record loss, which could cause a schema id to be assigned twice.
       ["kontiki.acks.durable", "true"],
       ["unclean.leader.election.enable", "false"],
     ]),
@@ -41,7 +41,7 @@ export interface TopicRules {
   readonly maxMessageBytes: number;
 }
 
-/** Why a batch of that size is not written, with Confluent's code; null if it is. */
+/** Returns the error, with Confluent's code, if the topic's settings forbid writing the batch. Otherwise null. */
 export function writeFault(
   rules: TopicRules,
   bytes: number,

@@ -5,7 +5,10 @@ import { OPERATION_CODES } from "../../protocol/security/acl/operation.js";
 import { CLUSTER, type Operation } from "./authorizer.js";
 import type { RequestContext } from "./request-context.js";
 
-/** Why the client may not see or change these settings; null if it may. Settings of brokers and client metrics need rights on the cluster. */
+/**
+ * Authorizes access to a resource's settings, and returns null if allowed. Broker and client metrics settings require
+ * permissions on the cluster.
+ */
 export function configDenial(
   context: RequestContext,
   operation: "describe-configs" | "alter-configs",
@@ -49,7 +52,7 @@ export function authorizedOperations(context: RequestContext, type: keyof typeof
   return bits;
 }
 
-/** Its authorized operations on the cluster; none without DESCRIBE. */
+/** The client's authorized operations on the cluster. Empty without DESCRIBE. */
 export function authorizedOnCluster(context: RequestContext): number {
   return context.could("describe", "cluster") ? authorizedOperations(context, "cluster", CLUSTER) : 0;
 }

@@ -1,6 +1,6 @@
 /**
- * The authorizer with Kafka's ACLs, which the metadata keeps. Results are cached for each connection until an ACL changes, so that produce and fetch only look up each
- * topic in a map.
+ * Authorizes requests with the ACLs in the metadata. Results are cached per connection until an ACL changes, so Produce
+ * and Fetch need only one map lookup per topic.
  */
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { ImageChanges, MetadataImage } from "../../controller/metadata/image.js";
@@ -19,14 +19,14 @@ import { ALLOW_ALL, type Authorizer, type Requester, type AccessCache } from "./
 import type { Admission } from "./admission.js";
 
 export interface AccessConfig {
-  /** As rules write them: `User:admin`. */
+  /** Principals in ACL notation, such as `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
   /** Whether a resource without ACLs is open to all: `allow.everyone.if.no.acl.found`. */
   readonly allowsUnruled: boolean;
 }
 
 const RULES = "acl/";
-/** Cached results on all connections; then the caches are cleared. Names that are too long for a topic are not cached. */
+/** The total number of cached results at which all caches are cleared. Names above `NAME_MAX` are not cached. */
 const REMEMBERED_MAX = 100_000;
 const NAME_MAX = 249;
 /** The resource name that Kafka uses to check whether a client may use any resource. */
@@ -119,7 +119,7 @@ export class AclAuthorizer implements Authorizer {
     if (++this.#count > REMEMBERED_MAX) this.#forget();
   }
 
-  /** Connections hold on to their caches, so these are emptied. */
+  /** Clears each cache in place, because its connection still references it. */
   #forget(): void {
     for (const { known } of this.#remembered) known.clear();
     this.#remembered = new Set();
@@ -127,7 +127,7 @@ export class AclAuthorizer implements Authorizer {
   }
 }
 
-/** @param access null: without ACLs, every client may do everything */
+/** @param access null disables ACLs and allows everything */
 export function createAuthorizer(
   world: World,
   access: AccessConfig | null,

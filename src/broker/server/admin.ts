@@ -2,15 +2,15 @@
 import type { AdminReply, AdminResult } from "../../controller/coordination/admin.js";
 
 const ADMIN_TIMEOUT_MAX_MS = 300_000;
-/** Left for the response: a controller that uses all of its time still has to report how far it came. */
+/** Time reserved for the response, so that a controller that times out can still report partial results. */
 export const RESPONSE_MS = 1_000;
 
-/** A client's timeout, within bounds: with 0 or less the controller still gets some time. */
+/** Clamps a client's timeout, so that the controller gets some time even if it is 0 or less. */
 export function adminDeadline(timeoutMs: number): number {
   return Math.min(Math.max(timeoutMs, 1_000), ADMIN_TIMEOUT_MAX_MS);
 }
 
-/** What became of one item of a request: refused here, or decided by the controller, which adds some facts. */
+/** The result for one item of a request: a local rejection, or the controller's more detailed result. */
 export type Outcome = Pick<AdminResult, "error" | "message"> & Partial<AdminResult>;
 
 export const DONE: Outcome = { error: "NONE", message: null };
@@ -20,12 +20,12 @@ export const TOPIC_NAMED_TWICE: Outcome = {
 };
 const NO_RESULT: Outcome = { error: "UNKNOWN_SERVER_ERROR", message: null };
 
-/** The controller's result for the item at `index` of a command. @param missing  for a controller that returns none */
+/** The controller's result for the item at `index`. @param missing the fallback if there is no result */
 export function resultAt(reply: AdminReply, index: number, missing = NO_RESULT): Outcome {
   return reply.error === null ? (reply.results[index] ?? missing) : { error: reply.error, message: reply.message };
 }
 
-/** A change for the controller, or why the item is refused. */
+/** A change for the controller, or the error that rejects the item. */
 export type Verdict<Change> = { readonly change: Change } | Outcome;
 
 /** Sends the valid changes together. @returns each item with its outcome, in order */
@@ -34,14 +34,14 @@ export async function alterEach<Item, Change>(
   send: (changes: readonly Change[]) => Promise<readonly Outcome[]>,
 ): Promise<readonly (readonly [item: Item, outcome: Outcome])[]> {
   const sent = await send(verdicts.flatMap(([, verdict]) => ("change" in verdict ? [verdict.change] : [])));
-  const outcomes = sent.values(); // one for each change, in their order
+  const outcomes = sent.values(); // one per change, in order
   return verdicts.map(([item, verdict]) => [
     item,
     "change" in verdict ? (outcomes.next().value ?? NO_RESULT) : verdict,
   ]);
 }
 
-/** Separates items whose names are unique from the names that a request repeats, which are refused. */
+/** Separates items with unique names from duplicate names, which the caller rejects. */
 export function splitDuplicates<Item>(
   items: readonly Item[],
   nameOf: (item: Item) => string,

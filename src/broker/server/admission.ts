@@ -1,9 +1,10 @@
 /**
- * Holds back requests until this broker can serve them. A broker that has just started has no metadata, a part of it, or that of a controller that lags: clients would see no brokers
- * and no topics, and access rules and passwords that were removed long ago would apply again. So requests wait until the active controller has unfenced this broker, and its metadata
- * shows that. Apache Kafka begins to serve at the same moment. Later, requests wait while all brokers are fenced, as a single one is after its machine was suspended.
+ * Delays requests until this broker can serve them. After startup, its metadata may be missing, partial or stale:
+ * clients would see no brokers or topics, and long-deleted ACLs and passwords would apply again. As in Apache Kafka,
+ * requests therefore wait until the metadata shows that the active controller has unfenced this broker. Later, they
+ * wait only while all brokers are fenced, as happens to a single broker after its machine was suspended.
  *
- * The wait is bounded: then the connection is closed, and the client retries, here or at another broker.
+ * When the wait times out, the connection is closed and the client retries on any broker.
  */
 import type { NodeId } from "../../platform/base/ids.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
@@ -11,11 +12,11 @@ import type { MetadataImage } from "../../controller/metadata/image.js";
 import { Signal } from "../../platform/world/signal.js";
 import type { World } from "../../platform/world/world.js";
 
-/** Longer than an election takes, and shorter than clients' timeouts, which are 10 s at least. */
+/** Longer than an election, and shorter than client timeouts, which are at least 10 s. */
 export const ADMISSION_MAX_MS = 5_000;
 
 export class Admission {
-  /** True once this broker has had a session with the active controller, also if it loses that later. */
+  /** True once this broker has had a session with the active controller, even if the session is later lost. */
   hasJoined = false;
   /** Requests are served. */
   isOpen = false;
@@ -50,7 +51,7 @@ export class Admission {
     return true;
   }
 
-  /** Keeps requests waiting for longer, at the start. @returns what ends that */
+  /** Keeps admission closed during startup. @returns a function that releases the hold */
   hold(): () => void {
     this.#isHeld = true;
     this.isOpen = false;
@@ -60,7 +61,7 @@ export class Admission {
     };
   }
 
-  /** Ends all waits: the broker shuts down. */
+  /** Cancels all waits at shutdown. */
   close(): void {
     this.#closed = true;
     this.#changed.notify();

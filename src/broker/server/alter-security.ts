@@ -1,4 +1,4 @@
-/** Changes access rules, users and quotas in the metadata. Each change has its own result. */
+/** Changes ACLs, users and quotas in the metadata. Each change has its own result. */
 import type { SecurityAlteration } from "../../controller/coordination/admin.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import { groupBy } from "../../platform/base/group-by.js";
@@ -12,7 +12,7 @@ const TOO_OLD: Outcome = {
     "the active controller runs an older version, which does not support ACLs, users and quotas: upgrade every node, then retry",
 };
 
-/** @returns one result for each, in order */
+/** @returns one result per alteration, in order */
 export async function alterSecurity(
   coordination: Pick<Coordination, "admin">,
   alterations: readonly SecurityAlteration[],
@@ -24,7 +24,7 @@ export async function alterSecurity(
 
 const CONFIRM_MS = 5_000;
 
-/** Adds or removes access rules. The rules of one resource change together. @returns the result for each resource */
+/** Adds or removes ACLs, in one change per resource. @returns a function that gives each resource's result */
 export async function alterRules(
   coordination: Pick<Coordination, "admin" | "confirmLease">,
   change: "add" | "remove",
@@ -37,7 +37,7 @@ export async function alterRules(
     changes: Array.from(new Set(ones.map(entryText)), (entry) => ({ name: entry, value })),
   }));
   const altered = await alterSecurity(coordination, alterations);
-  await coordination.confirmLease(CONFIRM_MS); // then this broker has them, and applies them to the next request
+  await coordination.confirmLease(CONFIRM_MS); // so that this broker enforces the change on the next request
   const results = new Map(alterations.map(({ name }, i) => [name, altered[i]]));
   return (resource) => results.get(resourceText(resource)) ?? { error: "UNKNOWN_SERVER_ERROR", message: null };
 }

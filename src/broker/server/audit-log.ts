@@ -1,6 +1,6 @@
 /**
- * Logs denied requests: one line for each, however many resources it names, with `access` in the field `log`. Clients retry denied requests at once, so the lines a second are
- * limited for each client and in total; of the others only the number is logged.
+ * Logs one line per denied request, with `access` in the `log` field. Clients retry denied requests immediately, so
+ * lines are rate-limited per client and in total. Suppressed lines are only counted.
  */
 import { API_NAMES } from "../../protocol/wire/apis.js";
 import { principalText, type Principal } from "../../protocol/security/principal.js";
@@ -16,7 +16,7 @@ export interface AccessCheck {
   more: number;
 }
 
-/** What the log reads of a request's context. */
+/** The fields of a request context that the audit log uses. */
 interface AuditedRequest {
   readonly connection: { readonly principal: Principal; readonly remoteHost: string; readonly listener: string };
   readonly clientId: string | null;
@@ -27,12 +27,12 @@ interface AuditedRequest {
 const WINDOW_MS = 1_000;
 const CLIENT_LINES = 5;
 const ALL_LINES = 50;
-/** Names that clients make up may be long. */
+/** Client-supplied names are truncated to this length. */
 const NAME_MAX = 249;
 
 export class AuditLog {
   readonly #logger: Logger;
-  /** Lines in this second, by client. */
+  /** The number of lines in the current window, by client. */
   readonly #lines = new Map<string, number>();
   #written = 0;
   #leftOut = 0;
@@ -66,7 +66,7 @@ export class AuditLog {
     this.#logger.info({ event: "access-denied", ...facts(api, context, denied, "denied") }, "access denied");
   }
 
-  /** Begins another second. */
+  /** Starts a new rate limit window. */
   #begin(): void {
     const leftOut = this.#leftOut;
     this.#lines.clear();

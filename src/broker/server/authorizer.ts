@@ -1,6 +1,7 @@
 /**
- * Access control. Each API checks each resource that a request names, before it uses the resource; test/broker/server/access-table.ts lists the rights. Without authorizer.class.name
- * every client may do everything; with it, ACLs decide (acl-authorizer.ts).
+ * Access control. Each API checks each resource that a request names, before it uses the resource;
+ * test/broker/server/access-table.ts lists the required permissions. Without authorizer.class.name every client may do
+ * everything; with it, ACLs decide (acl-authorizer.ts).
  */
 import type { Operation, ResourceType } from "../../protocol/security/acl/operation.js";
 import type { AclIndex, AclRequest } from "../../protocol/security/acl/acl-index.js";
@@ -24,18 +25,18 @@ export interface AccessCache {
   readonly principal: Principal;
   readonly asking: AclRequest;
   readonly rank: "super" | "node" | "ruled";
-  /** The cache is out of date once the authorizer has another set. */
+  /** The authorizer's set of caches at creation time. This cache is stale once that set has been replaced. */
   readonly among: ReadonlySet<AccessCache>;
   /** By operation and type of resource, then by name. */
   readonly known: Map<number, Map<string, boolean>>;
 }
 
 export interface Authorizer {
-  /** Left out: nothing is logged. */
+  /** Undefined if nothing is logged. */
   readonly audit?: AuditLog;
-  /** Left out: there are no ACLs. */
+  /** Undefined if ACLs are disabled. */
   readonly rules?: AclIndex;
-  /** Called for each resource of each request, also Produce and Fetch: it must not do I/O. */
+  /** Must not perform I/O, because it runs for every resource of every request, including Produce and Fetch. */
   allows(who: Requester, operation: Operation, type: ResourceType, name: string): boolean;
   /** May the client do this with at least one resource of that type? (KIP-679) */
   allowsAny(who: Requester, operation: Operation, type: ResourceType): boolean;

@@ -1,4 +1,6 @@
-/** Creates topics on first use (auto.create.topics.enable). The client does not wait: it retries until the topic is there. */
+/**
+ * Creates topics on first use (auto.create.topics.enable). The client does not wait: it retries until the topic exists.
+ */
 import type { AdminResult } from "../../controller/coordination/admin.js";
 import type { Coordination } from "../../controller/coordination/coordination.js";
 import type { World } from "../../platform/world/world.js";
@@ -6,12 +8,12 @@ import type { BrokerSettings } from "./broker-settings-view.js";
 
 const DEADLINE_MS = 30_000;
 const PENDING_MAX = 1_000;
-/** How many refusals are remembered. */
+/** The maximum number of remembered failures. */
 const LOGGED_MAX = 1_000;
 
 export class AutoTopicCreation {
   readonly #pending = new Set<string>();
-  /** Clients retry, so each refusal is logged once. */
+  /** The failures already logged, so that client retries do not repeat the warning. */
   readonly #logged = new Set<string>();
   /** Topics whose last attempt has failed. */
   readonly #refused = new Set<string>();
@@ -26,7 +28,7 @@ export class AutoTopicCreation {
     return this.settings.flag("auto.create.topics.enable");
   }
 
-  /** Whether a client that asks again can expect the topic. */
+  /** Whether the topic is likely to exist when the client retries. */
   isExpected(name: string): boolean {
     return !this.#refused.has(name);
   }
@@ -55,7 +57,8 @@ export class AutoTopicCreation {
   }
 
   #logRefusal({ name, error, message }: AdminResult): void {
-    const refusal = error === "INVALID_REPLICATION_FACTOR" ? `${message}` : `${name}: ${error}`; // the first is the same for every topic
+    // A replication factor error is the same for every topic, so it is logged only once.
+    const refusal = error === "INVALID_REPLICATION_FACTOR" ? `${message}` : `${name}: ${error}`;
     if (this.#logged.has(refusal)) return;
     if (this.#logged.size >= LOGGED_MAX) this.#logged.clear();
     this.#logged.add(refusal);

@@ -1,4 +1,4 @@
-/** Accepts connections on one listener, within the limits on their number, and closes idle ones. */
+/** Accepts connections on one listener, enforces connection limits, and closes idle connections. */
 import { OPEN_LISTENER, type ListenerSecurity } from "../../protocol/security/listener-security.js";
 import type { World } from "../../platform/world/world.js";
 import type { Connection, Listener, NetworkFault, Remote, SocketBuffers } from "../../platform/world/network.js";
@@ -10,7 +10,10 @@ import { RefusalLog } from "./refusal-log.js";
 import type { BrokerServices } from "./services.js";
 
 const SWEEP_MS = 5_000;
-/** How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a waiting fetch, at another broker. */
+/**
+ * How long a closing listener waits for responses to be sent. Clients retry requests that take longer, such as a
+ * waiting fetch, at another broker.
+ */
 const DRAIN_MS = 500;
 const POLL_MS = 10;
 const RECEIVE_BUFFER = "socket.receive.buffer.bytes";
@@ -31,7 +34,7 @@ export class BrokerListener {
     readonly security: ListenerSecurity = OPEN_LISTENER,
     /** Shared by the broker's listeners. */
     readonly limits: ConnectionLimits = connectionLimits(services, null),
-    /** Set if clients are told the address that they have dialled. */
+    /** Set if the listener advertises the address that each client connected to. */
     readonly originOf: OriginOf | null = null,
     readonly buffers: SocketBuffers | null = null,
   ) {
@@ -66,7 +69,7 @@ export class BrokerListener {
     this.#sweepLater();
   }
 
-  /** Stops accepting connections, and closes the open ones once their responses are sent, or after a moment. */
+  /** Stops accepting connections, and closes the open ones once their responses are sent or `DRAIN_MS` has passed. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#listener?.close();

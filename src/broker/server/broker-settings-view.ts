@@ -1,4 +1,7 @@
-/** A broker's effective settings (setting-layers.ts). They are read from the newest image, so that a change takes effect at once. */
+/**
+ * A broker's effective settings (setting-layers.ts). They are read from the newest image, so that a change takes effect
+ * immediately.
+ */
 import type { NodeId } from "../../platform/base/ids.js";
 import { BROKER_SETTINGS, brokerSetting, isFor } from "../../controller/metadata/broker-settings.js";
 import {
@@ -31,7 +34,7 @@ export class BrokerSettings {
     readonly image: () => MetadataImage,
   ) {}
 
-  /** Some are read for each fetch, so values are cached until there is a newer image. */
+  /** Some settings are read on every fetch, so values are cached until the image changes. */
   text(name: string): string | null {
     this.#refresh();
     let found = this.#texts.get(name);
@@ -55,7 +58,8 @@ export class BrokerSettings {
     const setting = this.definition(name);
     if (setting === null) return [];
     const layers = brokerLayers(this.image(), this.defaults);
-    const effective = setting.update === "read-only" ? layers.filter(({ source }) => source === "static") : layers; // the metadata may have a value from an earlier build
+    // The metadata may have a value from an earlier build.
+    const effective = setting.update === "read-only" ? layers.filter(({ source }) => source === "static") : layers;
     return layeredValues(setting, [setting], effective);
   }
 
@@ -64,7 +68,7 @@ export class BrokerSettings {
     return clientAuth === null ? brokerSetting(name) : { ...clientAuth, name, default: null };
   }
 
-  /** The names of all settings that apply under this node's coordinator, sorted. */
+  /** The sorted names of all settings that apply in this node's coordination mode. */
   names(): readonly string[] {
     const coordinator = this.fixed.text("kontiki.coordination") === "zookeeper" ? "zookeeper" : "raft";
     const ofAll = BROKER_SETTINGS.filter((setting) => isFor(setting, coordinator)).map((setting) => setting.name);
@@ -78,7 +82,7 @@ export class BrokerSettings {
     return [...ofAll, ...new Set(ofListeners)].sort();
   }
 
-  /** The defaults for topics in this node's file. */
+  /** The topic defaults in this node's configuration file. */
   get defaults(): BrokerDefaults {
     return { brokerId: this.nodeId, given: (name) => (this.fixed.has(name) ? this.fixed.text(name) : null) };
   }

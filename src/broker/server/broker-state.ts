@@ -1,4 +1,4 @@
-/** What ApiVersions says beside the versions: this broker's own state, and the features of the cluster. */
+/** The additional contents of an ApiVersions response: this broker's state, and the cluster's features. */
 import { DISK_UNRESPONSIVE } from "../../platform/base/wire-phrases.js";
 import { durationText } from "../../platform/format/durations.js";
 import { named } from "../../platform/format/lists.js";
@@ -8,12 +8,12 @@ import { memoryPressure } from "./memory-pressure.js";
 import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
 
-/** This is longer than a healthy disk takes. */
+/** A disk is reported as unresponsive after this time, which a healthy disk never needs. */
 const SILENT_DISK_MS = 3_000;
 
 /**
- * This broker's own state, for `kontiki status` and other commands of ours. It is served before the broker has joined
- * the cluster, when nothing else is.
+ * This broker's own state, for `kontiki status` and other Kontiki commands. It is available even before the broker has
+ * joined the cluster.
  *
  * Problems may name addresses and paths, so they are only sent to clients that may describe the cluster.
  */
@@ -66,16 +66,15 @@ export function isRegistryOn(settings: BrokerServices["settings"]): boolean {
   return (settings.text("kontiki.schemas.listener") ?? "") !== "";
 }
 
-// The versions of Kafka's features (KIP-584) in this cluster follow from our own feature level, and cannot be changed.
-// Tools take `metadata.version` for the release whose behaviour they may expect; producers and consumers choose their
-// protocols by the others. A feature that is not listed is off.
+// Kafka's feature versions (KIP-584) are derived from Kontiki's feature level, and cannot be changed. Tools infer the
+// Kafka release from `metadata.version`, and clients select protocols by the other features. Unlisted features are off.
 
 interface Feature {
   readonly name: string;
   /** The versions that this build supports. */
   readonly min: number;
   readonly max: number;
-  /** Our feature level from which on the newest version is finalized. Before that the feature is off. */
+  /** The Kontiki feature level at which `max` is finalized. Below it, the feature is off. */
   readonly since: number;
 }
 
@@ -90,7 +89,7 @@ const FEATURES: readonly Feature[] = [
   { name: "transaction.version", min: 0, max: 2, since: 2 }, // an epoch for each transaction (KIP-890)
 ];
 
-/** @param version of ApiVersions: clients that use a version below 4 do not accept a minimum of 0 (KAFKA-17011) */
+/** @param version the ApiVersions version; below 4, clients do not accept a minimum of 0 (KAFKA-17011) */
 export function supportedFeatures(version: number) {
   return FEATURES.filter((feature) => feature.min > 0 || version >= 4).map(({ name, min, max }) => ({
     name,

@@ -285,7 +285,7 @@ export class ClientConnection {
     if (shouldPause === this.#paused) return;
     this.#paused = shouldPause;
     if (shouldPause) return this.connection.pause();
-    this.lastActiveMs = this.services.world.clock.nowMs(); // the pause is not held against the client
+    this.lastActiveMs = this.services.world.clock.nowMs(); // paused time does not count as client inactivity
     this.connection.resume();
   };
 

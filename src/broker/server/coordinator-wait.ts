@@ -1,6 +1,6 @@
 /**
- * Holds a request briefly while this broker is becoming its coordinator. FindCoordinator answers from the metadata,
- * before the log is open and loaded. Some clients do not retry errors in that window. After the hold, the handler
+ * Delays a request briefly while this broker is becoming its coordinator. FindCoordinator responds from the metadata,
+ * before the log is open and loaded. Some clients do not retry errors in that window. After the delay, the handler
  * responds as for any coordinator that is loading.
  */
 import type { ApiName, Messages, OwnApiName } from "../../protocol/wire/apis.js";

@@ -48,10 +48,10 @@ export function leaderEndpoints(image: MetadataImage, leaders: readonly number[]
 }
 
 /**
- * The broker to which clients send admin requests. Every broker forwards these, so with a Raft quorum it is a random one, as in Kafka; with ZooKeeper it is the active
- * controller, as it was there.
+ * The controller id reported to clients, which send admin requests to it. Every broker forwards those requests. As in
+ * Kafka, it is a random broker in Raft mode and the active controller in ZooKeeper mode.
  *
- * @param alive the brokers in the response; without any the result is -1
+ * @param alive the brokers in the response; if empty, the result is -1
  */
 export function controllerOf(
   { coordination, world }: Pick<BrokerServices, "coordination" | "world">,
@@ -63,9 +63,10 @@ export function controllerOf(
 }
 
 /**
- * A partition in the fields of Metadata and DescribeTopicPartitions: the leader if a client can use it, else -1, and the replicas whose broker or disk is down.
+ * A partition's fields for Metadata and DescribeTopicPartitions. The leader is -1 if the client cannot use it. A
+ * replica is offline if its broker or disk is down.
  *
- * @param unreachable  the error for a leader without the client's listener
+ * @param unreachable the error for a leader without the client's listener
  */
 export function partitionFields(
   image: MetadataImage,

@@ -220,7 +220,10 @@ function unsupported(services: BrokerServices, header: RequestHeader, arrival: A
   return { parts: encodeResponseFrame(apiKey, 0, correlationId, body), release: null, drop: false, throttleMs: 0 };
 }
 
-/** The client sees only a closed connection. Unknown APIs get no warning, because newer builds probe for theirs. */
+/**
+ * Logs the cause, since the client sees only a closed connection. Unknown APIs get no warning, because newer Kontiki
+ * versions probe for their own APIs.
+ */
 function reportUnsupported({ world }: BrokerServices, header: RequestHeader, arrival: Arrival): void {
   const { apiKey: api, apiVersion: version } = header;
   const known = APIS.find(({ request }) => request.key === api);

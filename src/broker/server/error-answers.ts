@@ -1,6 +1,6 @@
 /**
- * Error responses to whole requests, with the error for each topic, partition, group or resource that the request names, as Apache Kafka's brokers send them: clients find
- * the error in the same place as usual.
+ * Builds responses that fail a whole request. As in Apache Kafka, the error is repeated for each topic, partition,
+ * group or resource in the request, because clients look for it there.
  */
 import type { Uuid } from "../../platform/base/ids.js";
 import { APIS, type ApiName, type Messages } from "../../protocol/wire/apis.js";
@@ -8,13 +8,13 @@ import type { Encoded, Infer, Input, Message } from "../../protocol/wire/schema.
 
 export interface WholeError {
   readonly errorCode: number;
-  /** The reason in this case. */
+  /** The specific error message. */
   readonly why: string;
   /** Kafka's general description of the error: some APIs return only that. */
   readonly meaning: string;
 }
 
-/** Null: the request has no response. */
+/** A builder for each API. It returns null if the request gets no response. */
 type Responses = {
   readonly [Name in ApiName]: (
     request: Infer<Messages<Name>["request"]>,
@@ -32,7 +32,7 @@ const codeAlone = (_: unknown, { errorCode }: WholeError) => ({ errorCode });
 const codeAndReason = (_: unknown, error: WholeError) => withReason(error);
 const codeAndMeaning = (_: unknown, error: WholeError) => withMeaning(error);
 
-/** APIs with an error for each partition, and each resource. */
+/** APIs with per-partition or per-resource errors. */
 const codeOfPartitions = ({ topics }: { readonly topics: readonly Partitions[] }, { errorCode }: WholeError) => ({
   topics: topics.map((topic) => ofPartitions(topic, { errorCode })),
 });
@@ -66,7 +66,7 @@ interface Resource {
   readonly resourceName: string;
 }
 
-/** The topic with these fields for each of its partitions. What a response does not have of the request is not encoded. */
+/** Adds `fields` to each of the topic's partitions. The encoder ignores request fields that the response lacks. */
 function ofPartitions<Topic extends Partitions, Fields>(topic: Topic, fields: Fields) {
   return { ...topic, partitions: topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, ...fields })) };
 }
@@ -237,7 +237,7 @@ const RESPONSES: Responses = {
 };
 
 /**
- * @param body  of the request, in a supported version
+ * @param body the request body, in a supported version
  * @returns null for an API that is not advertised, and for a request without a response
  * @throws ProtocolError if the request cannot be decoded
  */

@@ -2,18 +2,18 @@
 import type { ListenerSecurity, SecurityProtocol } from "../../protocol/security/listener-security.js";
 import type { Mechanism } from "../../protocol/security/sasl/mechanisms.js";
 
-/** How many bytes it takes. */
+/** The number of bytes needed to identify the protocol. */
 export const OPENING_BYTES = 12;
 /** Four letters cannot be the length of a Kafka request: they would mean more than a gigabyte. */
 const HTTP = /^(GET |HEAD|POST|PUT |DELE|OPTI|PATC|TRAC|PRI )/;
 const PROXY_PROTOCOL = /^(PROX|\r\n\r\n\0\r\nQUIT)/;
-/** Bounds of what a Kafka request begins with: its length, and the API key. */
+/** Upper bounds for the first two fields of a Kafka request: its length and API key. */
 const LENGTH_MAX = 1 << 24;
 const KEY_MAX = 200;
 
 export type ClientProtocol = "tls" | "http-connect" | "http" | "proxy-protocol" | "kafka";
 
-/** Null if it is none of these. */
+/** Returns null for an unrecognized protocol. */
 export function protocolOf(opening: Uint8Array): ClientProtocol | null {
   const bytes = Buffer.from(opening.buffer, opening.byteOffset, opening.length);
   const text = bytes.toString("latin1", 0, OPENING_BYTES);
@@ -42,7 +42,9 @@ export function requirementsOf(
   return { protocol, mechanisms: sasl?.mechanisms ?? [], http: settings.text("kontiki.http.listener") ?? "" };
 }
 
-/** Describes a protocol that the listener does not serve, and what to do about it; null if it may be the expected one. */
+/**
+ * Describes a protocol that the listener does not serve, and what to do about it; null if it may be the expected one.
+ */
 export function foreignProtocolOf(
   opening: Uint8Array,
   expected: "kafka" | "tls",
@@ -67,7 +69,7 @@ export function foreignProtocolOf(
   }
 }
 
-/** The client's settings for this listener, by Kafka's names. */
+/** The Kafka client settings that this listener requires. */
 export function clientSettings({ protocol, mechanisms }: Pick<ClientRequirements, "protocol" | "mechanisms">): string {
   const login = mechanisms.length === 0 ? "" : ` and sasl.mechanism=${mechanisms.join(" or ")}`;
   return `security.protocol=${protocol}${login} in the client`;

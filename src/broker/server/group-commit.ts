@@ -1,26 +1,29 @@
 /**
- * Decides when a connection's small Produce requests begin. Requests that begin in the same turn of the event loop form
- * a round: they share one delivery to each follower and one fsync on each replica. A round costs about as much CPU for
+ * Decides when a connection's small Produce requests begin. Requests that begin in the same event loop iteration form a
+ * round: they share one delivery to each follower and one fsync on each replica. A round costs about as much CPU for
  * one record as for four, so where a commit takes several milliseconds anyway, small requests wait for each other.
  *
  *   requests   a   b   c   d   e   f   g   h   i
  *   rounds     a               bcde            fghi
  *
- * Waiting helps only a client that sends at its own pace. One that needs a response before it sends more would lose
- * throughput. So a request does not wait after a pause or within a burst, and a connection has to show that it keeps
- * sending while a whole round is unanswered.
+ * Waiting helps only a client that sends at its own pace. A client that needs a response before it sends more would
+ * lose throughput. So a request does not wait after a pause or within a burst, and a connection has to show that it
+ * keeps sending while a whole round is in flight.
  */
 
-/** A round starts with this many requests. Idempotent producers send at most five, so a fifth may be in flight. */
+/** A round starts once this many requests wait. Idempotent producers send at most five, so a fifth may be in flight. */
 export const ROUND_REQUESTS = 4;
-/** A round starts with this many bytes. The cost of a larger write depends on its size more than on the round. */
+/** A round starts once this many bytes wait. For larger writes, the per-byte cost exceeds the per-round cost. */
 export const ROUND_BYTES = 8 * 1024;
 /** Faster commits show that the replicas are close, and any wait would multiply the latency. */
 export const COMMIT_MIN_MS = 2.5;
 export const INTERVAL_MAX_MS = 8;
-/** The resolution of timers. Requests with shorter gaps are a burst, which a client usually ends by waiting. */
+/** The timer resolution. Requests with shorter gaps form a burst, after which a client usually awaits responses. */
 const DELAY_MIN_MS = 1;
-/** A connection may wait for this many rounds after it had more than a round outstanding, and tries once in a while. */
+/**
+ * A connection earns `rounds` delayed rounds whenever it has more than one round outstanding. Without credit, one in
+ * `requestsPerTrial` requests is delayed as a trial.
+ */
 export const CREDIT = { rounds: 8, requestsPerTrial: 128 } as const;
 /** The estimate of the commit time falls immediately, but closes only this share of the gap to a slower commit. */
 const RISE = 1 / 64;
@@ -31,7 +34,7 @@ export interface Waiting {
   readonly bytes: number;
   /** False if one of them is not a Produce request, or the next request cannot be received before they begin. */
   readonly canGrow: boolean;
-  /** The connection's earlier requests that are unanswered. */
+  /** The number of the connection's earlier requests that have no response yet. */
   readonly inFlight: number;
 }
 

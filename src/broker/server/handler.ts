@@ -9,10 +9,10 @@ import type { RequestContext } from "./request-context.js";
 import type { BrokerServices } from "./services.js";
 import type { HandlerResult, Reply } from "./reply.js";
 
-/** One API of the table, its types hidden: what `handle` returns goes to the same handler's `reply`. */
+/** A type-erased API handler. The result of `handle` must be passed to the same handler's `reply`. */
 export interface Handler {
   readonly key: number;
-  /** Names the work in reports of stalls. */
+  /** The label for this API in event loop stall reports. */
   readonly work: string;
   speaks(version: number): boolean;
   /** @throws ProtocolError from decoding */

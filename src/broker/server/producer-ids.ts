@@ -12,8 +12,8 @@ export class ProducerIds {
   constructor(readonly coordination: Coordination) {}
 
   /**
-   * Waits for the controller when the block is used up; concurrent callers share one request. Whatever its error is, clients have to retry: a producer without a
-   * transactional id has no coordinator to look for, and fails on any other error than this one.
+   * Waits for the controller when the block is exhausted, with one request for all concurrent callers. Every failure
+   * becomes COORDINATOR_LOAD_IN_PROGRESS, which is the only error that a non-transactional producer retries.
    */
   async next(): Promise<ProducerIdOutcome> {
     while (this.#next === this.#end) {

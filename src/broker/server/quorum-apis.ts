@@ -1,4 +1,4 @@
-/** APIs that need a Raft quorum. They are not advertised if ZooKeeper coordinates the cluster, as by a broker of Apache Kafka on ZooKeeper. */
+/** APIs that need a Raft quorum. As in Apache Kafka, they are not advertised in ZooKeeper mode. */
 import { errorFields } from "../../protocol/wire/errors.js";
 import { DescribeQuorumRequest } from "../../protocol/wire/messages/55-describe-quorum.js";
 import { AddRaftVoterRequest } from "../../protocol/wire/messages/80-add-raft-voter.js";
@@ -10,7 +10,7 @@ export const QUORUM_APIS: ReadonlySet<number> = new Set([
   RemoveRaftVoterRequest.key,
 ]);
 
-/** The response to a client that sends one anyway. */
+/** The response to a client that calls these APIs in ZooKeeper mode. */
 export const NO_QUORUM = errorFields({
   error: "UNSUPPORTED_VERSION",
   message: "this cluster is not coordinated by a Raft quorum",

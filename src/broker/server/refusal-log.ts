@@ -1,10 +1,10 @@
-/** Limits log lines about refused clients, which retry the same at once. */
+/** Rate-limits log lines about rejected clients, which tend to retry immediately. */
 import type { Clock } from "../../platform/world/clock.js";
 
-/** Each client is logged once in this time for each reason. */
+/** Each client and reason is logged at most once in this interval. */
 const QUIET_MS = 3_600_000;
 const REMEMBERED_MAX = 1_000;
-/** A full map is cleared no more often, or with more clients than it holds every retry would be logged. */
+/** The minimum time between clears of a full map. Without it, too many clients would cause every retry to be logged. */
 const CLEAR_INTERVAL_MS = 600_000;
 
 export class RefusalLog {
@@ -14,7 +14,7 @@ export class RefusalLog {
 
   constructor(readonly clock: Pick<Clock, "nowMs">) {}
 
-  /** True if this refusal should be logged; the same ones after it are not, for a while. */
+  /** Whether to log this rejection. If so, repeats are suppressed for `QUIET_MS`. */
   isDue(client: string, reason: string): boolean {
     const nowMs = this.clock.nowMs();
     const key = `${client} ${reason}`;

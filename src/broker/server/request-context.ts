@@ -28,31 +28,34 @@ export interface ConnectionContext extends Requester, Addressed {
   readonly tls: TlsPeer | null;
   /** Limits the records that are read for this connection. */
   readonly memory?: ReadMemory;
-  /** From the first request that had one. */
+  /** The client id of the first request that had one. */
   clientId?: string | null;
-  /** Rises with each connection that the listener accepts. */
+  /** The connection's sequence number on its listener. */
   readonly number: number;
   /** When it was accepted, on the monotonic clock. */
   readonly sinceMs: number;
   principal: Principal; // anonymous until the client has authenticated
-  /** SASL authentication. Null on a listener without SASL, and for nodes of this cluster, which have sent their session token. */
+  /**
+   * SASL authentication. Null on a listener without SASL, and for nodes of this cluster, which have sent their session
+   * token.
+   */
   gate: Gate | null;
   /** From ApiVersions v3+ (KIP-511). */
   softwareName: string;
   softwareVersion: string;
   /** The version of the latest ApiVersions request, if there was one. */
   apiVersionsVersion?: number;
-  /** A Fetch has shown that it is another broker's: it may send the reports of a tail. */
+  /** A Fetch has proved that the peer is a follower, so it may send tail replication reports. */
   isFollower?: boolean;
   /** Called whenever a request proves that the peer is another node, whose connection has no client limits. */
   readonly onNode?: () => void;
-  /** Calls back when the connection ends; returns how to unsubscribe. */
+  /** Calls back when the connection closes. Returns an unsubscribe function. */
   onClose(callback: () => void): () => void;
-  /** Calls back once the client's next request has arrived, at once if it is there; returns how to unsubscribe. */
+  /** Calls back when the client's next request arrives, or immediately if it has. Returns an unsubscribe function. */
   onNext?(callback: () => void): () => void;
   /** Called when the client has half-closed the connection: it may still read, or be gone. */
   onFinish?: () => void;
-  /** The client sends nothing more, as when its process has ended. `onNext` calls back then, too. */
+  /** The client will send nothing more, for example because it exited. This also triggers `onNext`. */
   isFinished?: boolean;
 }
 
@@ -68,7 +71,7 @@ export interface RequestParts {
 export class RequestContext {
   /** The throttle time of the response; the connection is not read meanwhile. 0 within the quotas. */
   throttleMs = 0;
-  /** For the audit log: what was denied, and if that is logged too, what was allowed. */
+  /** For the audit log: the denied access, and the allowed access if that is logged too. */
   denied: AccessCheck | null = null;
   allowed: AccessCheck | null = null;
   /** Set if the request is traced. */
@@ -98,7 +101,7 @@ export class RequestContext {
     return { principal: `${principal.type}:${principal.name}`, clientId: this.clientId ?? "", host: remoteHost };
   }
 
-  /** May the client do that? A denial is logged. There is one cluster; every other resource has to be named. */
+  /** Whether the client is authorized. A denial is logged. Every resource except the cluster needs a name. */
   may(operation: Operation, type: "cluster"): boolean;
   may(operation: Operation, type: ResourceType, name: string): boolean;
   may(operation: Operation, type: ResourceType, name = CLUSTER): boolean {
@@ -109,7 +112,7 @@ export class RequestContext {
     return allowed;
   }
 
-  /** The same for a topic, which later versions name by id. An unknown id is allowed: the lookup of the topic fails later. */
+  /** Like `may`, for a topic given by name or id. An unknown id is allowed, because the topic lookup fails later. */
   mayUseTopic(
     operation: Operation,
     { name, topicId }: { readonly name: string; readonly topicId: Uuid },
@@ -119,14 +122,14 @@ export class RequestContext {
     return known === undefined || this.may(operation, "topic", known);
   }
 
-  /** The same without a log line: for alternative rights, and for what is only left out of the response. */
+  /** Like `may`, but without logging. Used for alternative permissions and for filtering responses. */
   could(operation: Operation, type: "cluster"): boolean;
   could(operation: Operation, type: ResourceType, name: string): boolean;
   could(operation: Operation, type: ResourceType, name = CLUSTER): boolean {
     return this.parts.authorizer.allows(this.parts.connection, operation, type, name);
   }
 
-  /** May the client do that with at least one resource of that type? */
+  /** Whether the client is authorized for the operation on at least one resource of this type. */
   mayWithAny(operation: Operation, type: ResourceType): boolean {
     return this.parts.authorizer.allowsAny(this.parts.connection, operation, type);
   }

@@ -1,5 +1,6 @@
 /**
- * The order of one connection's requests and responses. Requests begin one at a time, as in Kafka, but the next one may begin as soon as the one before is
+ * The order of one connection's requests and responses. Requests begin one at a time, as in Kafka, but the next one may
+ * begin as soon as the one before is
  * *admitted*: for a Produce, once its batches have their offsets. Responses are sent in the order of the requests.
  */
 import { assert } from "../../platform/base/assert.js";

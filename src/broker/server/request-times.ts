@@ -1,7 +1,7 @@
-/** Counts requests by API, and the times until their responses were ready. */
+/** Request counts and latency histograms by API. */
 import { FetchRequest } from "../../protocol/wire/messages/01-fetch.js";
 
-/** Four for each doubling, from a sixteenth of a millisecond to a minute. */
+/** Four histogram buckets per doubling, from 1/16 ms to one minute. */
 const PER_DOUBLING = 4;
 const FIRST_MS = 1 / 16;
 const BUCKETS = 20 * PER_DOUBLING + 2;
@@ -17,7 +17,7 @@ export class Times {
   }
 }
 
-/** A quantile, to within a tenth. Null without requests. */
+/** Estimates a quantile to within 10 %. Returns null if there were no requests. */
 export function quantileMs(buckets: Float64Array, share: number): number | null {
   const count = buckets.reduce((sum, one) => sum + one, 0);
   if (count === 0) return null;

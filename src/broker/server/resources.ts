@@ -1,4 +1,4 @@
-/** Kafka's numbers for kinds of resources and sources of settings, on the wire of the config APIs. */
+/** Kafka's wire codes for resource types and config sources in the config APIs. */
 import type { ConfigType } from "../../controller/metadata/image.js";
 import type { SettingSource } from "../../controller/metadata/setting-layers.js";
 
@@ -7,7 +7,8 @@ export const RESOURCE_TYPE = { topic: 2, broker: 4, "client-metrics": 16, group:
 };
 
 export function configTypeOf(code: number): ConfigType | null {
-  return (Object.keys(RESOURCE_TYPE) as ConfigType[]).find((type) => RESOURCE_TYPE[type] === code) ?? null; // its keys are all kinds
+  // The cast is safe, because every key is a `ConfigType`.
+  return (Object.keys(RESOURCE_TYPE) as ConfigType[]).find((type) => RESOURCE_TYPE[type] === code) ?? null;
 }
 
 /** ConfigSource as DescribeConfigs and CreateTopics carry it. */

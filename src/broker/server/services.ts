@@ -57,7 +57,7 @@ export interface BrokerServices {
   readonly frames: BufferPool;
 }
 
-/** What a fetch needs. */
+/** The services that Fetch needs. */
 export type FetchServices = Pick<BrokerServices, "world" | "replicas" | "coordination" | "fetchSessions" | "quotas"> & {
   readonly settings: Pick<BrokerSettings, "number" | "flag">;
 };

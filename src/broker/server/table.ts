@@ -1,5 +1,6 @@
 /**
- * The handlers of all APIs. Exactly these are advertised: an API of protocol/wire/apis.ts that is missing here does not compile.
+ * The handlers of all APIs. Exactly these are advertised: an API of protocol/wire/apis.ts that is missing here does not
+ * compile.
  */
 import type { ApiName, OwnApiName } from "../../protocol/wire/apis.js";
 import { describeEvents } from "./events/describe-events.js";
@@ -166,7 +167,7 @@ const BY_NAME: { readonly [api in ApiName]: Handler } = {
   DeleteShareGroupOffsets: deleteShareGroupOffsets,
 };
 
-/** APIs of our own, which are not advertised: see protocol/wire/apis.ts. */
+/** Kontiki-specific APIs, which are not advertised. See protocol/wire/apis.ts. */
 const OWN: { readonly [api in OwnApiName]: Handler } = {
   TraceSlow: traceSlow,
   DescribeCoordination: describeCoordination,

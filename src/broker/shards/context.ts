@@ -1,4 +1,4 @@
-/** One shard while this broker leads its partition: loaded from the log, then written through it. */
+/** Runs one shard while this broker leads its partition: loads it from the log, and then appends its writes. */
 import { assert } from "../../platform/base/assert.js";
 import { offset, type Epoch, type Offset } from "../../platform/base/ids.js";
 import { Semaphore } from "../../platform/base/semaphore.js";
@@ -29,7 +29,7 @@ interface PendingBatch {
   isLate: boolean;
 }
 
-/** Batches appended and not yet committed; beyond that writes are refused, since the log makes no progress. */
+/** Maximum uncommitted batches. Further writes are rejected, because replication is not making progress. */
 const UNCOMMITTED_MAX = 1_000;
 const RECORD_OVERHEAD_BYTES = 32;
 /** Larger reads would not make loading faster. */
@@ -38,9 +38,9 @@ const LOAD_MAX_BYTES = 1024 * 1024;
 export interface ContextOptions {
   /** Bytes per read while loading. */
   readonly loadBytes: number;
-  /** Writes of one tick share batches of at most this size; a single write beyond it is refused. */
+  /** Writes of one tick share batches of at most this size; a larger single write is rejected. */
   readonly batchMaxBytes: number;
-  /** The same for a write of one record, which cannot be divided. `batchMaxBytes` where it is left out. */
+  /** The size limit for a single-record write, which cannot be split. Defaults to `batchMaxBytes`. */
   readonly recordMaxBytes?: number;
   /** How long a reply waits for the high watermark. */
   readonly commitTimeoutMs: number;
@@ -63,7 +63,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   #queue: CoordinatorWrite[] = [];
   #queuedBytes = 0;
   #flushPlanned = false;
-  readonly #pending: PendingBatch[] = []; // in the order of the log, which is that of their deadlines too
+  readonly #pending: PendingBatch[] = []; // in log order, which is also deadline order
   #timer: Timer | null = null;
 
   constructor(
@@ -129,7 +129,8 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
       if (read === null || !this.leading) return;
       records += read.records;
       if (read.next === at) {
-        // A follower that becomes leader may still have records in memory that are not in its file. Once they are committed they are.
+        // A new leader may have buffered records that are not yet in its segment file. They become readable once they
+        // are committed.
         assert(!committed, "a read of the log moves on");
         committed = await this.#committedUpTo(end);
         if (!committed) return;
@@ -159,7 +160,10 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     );
   }
 
-  /** The partition is corrupt and is not served. Transactions that wrote to it can still end here, so that they are not blocked elsewhere. */
+  /**
+   * The partition is corrupt and is not served. Transactions that wrote to it can still end here, so that they are not
+   * blocked elsewhere.
+   */
   markUnreadable(): void {
     this.#unreadable = true;
   }
@@ -191,7 +195,10 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     }
   }
 
-  /** Verifies with the transaction coordinator that this producer may write here. The guard goes with the write. `add` adds the partition to the transaction first. */
+  /**
+   * Verifies with the transaction coordinator that this producer may write here. The caller passes the returned guard
+   * to `write`. `add` adds the partition to the transaction first.
+   */
   async verify(
     producer: TransactionalProducer,
     options: { readonly add: boolean },
@@ -219,7 +226,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     });
   }
 
-  /** Appends what is queued, now: before a decision that depends on it. */
+  /** Appends the queued writes immediately, for a decision that depends on them. */
   flush(): void {
     // The callbacks below may queue more writes. Those are appended at the end of the tick.
     const queue = this.#queue;
@@ -264,7 +271,8 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   }
 
   /**
-   * Writes the marker that ends a producer's transaction in this partition, behind everything that was queued before it.
+   * Writes the marker that ends a producer's transaction in this partition, behind everything that was queued before
+   * it.
    * @returns NONE once the marker is committed
    */
   async endTransaction(end: TransactionEnd): Promise<ErrorName> {
@@ -286,7 +294,7 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
     else batch.waiting.push(on);
   }
 
-  /** Notifies the writers of a batch, and readers of what it changed, once it is committed. */
+  /** Notifies the batch's writers and dependent readers once it is committed. */
   #awaitCommit(appended: LeaderLogAppend & { readonly ok: true }, writes: readonly CoordinatorWrite[]): void {
     const batch: PendingBatch = {
       ...appended,
@@ -300,9 +308,10 @@ export class CoordinatorContext<Shard extends CoordinatorShard> implements Prune
   }
 
   async #onCommitted(batch: PendingBatch): Promise<void> {
-    const isCommitted = (await batch.committed) || (await this.#committedUpTo(offset(batch.last + 1))); // the log does not wait for ever
+    // The log's own wait can time out, so keep waiting.
+    const isCommitted = (await batch.committed) || (await this.#committedUpTo(offset(batch.last + 1)));
     if (!isCommitted || !this.leading) return; // onClosed replies to the writers
-    this.#pending.splice(0, this.#pending.indexOf(batch) + 1); // those before it are committed too
+    this.#pending.splice(0, this.#pending.indexOf(batch) + 1); // earlier batches are committed too
     for (const one of batch.waiting) one.committed();
   }
 

@@ -1,4 +1,7 @@
-/** Many deadlines on a heap, with one timer for the earliest. None is cancelled: the callback checks whether it still matters. */
+/**
+ * A heap of deadlines with a single timer. Deadlines cannot be cancelled, so each callback checks whether it is
+ * obsolete.
+ */
 import { Heap } from "../../platform/base/heap.js";
 import type { Clock, Timer } from "../../platform/world/clock.js";
 import type { World } from "../../platform/world/world.js";

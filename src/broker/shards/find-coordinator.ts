@@ -1,4 +1,7 @@
-/** The coordinator of a group or transactional id is the leader of the internal topic's partition that its name hashes to. */
+/**
+ * The coordinator of a group or transactional id is the leader of the internal topic's partition that its name hashes
+ * to.
+ */
 import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
 import { coordinatorPartition } from "../../protocol/wire/hashes.js";
@@ -7,12 +10,15 @@ import { coordinatorPartition } from "../../protocol/wire/hashes.js";
 export interface CoordinatorLocation<Error extends ErrorName = "COORDINATOR_NOT_AVAILABLE"> {
   readonly error: "NONE" | Error;
   readonly message: string;
-  readonly nodeId: number; // -1 with an error, as the port
+  readonly nodeId: number; // -1 on error, like the port
   readonly host: string;
   readonly port: number;
 }
 
-/** @param listener that the client connected to: it gets the address of the same one on the coordinator. @returns null where the topic does not exist */
+/**
+ * @param listener the client's listener, which selects the coordinator's address
+ * @returns null if the topic does not exist
+ */
 export function findCoordinator(
   image: MetadataImage,
   internalTopic: string,

@@ -11,20 +11,20 @@ const SEGMENT_LEAST_BYTES = 1024 * 1024;
 
 export interface InternalTopic {
   readonly name: string;
-  /** In messages: "committed offsets". */
+  /** Describes the contents in error messages, such as "committed offsets". */
   readonly contents: string;
-  /** In the log, while the topic is missing: "groups have no coordinator". */
+  /** The impact to log while the topic is missing, such as "groups have no coordinator". */
   readonly consequence: string;
   readonly partitions: number;
   readonly replicationFactor: number;
-  /** The broker setting that has this factor. */
+  /** The broker setting that configures the replication factor. */
   readonly factorSetting: Parameters<typeof tooFewBrokers>[0]["setting"];
   /** See default-replication-factor.ts. */
   readonly brokersExpected: number;
   readonly segmentBytes: number;
-  /** `min.insync.replicas`, at most the replication factor; left out for the cluster's default. */
+  /** `min.insync.replicas`, capped at the replication factor. Defaults to the cluster's setting. */
   readonly minInSync?: number;
-  /** For a topic that the controller does not know as internal. */
+  /** The settings of a topic that the controller does not treat as internal. */
   readonly settings?: ReadonlyMap<string, string>;
 }
 
@@ -39,7 +39,7 @@ export class InternalTopicCreation {
     readonly topic: InternalTopic,
   ) {}
 
-  /** Creates the topic, unless that is under way. @returns the message for the client meanwhile */
+  /** Starts creating the topic, unless that is in progress. @returns the error message for clients in the meantime */
   begin(): string {
     if (!this.#creating) {
       this.#creating = true;
@@ -56,7 +56,8 @@ export class InternalTopicCreation {
     const configs = [
       ...[...settings].map(([name, value]) => ({ name, value })),
       { name: "compression.type", value: "producer" },
-      // The broker's setting may be as low as 1, a topic's segment.bytes 1 MiB. Smaller ones, for tests, go into Kafka's internal setting.
+      // The broker setting has a minimum of 1, but segment.bytes has a minimum of 1 MiB. Smaller values, which tests
+      // use, need Kafka's internal setting.
       {
         name: segmentBytes < SEGMENT_LEAST_BYTES ? "internal.segment.bytes" : "segment.bytes",
         value: String(segmentBytes),

@@ -9,7 +9,7 @@ import type { MetadataImage } from "../../controller/metadata/image.js";
 import type { Clock } from "../../platform/world/clock.js";
 import type { Demand, MemoryClient, MemoryShare } from "../../platform/world/memory.js";
 
-/** State that was loaded above the limit has to keep working, so upkeep may add this fraction of the limit to it. */
+/** State loaded above the limit must keep working, so "upkeep" writes may exceed it by this fraction of the limit. */
 const UPKEEP_RESERVE = 0.05;
 /** An empty shard accepts this much under any limit. */
 const FIRST_ENTRY_MAX_BYTES = 64 * 1024;
@@ -20,12 +20,12 @@ export function stringBytes(text: string | null): number {
   return 24 + text.length * (/[\u0100-\uffff]/.test(text) ? 2 : 1);
 }
 
-/** The memory of one shard. Without a pool it only counts. */
+/** The memory account of one shard. Without a pool, usage is counted but not limited. */
 export class ShardMemory {
   usedBytes = 0;
   /** Admitted in this tick. The records are still queued, so `usedBytes` does not include them yet. */
   reservedBytes = 0;
-  /** The part of `usedBytes` that was loaded, or admitted otherwise than as upkeep. */
+  /** The part of `usedBytes` that was loaded, or admitted with a demand other than "upkeep". */
   settledBytes = 0;
   isLoaded = false;
   #pool: CoordinatorMemory | null;
@@ -48,7 +48,7 @@ export class ShardMemory {
     return bytes <= 0 || (this.#pool?.fits(this, demand, bytes, client) ?? true);
   }
 
-  /** Decides on a request before its records are written, and records the outcome under the client's name. */
+  /** Admits or rejects a request before its records are written, and attributes the outcome to the client. */
   admit(demand: Demand, bytes: number, client: MemoryClient | null): boolean {
     const pool = this.#pool;
     if (pool === null || bytes <= 0) return true;
@@ -58,7 +58,7 @@ export class ShardMemory {
     }
     if (this.reservedBytes === 0) pool.clock.soon(() => (this.reservedBytes = 0));
     this.reservedBytes += bytes;
-    if (demand === "upkeep") return true; // it is released again, and says nothing about what the client holds
+    if (demand === "upkeep") return true; // upkeep memory is temporary, so it is not attributed to the client
     this.settledBytes = this.usedBytes + this.reservedBytes;
     if (client !== null) pool.share.attribute(client, bytes);
     return true;
@@ -97,7 +97,7 @@ export class CoordinatorMemory {
       unsettledBytes += Math.max(0, usedBytes + reservedBytes - settledBytes);
     }
     const { hosted, replicas } = this.#placement;
-    // A broker that stands in for others accepts no more for one shard than its leader could once they are back.
+    // During a failover, a shard must not outgrow what its usual leader can hold when the other brokers return.
     const aloneBytes = (heldBytes + bytes) * Math.max(1, Math.min(hosted, replicas)) - share.usedBytes * share.weight;
     const pressure = share.pressure(Math.max((pendingBytes + this.#unloadedBytes()) * share.weight, aloneBytes));
     if (demand !== "upkeep") return share.admits(demand, client, pressure);
@@ -105,7 +105,7 @@ export class CoordinatorMemory {
     return share.admits(demand, null, pressure) || reserveFill <= UPKEEP_RESERVE;
   }
 
-  /** What loading shards will probably add. Their memory is not free for the others to grow into meanwhile. */
+  /** Estimates the memory that loading shards still need, so that other shards do not grow into it. */
   #unloadedBytes(): number {
     let [loaded, loadedBytes] = [0, 0];
     for (const { isLoaded, usedBytes } of this.shards)
@@ -119,12 +119,16 @@ export class CoordinatorMemory {
     const topic = this.topic();
     if (topic !== this.#placement.topic) this.#placement = placementOf(topic);
     const { hosted, replicas } = this.#placement;
-    // After a restart a broker leads few partitions, and one large group must not stand for all the others.
+    // The cap applies after a restart, when a broker leads so few partitions that one large group would skew the
+    // estimate.
     this.share.weight = Math.max(1, Math.min(replicas + 1, hosted / Math.max(1, this.shards.size)));
   }
 }
 
-/** `hosted`: the most partitions on one broker. `replicas`: the replication factor, which reassignments raise briefly. */
+/**
+ * `hosted`: the maximum number of partitions on one broker. `replicas`: the replication factor, which reassignments
+ * raise briefly.
+ */
 function placementOf(topic: Topic) {
   const lists = Array.from({ length: topic?.partitionCount ?? 0 }, (_, i) => topic?.partition(i)?.replicas ?? []);
   const hosted = new Map<number, number>();

@@ -20,19 +20,22 @@ export class PendingReplies {
     return once;
   }
 
-  /** `reply` for a write: called with null once that is committed. */
+  /** Returns write callbacks that call `reply` with null on commit, or with the error. */
   ofWrite(reply: Reply): Pick<CoordinatorWrite, "refused" | "late" | "committed"> {
     const once = this.add(reply);
     return { refused: once, late: () => once("REQUEST_TIMED_OUT"), committed: () => once(null) };
   }
 
-  /** This broker no longer leads the partition. */
+  /** Fails all pending requests after this broker has lost leadership. */
   close(): void {
     for (const reply of [...this.#pending]) reply("NOT_LEADER_OR_FOLLOWER");
   }
 }
 
-/** The errors for a client whose record the log has refused, or not committed in time. Those of producers are left out: clients get them as they are. */
+/**
+ * Maps append errors and commit timeouts to client errors. Producer state errors are not listed, and pass through
+ * unchanged.
+ */
 export const CLIENT_ERRORS: {
   readonly [error in ErrorName]?: "COORDINATOR_NOT_AVAILABLE" | "NOT_COORDINATOR" | "UNKNOWN_SERVER_ERROR";
 } = {

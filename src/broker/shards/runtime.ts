@@ -1,18 +1,19 @@
 /**
- * The door of `shards/`: coordinators whose state lives in the partitions of an internal topic. The leader of a partition coordinates what is in it.
- * A `CoordinatorShard` is the state machine of one partition. The runtime replays the partition into it when this broker becomes leader, appends the
- * records that it decides on, and drops it when the broker is leader no longer.
+ * The entry point of `shards/`: the runtime for coordinators whose state is stored in an internal topic. Each
+ * partition's leader is the coordinator for its contents. A `CoordinatorShard` is the state machine of one partition.
+ * The runtime replays the partition into the shard when this broker becomes the leader, appends the shard's records,
+ * and discards the shard when leadership ends.
  *
  *   request ─▶ decide ─▶ queued ──end of tick──▶ one append ─▶ replayed ─▶ high watermark ─▶ reply
- *                          └─ refused: nothing was replayed, so nothing has to be undone
+ *                          └─ rejected: nothing was replayed, so nothing has to be undone
  *
- * A shard replays a record as soon as it is appended, in the same tick, so its state never has what the log does not.
+ * A shard replays a record right after the append, in the same tick, so its state is never ahead of the log.
  *
- * A reply leaves only when everything that it rests on is committed, and while this broker still leads the partition:
- *   - of a write, when the high watermark has passed its records;
- *   - of a read, once `confirm` allows it: what was read may not be committed yet, or another broker may lead by now.
+ * A reply is sent only when all records that it depends on are committed, and this broker is still the leader:
+ *   - A write waits until the high watermark has passed its records.
+ *   - A read waits for `confirm`, because the state may be uncommitted or leadership may have moved.
  *
- * To add a coordinator: write a `CoordinatorShard` (shard.ts) that decides and replays, and make a runtime for its topic.
+ * To add a coordinator, implement a `CoordinatorShard` (shard.ts) and create a runtime for its topic.
  */
 import { Coalesced } from "../../platform/base/coalesced.js";
 import type { Epoch } from "../../platform/base/ids.js";
@@ -30,7 +31,7 @@ import { CoordinatorContext, type ContextOptions } from "./context.js";
 import { CoordinatorMemory, ShardMemory } from "./memory.js";
 import type { CoordinatorShard } from "./shard.js";
 
-/** What coordinators need of the replicas on their broker. */
+/** The parts of the replica manager that coordinators use. */
 export type CoordinatorReplicas = Pick<ReplicaManager, "onLeadership" | "leaderLog" | "onTransactionEnd"> & {
   readonly parts: Pick<ReplicaManager["parts"], "nodeId">;
 };
@@ -52,24 +53,24 @@ export type Found<Shard extends CoordinatorShard> =
   | { readonly ok: true; readonly context: CoordinatorContext<Shard> }
   | { readonly ok: false; readonly error: "NOT_COORDINATOR" | "COORDINATOR_LOAD_IN_PROGRESS" };
 
-/** This broker cannot answer now. Clients look for the coordinator, or wait for it, and retry. */
+/** Errors after which clients retry, rediscovering the coordinator if necessary. */
 export type Unavailable = "NOT_COORDINATOR" | "COORDINATOR_NOT_AVAILABLE" | "COORDINATOR_LOAD_IN_PROGRESS";
 
 export type Outcome<Value, Error extends ErrorName = ErrorName> =
   { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: Error };
 
-/** For a broker without a lease: how long it asks whether it still leads. */
+/** The timeout for confirming leadership with the controller when this broker has no lease. */
 const CONFIRM_MS = 5_000;
-/** Read buffers of loading shards. The shards take turns, so a long log does not hold up a short one. */
+/** Maximum concurrent reads by loading shards. Shards take turns, so a long log does not block a short one. */
 const LOAD_READS_MAX = 4;
 /** How long a request waits for its shard to load, and for a topic that is not in this broker's metadata yet. */
 const HOLD_MS = { loading: 3_000, unknownTopic: 500 };
 
 export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   readonly #contexts = new Map<number, CoordinatorContext<Shard>>();
-  /** Readers share the question, but never one that was sent before they read. */
+  /** Readers share a lease confirmation, but only if it was sent after their read. */
   readonly #lease: Coalesced<boolean>;
-  /** For those who read in one turn. */
+  /** The confirmation shared by the reads of the current tick. */
   #asking: Promise<boolean> | null = null;
   readonly #loads: Signal;
   readonly #reads = new Semaphore(LOAD_READS_MAX);
@@ -95,8 +96,9 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
   }
 
   /**
-   * The shard that a group or transactional id belongs to, if it may be asked now. Loading begins when the metadata
-   * names this broker, because FindCoordinator sends clients here from then on, even if the log is not open yet.
+   * The shard that a group or transactional id belongs to, if it can serve requests now. Loading begins when the
+   * metadata names this broker, because FindCoordinator sends clients here from then on, even if the log is not open
+   * yet.
    */
   find(name: string): Found<Shard> {
     const topic = this.coordination.image.topic(this.options.topic);
@@ -104,7 +106,8 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     const partition = coordinatorPartition(name, topic.partitionCount);
     const context = this.#contexts.get(partition);
     if (context?.leading === true && context.loaded) return { ok: true, context };
-    // Without a lease the metadata may be stale, and a client that is told to wait would never look for the new coordinator.
+    // Without a lease the metadata may be stale, and a client that is told to wait would never look for the new
+    // coordinator.
     const isLoading =
       context?.leading ??
       (topic.partition(partition)?.leader === this.replicas.parts.nodeId &&
@@ -135,11 +138,11 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     const partition = coordinatorPartition(name, topic.partitionCount);
     const context = this.#contexts.get(partition);
     if (context?.loaded === true || topic.partition(partition)?.leader !== self) return -Infinity;
-    // A load that is long or stuck must not block every connection that asks for it.
+    // A slow or stuck load must not block every connection that needs the shard.
     return Math.min(fromMs, context?.createdMs ?? fromMs) + HOLD_MS.loading;
   }
 
-  /** What `read` returns, once it may leave. */
+  /** Runs `read`, and returns its result once the state is committed and leadership is confirmed. */
   async read<Value>(name: string, read: (shard: Shard) => Value): Promise<Outcome<Value, Unavailable>> {
     const found = this.find(name);
     if (!found.ok) return found;
@@ -148,7 +151,10 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     return error === null ? { ok: true, value } : { ok: false, error };
   }
 
-  /** The same for every partition that is led here. One that moves meanwhile is left out: its new coordinator answers for it. */
+  /**
+   * Like `read`, for every partition that this broker leads. Partitions that move in the meantime are omitted, because
+   * their new coordinator reports them.
+   */
   async readAll<Value>(
     read: (shard: Shard) => Value | Promise<Value>,
   ): Promise<Outcome<readonly Value[], Unavailable>> {
@@ -171,7 +177,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     return false;
   }
 
-  /** Null once all that the shard has applied is committed, and this broker is known to lead it still. */
+  /** Resolves to null once all applied records are committed and this broker's leadership is confirmed. */
   async confirm(context: CoordinatorContext<Shard>): Promise<Unavailable | null> {
     const { clock } = this.world;
     const settled = await within(clock, this.options.commitTimeoutMs, context.allCommitted(), "late" as const);
@@ -179,7 +185,10 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     return settled ? await this.confirmLeadership(context) : "NOT_COORDINATOR";
   }
 
-  /** The same for a reply whose records are known to be committed. Where the controller has not heard this broker within its lease, another may lead by now. */
+  /**
+   * Like `confirm`, when the records are known to be committed. If this broker's lease has expired, another broker may
+   * be the leader, so the controller is asked.
+   */
   async confirmLeadership(context: CoordinatorContext<Shard>): Promise<Unavailable | null> {
     if (!this.coordination.undisputed && !(await this.#askController())) return "COORDINATOR_NOT_AVAILABLE";
     return context.leading ? null : "NOT_COORDINATOR";
@@ -193,7 +202,7 @@ export class CoordinatorRuntime<Shard extends CoordinatorShard> {
     return await this.#asking;
   }
 
-  /** Every partition that is led here, loaded or still loading, in order. */
+  /** The shards that this broker leads, whether loaded or loading, in partition order. */
   contexts(): readonly CoordinatorContext<Shard>[] {
     return [...this.#contexts.values()].filter((context) => context.leading).sort((a, b) => a.partition - b.partition);
   }

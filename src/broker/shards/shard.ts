@@ -1,4 +1,4 @@
-/** A coordinator is one state machine for each partition of its topic, and the log that it writes to. */
+/** The interfaces between a coordinator's per-partition state machine (shard) and its log. */
 import type { Epoch, Offset } from "../../platform/base/ids.js";
 import type { VerificationGuard } from "../log/partition-log.js";
 import type { ErrorName } from "../../protocol/wire/errors.js";
@@ -16,7 +16,7 @@ export interface CoordinatorShard {
   prepare?(log: PrunedLog): Iterable<number>;
   /** Everything is loaded and committed: timers start, and new records go through `log`. */
   onLoaded(log: PrunedLog): void;
-  /** This broker no longer leads the partition: the shard replies to pending requests, and writes nothing more. */
+  /** Called when this broker loses leadership. The shard must fail its pending requests and stop writing. */
   onClosed(): void;
 }
 
@@ -26,15 +26,15 @@ export interface CoordinatorLog {
   readonly epoch: Epoch;
   readonly leading: boolean;
   write(write: CoordinatorWrite): void;
-  /** Appends what is queued, now: for a decision that depends on it. */
+  /** Appends the queued writes immediately, for a decision that depends on them. */
   flush(): void;
-  /** Waits for the records below offset `end`, for a reply that rests on them. */
+  /** Waits until the records below offset `end` are committed, for a reply that depends on them. */
   whenCommitted(end: number, on: Pick<CoordinatorWrite, "late" | "committed">): void;
 }
 
-/** The same for a shard that deletes old records itself, since its topic is not compacted. */
+/** The log of a shard that deletes old records itself, because its topic is not compacted. */
 export interface PrunedLog extends CoordinatorLog {
-  /** The end of the log, without what is queued. */
+  /** The log end offset, excluding queued writes. */
   readonly end: Offset;
   /** Resolves true once everything written so far is committed; false if this broker stops leading first. */
   allCommitted(): Promise<boolean>;
@@ -50,22 +50,22 @@ export interface CoordinatorRecord {
 export interface WritingTransaction {
   readonly producerId: bigint;
   readonly producerEpoch: number;
-  /** The guard from `CoordinatorContext.verify`. If the transaction has ended meanwhile, the write is refused. */
+  /** The guard from `CoordinatorContext.verify`. If the transaction has ended meanwhile, the write is rejected. */
   readonly guard: VerificationGuard | null;
 }
 
 /**
- * An atomic set of records. It is refused; or appended, then committed unless the broker stops leading first
- * (onClosed).
+ * An atomic set of records. It is either rejected or appended. An appended write is later committed, unless the broker
+ * loses leadership first (`onClosed`).
  */
 export interface CoordinatorWrite {
   readonly records: readonly CoordinatorRecord[];
-  /** Null, or left out, for records outside a transaction. */
+  /** Null or undefined for non-transactional records. */
   readonly transaction?: WritingTransaction | null;
   refused(error: ErrorName): void;
   /** `base` is the offset of the first record. */
   appended(base: number): void;
-  /** The records were not committed within `commitTimeoutMs`. If they are later, `committed` follows. */
+  /** The records were not committed within `commitTimeoutMs`. `committed` is still called if they commit later. */
   late(): void;
   committed(): void;
 }

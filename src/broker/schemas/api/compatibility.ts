@@ -1,4 +1,4 @@
-/** Whether a schema may follow a subject's versions, by the subject's level. */
+/** Checks a schema against a subject's versions, according to the subject's compatibility level. */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import type { Incompatibility } from "../../../protocol/schemas/format.js";
 import { configInForce } from "../state/settings.js";
@@ -6,7 +6,7 @@ import type { Version } from "../state/state.js";
 import { checkValid, findText, type Posted, readPosted } from "./posted.js";
 import { type ApiRequest, demand, flag, ok, refuseVersion, versionNumber } from "./request.js";
 
-/** Without a version it checks what a registration would. */
+/** Without a version number, performs the same check as a registration. */
 export async function checkCompatibility(
   request: ApiRequest,
   subject: string,
@@ -21,9 +21,9 @@ export async function checkCompatibility(
 }
 
 /**
- * The reasons against the newest version that the schema breaks with, worded as Confluent's registry does.
+ * Returns the incompatibilities with the newest incompatible version, worded as in Confluent's registry.
  *
- * @param versions ascending; all but the last count only at a transitive level
+ * @param versions in ascending order; only the last is checked unless the compatibility level is transitive
  */
 export async function incompatibilities(
   request: ApiRequest,
@@ -51,7 +51,7 @@ export async function incompatibilities(
           `The new schema is ${posted.content.type}, but the old schema is ${content.type}`,
         ),
       );
-    // A schema reads its own data even if it cannot be resolved, such as when an alias names another Avro field.
+    // A schema is compatible with itself even if schema resolution fails, as when an Avro alias names another field.
     if (reasons.length > 0 && (await findText(request, posted, [old])) === undefined)
       return [...reasons, `{oldSchemaVersion: ${version}}`, `{compatibility: '${level}'}`];
   }

@@ -1,4 +1,4 @@
-/** Deleting is soft first: the id still resolves. Only what is soft-deleted can be deleted for good. */
+/** Deletes subjects and versions. A permanent deletion must follow a soft deletion, which keeps the id resolvable. */
 import { refuse } from "../refusal.js";
 import type { RegistryRecord } from "../state/records.js";
 import { checkWritable } from "../state/settings.js";
@@ -70,8 +70,8 @@ function decideSubjectDeletion(state: RegistryState, subject: string, how: Delet
   checkUnreferenced(state, versions, how);
 
   const numbers = versions.map(({ version }) => version);
-  // This DELETE_SUBJECT replaces an earlier one in compaction. So it covers the soft-deleted versions too, and what
-  // another registry has cleared after the earlier one gets its tombstone.
+  // Compaction replaces any earlier DELETE_SUBJECT with this one. It therefore covers the soft-deleted versions too,
+  // and versions that another registry cleared after the earlier record need tombstones.
   const records: readonly RegistryRecord[] =
     how === "soft"
       ? [
@@ -82,7 +82,7 @@ function decideSubjectDeletion(state: RegistryState, subject: string, how: Delet
   return { records, response: ok(numbers) };
 }
 
-/** A soft-deleted schema is still read by its id, so what it refers to is not deleted for good either. */
+/** A soft-deleted schema can still be read by id, so the schemas that it references cannot be deleted permanently. */
 function checkUnreferenced(state: RegistryState, versions: readonly Version[], how: Deletion): void {
   const leaving = new Set(versions);
   for (const version of versions) {
@@ -99,7 +99,7 @@ function checkUnreferenced(state: RegistryState, versions: readonly Version[], h
   }
 }
 
-/** A subject's level and mode stay until its last version is deleted permanently. */
+/** A subject keeps its compatibility level and mode until its last version is deleted permanently. */
 function settingsTombstones(state: RegistryState, subject: string): readonly RegistryRecord[] {
   return (["CONFIG", "MODE"] as const)
     .filter((type) => state.setting(type, subject) !== undefined)

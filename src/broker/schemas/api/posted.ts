@@ -1,4 +1,4 @@
-/** A schema in a request's body, and the search for it among a subject's versions. */
+/** Reads the schema in a request body, and looks it up among a subject's versions. */
 import { SCHEMA_LIMITS } from "../../../protocol/schemas/format.js";
 import { REGISTRY_LIMITS } from "../limits.js";
 import type { Fingerprints } from "../parsing/job.js";
@@ -25,7 +25,7 @@ import { checkSchemaFields } from "./unsupported.js";
 export interface Posted extends Candidate, PostedSchema {
   readonly subject: string;
   readonly form: "stored" | "normalized";
-  /** What the caller wants them to be. */
+  /** The id and version that the caller requested, if any. */
   readonly id: number | null;
   readonly version: number | null;
   /** The request has only metadata or rules. The text is that of the latest version. */
@@ -72,7 +72,7 @@ export const lacksText = (body: JsonObject): boolean => (body["schema"] ?? "") =
 export const isDescriptor = ({ content }: Posted): boolean =>
   content.type === "PROTOBUF" && /^[\w+/=]+$/.test(content.text);
 
-/** By default a schema may keep the latest version's Avro flaws and its references to other types. */
+/** By default, tolerates invalid Avro and references to other schema types if the latest version has them too. */
 export async function checkValid(request: ApiRequest, posted: Posted): Promise<void> {
   const { state, parser } = request;
   const { type } = posted.content;
@@ -102,7 +102,7 @@ export function checkSchemaSize(text: string): void {
     refuse("tooLarge", `The schema has ${bytes} bytes. The limit is ${SCHEMA_LIMITS.textBytes}.`);
 }
 
-/** The newest of those versions that is this schema. Metadata and rules count only if the request has them. */
+/** Finds the newest version that matches the schema. Metadata and rules are compared only if the request has them. */
 export async function findPosted(
   request: ApiRequest,
   posted: Posted,
@@ -172,7 +172,7 @@ export async function movesMessageIndexes(request: ApiRequest, posted: Posted, f
   return (await posted.fingerprints()).stored !== (await request.parser.fingerprintsOf(request, found.content))?.stored;
 }
 
-/** Version -1 becomes the number of the latest. */
+/** Resolves version -1 to the latest version. */
 function referencesOf(request: ApiRequest, body: JsonObject): readonly Reference[] {
   const references = readReferences(body["references"]);
   if (references === null)
@@ -197,7 +197,7 @@ function objectOf(body: JsonObject, name: string): JsonObject | undefined {
   return value;
 }
 
-/** Clients send 0 or -1 for none. */
+/** Clients send 0 or -1 for an unset field. */
 function numberOf(body: JsonObject, name: string): number | null {
   const value = body[name] ?? 0;
   if (!isInt32(value)) refuse("badRequest", `The field "${name}" is not a whole number below 2^31`);

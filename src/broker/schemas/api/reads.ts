@@ -48,7 +48,7 @@ async function schemaList(request: ApiRequest): Promise<RegistryResponse> {
       .filter(isWanted)
       .slice(latestOnly ? -1 : 0),
   );
-  // The size is checked on the way, since all of them may be more than a string can hold.
+  // The size is checked incrementally, because the whole list may exceed the maximum string length.
   let bytes = 1;
   const items: string[] = [];
   await request.slices.forEach("listing schemas", page(request, all), (version) => {
@@ -114,7 +114,7 @@ export function listVersionsOfId(request: ApiRequest, id: string): Answer {
 
 export function getByGuid(request: ApiRequest, guid: string): Answer {
   const version = firstReadable(request, request.state.withGuid(guid.toLowerCase()), guid);
-  // A version can have several GUIDs, and clients cache the response under the one that it states.
+  // A version can have several GUIDs. Echo the requested GUID, because clients use it as their cache key.
   return withText(request, version, (text) => ok({ ...schemaFields(version, text), guid: guid.toLowerCase() }));
 }
 
@@ -159,7 +159,7 @@ function withText(
   return request.parser.formatted(request, content, format).then(respond);
 }
 
-/** The items of all subjects that match the prefix and may be read. */
+/** Collects the items of all subjects that match the prefix and that the caller may read. */
 async function fromSubjects<Item>(
   { state, query, may, slices }: ApiRequest,
   itemsOf: (subject: string) => readonly Item[],
@@ -199,7 +199,9 @@ function withId({ state, query }: ApiRequest, text: string): readonly Version[] 
   return versions;
 }
 
-/** A schema may be read if one of its subjects may, also a soft-deleted one: its records are still there. */
+/**
+ * Read permission on any subject of a schema suffices. Soft-deleted subjects count, since their records still exist.
+ */
 function firstReadable({ may }: ApiRequest, versions: readonly Version[], name: string): Version {
   if (versions.length === 0) refuse("noSchema", `Schema ${name} not found`);
   const version = versions.find(({ subject }) => may("read", subject));

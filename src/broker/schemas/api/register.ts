@@ -1,4 +1,7 @@
-/** Registering a schema, and looking one up. The order is: known already, mode, valid, compatible, version, id. */
+/**
+ * Registers and looks up schemas. A registration first looks for an existing version, then checks the mode, validity
+ * and compatibility, and finally assigns the version and id.
+ */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { HIGHEST_NUMBER } from "../limits.js";
 import { refuse } from "../refusal.js";
@@ -44,7 +47,7 @@ export async function lookUp(request: ApiRequest, subject: string): Promise<Regi
   return versionResponse(request, version, isDescriptor(posted) ? "serialized" : "");
 }
 
-/** Producers register at every start. What the subject has is answered in every mode, and waits for no write. */
+/** Producers register at every startup, so an existing schema is returned in any mode, without waiting for writes. */
 export async function register(request: ApiRequest, subject: string): Promise<RegistryResponse> {
   demand(request, "register", subject);
   const { state } = request;
@@ -53,7 +56,7 @@ export async function register(request: ApiRequest, subject: string): Promise<Re
   if (known !== undefined) return alreadyRegistered(state, first, known);
   checkSubjectName(subject);
   checkMode(state, first);
-  // A schema that is slow to parse holds up no other write.
+  // Parse before entering the write queue, so that slow parsing does not delay other writes.
   await first.print();
 
   return request.write(async () => {
@@ -98,7 +101,7 @@ function checkMode(state: RegistryState, { subject, id }: Posted): void {
     refuse("notPermitted", `Subject ${subject} is in import mode, which requires a schema id`);
 }
 
-/** For a schema that is valid, compatible and new to its subject. */
+/** Assigns the version and id. The schema must be valid, compatible and new to its subject. */
 function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text: string): Decision {
   const { subject } = posted;
   for (const reference of posted.content.references)
@@ -107,7 +110,7 @@ function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text
   if (version !== (posted.version ?? version))
     refuse("invalidSchema", `Version is not one more than previous version: the next is ${version}`);
 
-  // A client that knows nothing of rules must not drop them, such as one that encrypts a field.
+  // Inherit the rules, such as field encryption, so that a client without rule support does not drop them.
   const latest = state.latest(subject)?.content;
   const { metadata = latest?.metadata, ruleSet = latest?.ruleSet } = posted.content;
   const content = {
@@ -125,10 +128,10 @@ function decideRegistration({ state, idFloor }: ApiRequest, posted: Posted, text
   return added(posted, { subject, version, id, content, guid, unknown: undefined }, twin);
 }
 
-/** Takes the caller's id and version, and never changes what either stands for. */
+/** Uses the caller's id and version, but never reassigns either to a different schema. */
 function decideImport(state: RegistryState, posted: Posted, id: number, printed: string): Decision {
   const { subject, form } = posted;
-  // The text stays as it is, and with it the GUID that records may carry. A descriptor is stored as text.
+  // Preserve the text, and thereby the GUID that records may carry. A Protobuf descriptor is stored as text.
   const asPrinted = { ...posted.content, text: printed };
   const given = isDescriptor(posted) || form === "normalized" ? asPrinted : posted.content;
 
@@ -153,11 +156,11 @@ function nextVersion(state: RegistryState, subject: string): number {
     : refuse("notPermitted", `Subject '${subject}' has reached the maximum version number`);
 }
 
-/** @param twin a version that has this id already */
+/** @param twin an existing version with the same id */
 function added(posted: Posted, fields: Omit<Version, "deleted">, twin: Version | undefined): Decision {
   const { subject, version, guid: ownGuid } = fields;
   const guid = twin?.guid ?? ownGuid;
-  // A GUID that another registry gave is written down, since it must outlive the twin.
+  // A GUID that another registry assigned is stored explicitly, so that it survives the deletion of `twin`.
   const value = {
     ...fields,
     guid,

@@ -1,4 +1,4 @@
-/** A call as a route sees it, and the parts that many routes read from it. */
+/** The request type for route handlers, and shared helpers that read its parameters and body. */
 import type { Slices } from "../../../platform/world/slices.js";
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { isInContext } from "../../../protocol/schemas/unsupported.js";
@@ -13,7 +13,7 @@ import type { RegistryState, Version } from "../state/state.js";
 
 export interface Decision {
   readonly records: readonly RegistryRecord[];
-  /** Is sent once the records are committed. */
+  /** Sent after the records are committed. */
   readonly response: RegistryResponse;
 }
 
@@ -28,7 +28,7 @@ export interface ApiRequest extends PendingCall {
   readonly list: (work: () => Promise<RegistryResponse>) => Promise<RegistryResponse>;
   readonly query: URLSearchParams;
   readonly body: string;
-  /** Decides when no other write is under way, and again if another writer's records have come meanwhile. */
+  /** Runs `decide` when no other write is in progress, and reruns it if another writer has appended in the meantime. */
   write(decide: () => Decision | Promise<Decision>): Promise<RegistryResponse>;
 }
 
@@ -65,7 +65,10 @@ export function bodyOf({ body }: ApiRequest): JsonObject {
   return parseObject(body) ?? refuse("badRequest", "The request's body is not a JSON object");
 }
 
-/** Each value but the outermost follows a comma, a bracket or a brace. Patterns pass over a schema faster than a loop. */
+/**
+ * Counts commas, brackets and braces, one of which precedes every nested value. Regular expressions skip over the
+ * schema string faster than a loop.
+ */
 function hasMoreValues(json: string, most: number): boolean {
   const [mark, stringEnd] = [/[",[{]/g, /(?<!\\)(?:\\\\)*"/g];
   let [values, strings] = [0, 0];
@@ -82,7 +85,7 @@ function hasMoreValues(json: string, most: number): boolean {
   return false;
 }
 
-/** The part that `offset` and `limit` ask for. A limit of 0 or less means all. */
+/** Applies the `offset` and `limit` parameters. A limit of 0 or less means no limit. */
 export function page<Item>({ query }: ApiRequest, items: readonly Item[]): readonly Item[] {
   const [offset = 0, limit = -1] = ["offset", "limit"].map((name) => {
     const text = query.get(name) ?? "";
@@ -97,13 +100,13 @@ export function page<Item>({ query }: ApiRequest, items: readonly Item[]): reado
 export const wantsDeletedOnly = (request: ApiRequest): boolean =>
   flag(request, "deletedOnly") || flag(request, "deleted_only");
 
-/** Which versions `deleted` and `deletedOnly` ask for. */
+/** Returns a filter for the `deleted` and `deletedOnly` parameters. */
 export function deletionFilter(request: ApiRequest): (version: Version) => boolean {
   if (wantsDeletedOnly(request)) return ({ deleted }) => deleted;
   return flag(request, "deleted") ? () => true : ({ deleted }) => !deleted;
 }
 
-/** Clients may name the default context, which is the only one here. */
+/** Strips the prefix of the default context, which is the only supported context. */
 export function plainSubject(subject: string): string {
   const plain = subject.replace(/^:[.*]:|^:\.$/, "");
   if (isInContext(plain))
@@ -111,7 +114,7 @@ export function plainSubject(subject: string): string {
   return plain;
 }
 
-/** For subjects that are about to be written. One that another registry wrote can be read whatever its name. */
+/** Applies only to writes. A subject that another registry wrote is readable regardless of its name. */
 export function checkSubjectName(subject: string): void {
   const { subjectChars } = REGISTRY_LIMITS;
   if (subject === "" || subject.length > subjectChars || /\p{Cc}/u.test(subject))

@@ -1,4 +1,4 @@
-/** Confluent's REST API: which function answers a method and a path. */
+/** The routing table of Confluent's REST API. */
 import { SCHEMA_TYPES } from "../../../protocol/schemas/format.js";
 import { refuse } from "../refusal.js";
 import { checkCompatibility } from "./compatibility.js";
@@ -53,7 +53,7 @@ export function route(request: ApiRequest, method: string, path: string): Answer
       parts.length === given.length &&
       parts.every((part, i) => (part.startsWith(":") ? given[i] !== "" : part === given[i])),
   );
-  // Confluent's clients ask for routes that they can do without, and go on only after an error of this shape.
+  // Confluent's clients probe optional routes, and continue only if the error has this format.
   if (found === undefined) refuse("noRoute", "HTTP 404 Not Found");
   const name = method === "HEAD" ? "GET" : method;
   const handler = Object.hasOwn(found.methods, name) ? found.methods[name] : undefined;

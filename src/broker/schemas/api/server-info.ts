@@ -1,4 +1,4 @@
-/** The routes below /v1/metadata. They need no schemas, so every broker answers them itself. */
+/** The routes under /v1/metadata. They need no registry state, so every broker handles them locally. */
 import type { RegistryCall, RegistryResponse } from "../../../protocol/schemas/call.js";
 import { ok } from "./request.js";
 

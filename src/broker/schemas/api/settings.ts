@@ -1,4 +1,4 @@
-/** The routes of /config and /mode. A subject of null stands for the whole registry. */
+/** The /config and /mode routes. A null subject means the global setting. */
 import { refuse } from "../refusal.js";
 import { LEVELS } from "../../../protocol/schemas/levels.js";
 import { isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
@@ -34,8 +34,8 @@ export function putConfig(request: ApiRequest, subject: string | null = null): A
   const response = ok({ compatibility: level, ...others });
 
   if (isProducer) {
-    // kafkajs sets the level after a subject's first version. Nothing is written: the subject would keep that level
-    // when the registry's changes.
+    // kafkajs sets the level after a subject's first version. The level is not stored, because the subject would then
+    // stop following the global level.
     if (!hasOthers) return response;
     demand(request, "configure", subject);
   }
@@ -96,7 +96,7 @@ export function putMode(request: ApiRequest, subject: string | null = null): Ans
   const mode =
     oneOf(MODES, bodyOf(request)["mode"]) ??
     refuse("invalidMode", `Invalid mode. Valid values are ${MODES.join(", ")}`);
-  // Ids belong to all subjects: an import may take that of a deleted schema, or the last one that there is.
+  // Ids are global: an import could reuse a deleted schema's id, or exhaust the ids by using the maximum.
   if (mode === "IMPORT") demand(request, "configure", null);
   return request.write(() => {
     if (mode === "IMPORT" && modeInForce(state, subject) !== mode && !flag(request, "force")) {
@@ -122,7 +122,7 @@ export function deleteMode(request: ApiRequest, subject: string | null = null): 
   });
 }
 
-/** The whole registry always has one, by default. */
+/** A global setting always exists, because it has a default. */
 function hasSetting({ state }: ApiRequest, type: "CONFIG" | "MODE", subject: string | null): boolean {
   return subject === null || state.setting(type, subject) !== undefined;
 }

@@ -14,7 +14,9 @@ import { importsOf } from "../state/imports.js";
 import { unsupportedInForce } from "../state/settings.js";
 import type { RegistryState, Version } from "../state/state.js";
 
-/** Parameters that Confluent does not know either are ignored, because released clients send some. */
+/**
+ * Only these parameters are rejected. Parameters unknown to Confluent are ignored, since released clients send some.
+ */
 const PARAMETERS = [
   "aliases",
   "findTags",
@@ -38,7 +40,7 @@ export function checkSchemaFields(body: JsonObject): void {
     refuse("notPermitted", `This registry does not implement "${name}". Put the tags in the schema or its metadata.`);
 }
 
-/** Accepts a new version only if the stored settings would neither change nor check it. */
+/** Accepts a new version only if no stored but unsupported setting would modify or validate it. */
 export function checkNewVersion(state: RegistryState, subject: string, content: Content): void {
   const config = unsupportedInForce(state, subject);
   const name = unsupportedSettings(config).find((one) => !satisfies(content, one, config[one]));

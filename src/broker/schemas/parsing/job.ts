@@ -13,7 +13,7 @@ import { pack, unpack } from "./message.js";
 
 export const SCHEMA_JOB = "schema";
 
-/** SHA-256 of the printed forms: equal for two texts of one schema. */
+/** SHA-256 hashes of the printed forms. Equivalent schema texts have equal hashes. */
 export interface Fingerprints {
   readonly stored: string;
   readonly normalized: string;
@@ -25,9 +25,9 @@ export interface Fingerprints {
 
 export interface Printed {
   readonly fingerprints: Fingerprints;
-  /** In the form that was asked for, or empty. */
+  /** The schema in the requested form, or empty if no form was requested. */
   readonly text: string;
-  /** Why a strict parser refuses it, if that was asked. */
+  /** The strict parser's error, if strict parsing was requested and failed. */
   readonly flaw: string | null;
 }
 
@@ -62,7 +62,7 @@ const MESSAGE_CHARS = 2_000;
 
 export function schemaJobOf(formatOf: (type: SchemaType) => SchemaFormat): Job {
   return (input) => {
-    // Only the parser of this folder asks.
+    // The cast is safe, because all requests come from parser.ts.
     const question = unpack(input) as PrintQuestion | CompareQuestion;
     let answer: JobAnswer<Printed | Compared>;
     try {
@@ -81,7 +81,7 @@ function print(format: SchemaFormat, { source, form, how, earlier }: PrintQuesti
     schema = format.parse(source, how, earlier);
   } catch (error) {
     if (how === "lenient") throw error;
-    // A subject may have this schema from a registry that was less strict.
+    // The schema may already exist, registered by a less strict registry.
     flaw = reasonOf(error);
     schema = format.parse(source, "lenient");
   }
@@ -118,7 +118,7 @@ function compare(format: SchemaFormat, question: CompareQuestion): Compared {
   };
 }
 
-/** Any other error is a fault of the format, and fails the job. */
+/** Any other error is a bug in the format's implementation, and fails the job. */
 function reasonOf(error: unknown): string {
   if (isErrorNamed(error, "SchemaError")) return cut(errorMessage(error));
   if (isErrorNamed(error, "RangeError")) return `it is nested too deeply or too large (${errorMessage(error)})`;

@@ -1,6 +1,6 @@
 /**
- * A question or an answer on its way between threads: one line of JSON, and then the values of its fields named "text".
- * Escaping a large schema would cost the broker's thread ten times as much as copying it.
+ * Encodes a message between threads as one line of JSON, followed by the values of its fields named "text". Escaping a
+ * large schema would cost the broker's thread ten times as much as copying it.
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
 

@@ -1,4 +1,4 @@
-/** What decisions need to know of a schema's text. It remembers fingerprints, so that a known schema needs no thread. */
+/** The interface to the parser thread. It caches fingerprints, so that known schemas are not parsed again. */
 import type { SchemaType } from "../../../protocol/schemas/format.js";
 import type { PendingCall } from "../queue.js";
 import { refuse, RegistryRefusal } from "../refusal.js";
@@ -8,14 +8,14 @@ import type { RegistryState } from "../state/state.js";
 import { type Compared, type Fingerprints, type JobAnswer, type Printed, type PrintQuestion, sha256 } from "./job.js";
 import type { ParserThread } from "./thread.js";
 
-/** A schema from a request, with what its references lead to. */
+/** A schema from a request, with its resolved references. */
 export interface Candidate {
   readonly content: Content & { readonly type: SchemaType };
   readonly imports: readonly Import[];
 }
 
 export class SchemaParser {
-  /** By the digest of what was posted. The first is the one that was used longest ago. */
+  /** An LRU cache, keyed by the digest of the posted schema. The least recently used entry is first. */
   readonly #posted = new Map<string, Fingerprints>();
   /** Null if the stored text cannot be parsed. */
   readonly #stored = new WeakMap<Content, Fingerprints | null>();
@@ -30,7 +30,7 @@ export class SchemaParser {
     return this.#posted.size;
   }
 
-  /** Asks the thread once at most, and not for the fingerprints of a text that it has seen. */
+  /** Parses the schema lazily and at most once. Cached fingerprints need no parsing. */
   posted(call: PendingCall, candidate: Candidate, form: "stored" | "normalized"): PostedSchema {
     const { content, imports } = candidate;
     let digest: string | undefined;
@@ -57,7 +57,7 @@ export class SchemaParser {
     };
   }
 
-  /** Prints a stored schema again, once: the registry that stored it may have printed it in another way. */
+  /** Reprints a stored schema once, because the registry that stored it may have formatted it differently. */
   async fingerprintsOf(call: PendingCall, content: Content): Promise<Fingerprints | null> {
     const known = this.#stored.get(content);
     if (known !== undefined) return known;
@@ -71,7 +71,7 @@ export class SchemaParser {
       this.#stored.set(content, fingerprints);
       return fingerprints;
     } catch (error) {
-      // One version that is beyond a limit, or whose references are gone, must not block its subject.
+      // A version that exceeds a limit or has missing references must not block its subject.
       if (error instanceof RegistryRefusal && error.kind === "invalidSchema") return null;
       throw error;
     }
@@ -122,7 +122,7 @@ export class SchemaParser {
   }
 }
 
-/** Both refuse a schema that not even a lenient parser takes. */
+/** Both methods reject a schema that fails even lenient parsing. */
 export interface PostedSchema {
   fingerprints(): Promise<Fingerprints>;
   print(): Promise<Printed>;

@@ -1,4 +1,4 @@
-/** The thread that parses. It starts with the first question, and ends when it is idle or takes too long. */
+/** The parser thread. It starts on the first request, and stops when it is idle or a job times out. */
 import { WORKER_ENDED } from "../../../platform/world/worker-failure.js";
 import { errorCode, errorMessage } from "../../../platform/base/realm.js";
 import type { Timer } from "../../../platform/world/clock.js";
@@ -21,7 +21,7 @@ const IDLE_MS = 60_000;
 export class ParserThread {
   readonly #queue: CallQueue;
   #worker: OwnWorker | null = null;
-  /** The time limit while a job runs, and else the end of the idle time. */
+  /** The job's timeout while a job runs, and otherwise the idle timeout. */
   #timer: Timer | null = null;
 
   constructor(private readonly world: World) {
@@ -36,7 +36,7 @@ export class ParserThread {
     return unpack(output);
   }
 
-  /** A job that is running never settles. */
+  /** Stops the thread. The promise of a running job never settles. */
   end(): void {
     this.#timer?.cancel();
     this.#worker?.end();

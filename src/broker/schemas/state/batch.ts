@@ -5,7 +5,7 @@ import { keyOf, type RegistryRecord, valueOf } from "./records.js";
 import { settingBytes, versionBytes } from "./sizes.js";
 import type { RegistryState } from "./state.js";
 
-/** The heap that new versions and the settings of subjects would add. Deletions count as nothing. */
+/** The heap bytes that new versions and subject settings would add. Deletions count as zero. */
 export function addedBytes(state: RegistryState, records: readonly RegistryRecord[]): number {
   let bytes = 0;
   for (const record of records) {
@@ -29,7 +29,7 @@ export function checkRoom(state: RegistryState, records: readonly RegistryRecord
   );
 }
 
-/** The bytes of a decision's records, and of those without which compaction would undo a part of it. */
+/** Encodes a decision's records, plus the records that keep compaction from partly undoing it. */
 export function batchOf(state: RegistryState, records: readonly RegistryRecord[]): CoordinatorRecord[] {
   const id = records.reduce(
     (highest, record) => Math.max(highest, record.type === "SCHEMA" ? (record.value?.id ?? 0) : 0),
@@ -40,7 +40,7 @@ export function batchOf(state: RegistryState, records: readonly RegistryRecord[]
     id > state.storedHighestId ? [{ type: "HIGHEST_ID", id }, ...records] : records;
   return all.flatMap((record): CoordinatorRecord[] => {
     const [key, text] = [keyOf(record), valueOf(record)];
-    // A value under other bytes of the key would be back once our tombstone has expired.
+    // Delete other encodings of the key too. Their values would otherwise reappear when the tombstone expires.
     if (text === null)
       return [...state.otherSpellings(key), key].map((each) => ({ key: Buffer.from(each), value: null }));
     const value = Buffer.from(text);

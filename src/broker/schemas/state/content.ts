@@ -1,4 +1,4 @@
-/** What an id belongs to: a schema's text with its references, metadata and rules. */
+/** The content that a schema id identifies: text, references, metadata and rules. */
 import { createHash, type Hash } from "node:crypto";
 import { SCHEMA_TYPES, type SchemaType } from "../../../protocol/schemas/format.js";
 import { HIGHEST_NUMBER } from "../limits.js";
@@ -12,18 +12,18 @@ export interface Reference {
 }
 
 export interface Content {
-  /** A plug-in of another registry may have stored a type that is none of ours. */
+  /** May be an unsupported type, stored by another registry's plug-in. */
   readonly type: string;
   readonly text: string;
   readonly references: readonly Reference[];
-  /** These two are stored and given back, and never run. */
+  /** Metadata and rules are stored and returned, but never executed. */
   readonly metadata: JsonObject | undefined;
   readonly ruleSet: JsonObject | undefined;
 }
 
 const METADATA_DEPTH = 32;
 
-/** The content's MD5 as a UUID. Without metadata and rules it is the one that Confluent's registry gives. */
+/** The content's MD5 as a UUID. It equals Confluent's GUID if there are no metadata and rules. */
 export function guidOf(content: Content): string {
   const hash = hashText(content);
   const [data, rules] = [canonical(content.metadata), canonical(content.ruleSet)];
@@ -48,7 +48,7 @@ export function asGuid(md5: Buffer): string {
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join("-");
 }
 
-/** Equal GUIDs do not prove this, since collisions of MD5 can be made. */
+/** Comparing GUIDs is not enough, because MD5 collisions can be constructed. */
 export function isSameContent(a: Content, b: Content): boolean {
   return (
     a.type === b.type &&
@@ -63,7 +63,9 @@ export function sortedReferences(references: readonly Reference[]): readonly Ref
   return references.toSorted((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
 }
 
-/** A text to compare by. Clients differ in the order of keys, and in whether they send what is null, false or empty. */
+/**
+ * A canonical form for comparison. Clients differ in key order, and in whether they omit null, false or empty values.
+ */
 export function canonical(value: unknown): string {
   if (value === undefined || value === null || value === false) return "";
   if (typeof value !== "object") return JSON.stringify(value);
@@ -75,7 +77,7 @@ export function canonical(value: unknown): string {
   return members.length === 0 ? "" : `{${members.sort().join()}}`;
 }
 
-/** Whether recursive functions, such as JSON.stringify, are safe with it. */
+/** Whether the value is shallow enough for recursive functions such as JSON.stringify. */
 export function isShallow(value: unknown, depth = METADATA_DEPTH): boolean {
   if (typeof value !== "object" || value === null) return true;
   return depth > 0 && Object.values(value).every((member) => isShallow(member, depth - 1));
@@ -105,7 +107,7 @@ export function parseObject(text: string): JsonObject | null {
 
 const NO_REFERENCES: readonly Reference[] = [];
 
-/** @returns null unless it is a list of references, or absent */
+/** @returns null if the list is present but malformed */
 export function readReferences(list: unknown): readonly Reference[] | null {
   if (list === undefined || list === null) return NO_REFERENCES;
   if (!Array.isArray(list)) return null;

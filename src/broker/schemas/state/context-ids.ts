@@ -1,6 +1,7 @@
 /**
- * Remembers which ids the subjects of contexts use. Contexts are not served, but each numbers its schemas from 1, and
- * Confluent also searches them for an unqualified subject. Such a request must not get the default context's schema.
+ * Tracks the ids used in Confluent's schema contexts, which are not supported. Each context numbers its schemas from 1,
+ * and Confluent searches all contexts for an unqualified subject. Such a request must not get an unrelated schema from
+ * the default context.
  */
 import { stringBytes } from "../../shards/memory.js";
 

@@ -1,4 +1,4 @@
-/** Follows references to the texts that a parser needs. */
+/** Resolves schema references to the texts that the parser needs. */
 import { SCHEMA_LIMITS, type SchemaSource } from "../../../protocol/schemas/format.js";
 import { REGISTRY_LIMITS } from "../limits.js";
 import { refuse } from "../refusal.js";
@@ -11,9 +11,9 @@ export interface Import {
 }
 
 /**
- * All that the references lead to, each after those that it needs. The first schema of a name is the one that counts.
+ * Resolves references transitively, dependencies first. If a name occurs twice, the first schema wins.
  *
- * @param onSubject is called before a subject is looked at
+ * @param onSubject called before a subject is read
  */
 export function importsOf(
   state: RegistryState,

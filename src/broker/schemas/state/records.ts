@@ -1,6 +1,6 @@
 /**
- * The records of `_schemas`, in Confluent's format: keys and values are JSON. Compaction goes by a key's bytes, so the
- * order of its fields is part of the format.
+ * The records of `_schemas`, in Confluent's format: keys and values are JSON. Compaction compares keys byte by byte, so
+ * their field order is part of the format.
  */
 import {
   asGuid,
@@ -20,19 +20,19 @@ export interface SchemaValue {
   readonly id: number;
   readonly content: Content;
   readonly deleted: boolean;
-  /** The fields that another registry wrote and this one does not know. They are written again with the rest. */
+  /** Unrecognized fields from another registry. They are preserved when the record is rewritten. */
   readonly unknown: JsonObject | undefined;
 }
 
-/** A subject of null stands for the whole registry, and a value of null is a tombstone. */
+/** A null subject means the whole registry, and a null value is a tombstone. */
 export type RegistryRecord =
   | { readonly type: "SCHEMA"; readonly subject: string; readonly version: number; readonly value: SchemaValue | null }
   | { readonly type: "CONFIG" | "MODE"; readonly subject: string | null; readonly value: JsonObject | null }
   /** Soft-deletes the versions up to this one. */
   | { readonly type: "DELETE_SUBJECT"; readonly subject: string; readonly version: number }
-  /** Drops what is soft-deleted. Only other registries write it. */
+  /** Removes soft-deleted versions. Only other registries write this record. */
   | { readonly type: "CLEAR_SUBJECT"; readonly subject: string | null }
-  /** Outlives the versions, whose ids compaction takes with them. Its key is a NOOP, which other registries skip. */
+  /** Preserves the highest id after compaction removes deleted versions. Other registries skip its NOOP key. */
   | { readonly type: "HIGHEST_ID"; readonly id: number };
 
 const HIGHEST_ID_SUBJECT = "__kontiki_highest_id";
@@ -76,7 +76,7 @@ function schemaFields({ subject, version, id, content, deleted, unknown }: Schem
   };
 }
 
-/** @returns "skipped" for what is well-formed and has no meaning here: NOOP, and types of later registries */
+/** @returns "skipped" for well-formed but irrelevant records: NOOP, and types from newer registries */
 export function readRecord(keyText: string, valueText: string | null): RegistryRecord | "skipped" | "unreadable" {
   const key = parseObject(keyText);
   if (key === null) return "unreadable";
@@ -130,7 +130,7 @@ function readSchemaValue(subject: string, version: number, value: JsonObject): S
   return { subject, version, id, content, deleted: value["deleted"] === true, unknown };
 }
 
-/** The GUID that another registry wrote beside the schema. The headers of records may carry it. */
+/** The GUID that another registry stored with the schema. Record headers may carry it. */
 export function statedGuid({ unknown }: SchemaValue): string | null {
   const { guid, md5 } = unknown ?? {};
   if (typeof guid === "string") return guid.toLowerCase();

@@ -1,4 +1,4 @@
-/** Levels of compatibility and modes: a subject's own, else the registry's, else the default. */
+/** Resolves compatibility levels and modes: the subject's setting, then the global setting, then the default. */
 import { LEVELS, type Level } from "../../../protocol/schemas/levels.js";
 import { GLOBAL_CONTEXT, isOff, UNSUPPORTED_SETTINGS } from "../../../protocol/schemas/unsupported.js";
 import { refuse } from "../refusal.js";
@@ -37,7 +37,7 @@ function valueInForce(state: RegistryState, subject: string | null, name: string
   return at(subject) ?? at(null) ?? at(GLOBAL_CONTEXT);
 }
 
-/** It may be a mode that only another registry knows. */
+/** The effective mode, which may be one that only another registry supports. */
 export function modeInForce(state: RegistryState, subject: string | null): string {
   const shared = state.setting("MODE", null)?.["mode"];
   const mode = shared === "READONLY_OVERRIDE" ? shared : (state.setting("MODE", subject)?.["mode"] ?? shared);

@@ -1,4 +1,4 @@
-/** Estimates the heap that the registry's records take once they are parsed. */
+/** Estimates the heap usage of parsed registry records. */
 import { stringBytes } from "../../shards/memory.js";
 import type { SchemaValue } from "./records.js";
 

@@ -1,4 +1,4 @@
-/** What the records of `_schemas` add up to. It changes by `replay` alone, and parses no schema. */
+/** The in-memory state built from `_schemas`. Only `replay` modifies it, and it never parses schemas. */
 import { unreachable } from "../../../platform/base/assert.js";
 import { GLOBAL_CONTEXT, isInContext } from "../../../protocol/schemas/unsupported.js";
 import { confluentGuid } from "./confluent-guid.js";
@@ -13,7 +13,7 @@ export interface Version extends SchemaValue {
 
 interface Entry extends Version {
   deleted: boolean;
-  /** By our own count, which finds the content again. It differs from `guid` only if another registry stated that. */
+  /** The locally computed GUID, for lookups by content. `guid` differs only if another registry supplied it. */
   readonly ownGuid: string;
   readonly otherGuid: string | null;
   readonly bytes: number;
@@ -22,16 +22,16 @@ interface Entry extends Version {
 const NONE: readonly never[] = [];
 
 export class RegistryState {
-  /** Each subject's versions, ascending, with the soft-deleted ones. */
+  /** Each subject's versions in ascending order, including soft-deleted versions. */
   readonly #subjects = new Map<string, Entry[]>();
   readonly #byId = new Map<number, Entry[]>();
   readonly #byGuid = new Map<string, Entry[]>();
-  /** By the place of the version that they refer to. */
+  /** Keyed by the referenced version and subject. */
   readonly #referrers = new Map<string, Entry[]>();
   readonly #settings = { CONFIG: new Map<string | null, JsonObject>(), MODE: new Map<string | null, JsonObject>() };
-  /** By our key: the same key in the bytes of other writers, where the log still has a value for it. */
+  /** Maps each key to other writers' encodings of it that still have a value in the log. */
   readonly #spellings = new Map<string, string[]>();
-  /** By subject: the versions that CLEAR_SUBJECT has dropped, whose records the log still has. */
+  /** The versions that CLEAR_SUBJECT removed but whose records are still in the log, by subject. */
   readonly #cleared = new Map<string, number[]>();
   /** Kept in order, because sorting all subjects for a listing would block the event loop. */
   readonly #sortedSubjects: string[] = [];
@@ -40,17 +40,17 @@ export class RegistryState {
   #storedHighestId = 0;
   #bytes = 0;
 
-  /** The heap that settings and versions take, including soft-deleted versions. */
+  /** The heap usage of settings and versions, including soft-deleted versions. */
   get bytes(): number {
     return this.#bytes + this.#contextIds.bytes;
   }
 
-  /** Of all that were ever given, deleted or not. */
+  /** The highest id ever assigned, including deleted schemas. */
   get highestId(): number {
     return this.#highestId;
   }
 
-  /** What the record of the highest id says. */
+  /** The id in the latest HIGHEST_ID record. */
   get storedHighestId(): number {
     return this.#storedHighestId;
   }
@@ -106,7 +106,7 @@ export class RegistryState {
     return this.#cleared.get(subject) ?? NONE;
   }
 
-  /** @returns why the record is left out, if that is worth a warning */
+  /** @returns why the record was skipped, if that merits a warning */
   replay(key: string, value: string | null): "unreadable" | "in a context" | "its id has another schema" | null {
     const record = readRecord(key, value);
     if (record === "skipped") return null;
@@ -160,7 +160,7 @@ export class RegistryState {
     }
   }
 
-  /** An id keeps its first schema, as in Confluent's registry: records have been written with that one. */
+  /** As in Confluent's registry, an id keeps its first schema, because records have already been written with it. */
   #put(value: SchemaValue, bytes: number): boolean {
     const { subject, version, id, deleted, unknown } = value;
     const twin = this.#byId.get(id)?.find((other) => other.subject !== subject || other.version !== version);
@@ -218,7 +218,7 @@ function placeOf({ subject, version }: { readonly subject: string; readonly vers
   return `${version}/${subject}`;
 }
 
-/** Where that version stands, or would stand. */
+/** The version's index, or its insertion point. */
 function indexOf(versions: readonly Version[], version: number): number {
   return countBefore(versions, (other) => other.version < version);
 }

@@ -1,9 +1,9 @@
 /**
- * DescribeActivity, version 0, an API of ours: what the console and `kontiki top` show. Nothing is kept for it here:
- * the client keeps what was expensive.
+ * DescribeActivity, version 0 (Kontiki-specific): the data for the console and `kontiki top`. The broker keeps no state
+ * for this API, so the client caches expensive results.
  *
- * Topics and groups without DESCRIBE are left out, and so are the disks without DESCRIBE on the cluster. With that
- * right, the traffic of all topics is the broker's total.
+ * Topics and groups are omitted without DESCRIBE on them, and disks without DESCRIBE on the cluster. With the latter,
+ * the traffic for all topics is the broker's total.
  */
 import type { PartitionImage } from "../../../controller/metadata/image.js";
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
@@ -35,9 +35,7 @@ export const describeActivity = handler("DescribeActivity", async (services, req
   return { body: { ...body, visited: walk.visited } };
 });
 
-/**
- * Whether the disks are well, as last measured and without a list of their replicas. This does not wait for a disk.
- */
+/** The last measured state of each disk, without its replicas. Performs no disk I/O. */
 function describeDisks({ replicas }: BrokerServices) {
   return replicas.directories.slots.map(({ online }) =>
     online === null
@@ -46,7 +44,7 @@ function describeDisks({ replicas }: BrokerServices) {
   );
 }
 
-/** A disk that is silent for so long is not asked. */
+/** A disk that has been unresponsive for this long is not queried. */
 const SILENT_MS = 200;
 
 async function hasDiskNotes(walk: Walk): Promise<boolean> {
@@ -67,8 +65,8 @@ async function hasDiskNotes(walk: Walk): Promise<boolean> {
 }
 
 /**
- * Where all partitions are, in a small part of what Metadata takes: most partitions share their leader, replicas and
- * ISR with many others.
+ * The placement of all partitions. It is much smaller than a Metadata response, because identical combinations of
+ * leader, replicas and ISR are sent only once.
  */
 async function describeLayout(walk: Walk) {
   const { image } = walk;
@@ -78,7 +76,7 @@ async function describeLayout(walk: Walk) {
   for (const topic of walk.topics()) {
     const partitions: number[] = [];
     for (let i = 0; i < topic.partitionCount; i++) {
-      const partition = topic.partition(i) as PartitionImage; // below the count
+      const partition = topic.partition(i) as PartitionImage; // the index is in range
       const key = keyOf(partition);
       let index = indexes.get(key);
       if (index === undefined) indexes.set(key, (index = placements.push(placementOf(walk, partition)) - 1));
@@ -100,7 +98,7 @@ function keyOf({ leader, replicas, isr, adding, removing }: PartitionImage): str
 function placementOf({ image, context }: Walk, partition: PartitionImage) {
   const { listener } = context.connection;
   const { leaderId, replicaNodes, isrNodes } = partitionFields(image, partition, 0, listener, "LISTENER_NOT_FOUND");
-  // The rest needs the same right as ListPartitionReassignments.
+  // The reassignment fields require the same permission as ListPartitionReassignments.
   if (!context.could("describe", "cluster")) return { leaderId, replicaNodes, isrNodes };
   const { adding, removing } = partition;
   const isMoving = adding.length + removing.length > 0;

@@ -1,7 +1,9 @@
 /**
- * DescribeReplication, version 0: stalled partitions and catch-ups. It never waits for a disk.
+ * DescribeReplication, version 0: stalled partitions and the progress of replicas that are catching up. It never waits
+ * for a disk.
  *
- * Topics without DESCRIBE are omitted. Catch-ups are sums over all topics, and need DESCRIBE on the cluster.
+ * Topics are omitted without DESCRIBE on them. Catch-up progress is summed over all topics, and requires DESCRIBE on
+ * the cluster.
  */
 import { handler } from "../handler.js";
 

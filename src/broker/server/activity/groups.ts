@@ -1,4 +1,4 @@
-/** The groups that are coordinated here with their offsets, and the offsets of share groups that are stored here. */
+/** Describes the groups that this broker coordinates, their offsets, and the share group offsets that it stores. */
 import { noSums, type Span } from "../../../platform/base/history.js";
 import type { Progress } from "../../groups/progress.js";
 import { openGivenUp } from "../../../protocol/wire/internal/given-up.js";
@@ -12,7 +12,7 @@ type DescribedGroup = NonNullable<Input<typeof DescribeActivityResponse>["groups
 
 const INT32_MAX = 0x7fffffff;
 
-/** @param name null: all */
+/** @param name a group id, or null for all groups */
 export async function describeGroups(walk: Walk, name: string | null, span: Span) {
   const describe = () => encodeGroups(walk, name, span);
   return await (name === null ? walk.services.groups.listings.run(describe) : describe());
@@ -20,7 +20,7 @@ export async function describeGroups(walk: Walk, name: string | null, span: Span
 
 async function encodeGroups(walk: Walk, name: string | null, span: Span) {
   const { coordination, groups } = walk.services;
-  if (!coordination.leased) return []; // another broker may coordinate them by now
+  if (!coordination.leased) return []; // another broker may be the coordinator by now
   const described = new LongList<DescribedGroup>(DescribeActivityResponse, "groups", walk.context.version);
   const add = (group: DescribedGroup) =>
     described.push(
@@ -40,7 +40,7 @@ async function encodeGroups(walk: Walk, name: string | null, span: Span) {
       if (walk.visit()) await walk.pause();
     }
     const topics = offsets.shown(walk);
-    const hasProgress = name !== null && topics.length === offsets.topics.size; // it would tell of hidden topics
+    const hasProgress = name !== null && topics.length === offsets.topics.size; // progress would reveal hidden topics
     const { id, kind: type, state, members } = group;
     add({ name: id, type, state, members, topics, ...(hasProgress && progressOf(group.progress, span, walk.nowMs)) });
   }
@@ -79,7 +79,7 @@ async function shareOffsets(walk: Walk, only: string | null, span: Span) {
     const hasProgress = only !== null && topics.length === offsets.topics.size;
     const { sinceMs, moved } = shareState.progress.of(name);
     const progress = { moved, sinceMs: Math.max(sinceMs, walk.nowMs - (world.clock.nowMs() - loadedMs)) };
-    const members = Math.min(givenUp, INT32_MAX); // see the declaration
+    const members = Math.min(givenUp, INT32_MAX); // the field is reused: see `DescribeActivityResponse`
     described.push({ name, members, topics, ...(hasProgress && progressOf(progress, span, walk.nowMs)) });
   }
   return described;

@@ -1,11 +1,11 @@
-/** Offsets, sizes and traffic of the partitions that are led here. */
+/** Offsets, sizes and traffic of the partitions that this broker leads. */
 import { latelyMs, noSums, type History, type Span } from "../../../platform/base/history.js";
 import type { TopicImage } from "../../../controller/metadata/image.js";
 import type { Replica } from "../../replication/replica.js";
 import { TRAFFIC_COLUMNS, TRAFFIC_WIDTH } from "../../replication/traffic.js";
 import type { Walk } from "./walk.js";
 
-/** Up to so many partitions are looked up; for more, all replicas are looked through. */
+/** Above this number of partitions, a scan of all replicas replaces individual lookups. */
 const LOOKUPS_MAX = 5_000;
 
 export async function describeLogs(walk: Walk) {

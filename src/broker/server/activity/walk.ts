@@ -1,4 +1,7 @@
-/** One request's walk over topics, replicas and groups: what its client may see, and pauses in which other clients are served. */
+/**
+ * One request's scan of topics, replicas and groups. It filters by the client's permissions, and yields so that other
+ * clients are served.
+ */
 import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
 import type { Slice } from "../../../platform/world/slices.js";
 import type { RequestContext } from "../request-context.js";
@@ -10,7 +13,7 @@ export class Walk {
   visited = 0;
   readonly #slice: Slice;
 
-  /** @param names of topics; null: all */
+  /** @param names topic names, or null for all topics */
   constructor(
     readonly services: BrokerServices,
     readonly context: RequestContext,
@@ -25,7 +28,7 @@ export class Walk {
     return this.context.could("describe", "topic", topic);
   }
 
-  /** Those that were asked for, exist, and may be shown. */
+  /** The requested topics that exist and that the client may describe. */
   topics(): readonly TopicImage[] {
     const { image, names } = this;
     const asked = names === null ? [...image.topics()] : [...new Set(names)].flatMap((name) => image.topic(name) ?? []);

@@ -4,7 +4,7 @@
  *   v4  KAFKA_STORAGE_ERROR
  *   v5  the response has the log start offset
  *   v7  zstd (KIP-110)
- *   v8  errors of single records (KIP-467)
+ *   v8  per-record errors (KIP-467)
  *   v10 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
  *   v11 TRANSACTION_ABORTABLE (KIP-890)
  *   v12 partitions are added to the producer's transaction as they are written (KIP-890)
@@ -34,7 +34,7 @@ const KAFKAJS = { produce: 7, apiVersions: 2 };
 const ABORTABLE_SINCE = 11;
 const ADDS_PARTITIONS_SINCE = 12;
 const TOPIC_IDS_SINCE = 13;
-/** The client id of Kafka's admin client, which alone may write to internal topics. */
+/** The client id of Kafka's admin client. Only this client id may write to internal topics. */
 const ADMIN_CLIENT = "__admin_client";
 
 export const produce = handler("Produce", (services, request, context) => {

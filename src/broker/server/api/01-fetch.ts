@@ -6,15 +6,16 @@
  *   v7  fetch sessions, in which both sides list only what changed (KIP-227): fetch/sessions.ts
  *   v9  the client's current leader epoch (KIP-320)
  *   v10 zstd (KIP-110); older clients receive it too
- *   v11 the consumer's rack, and the replica at which it should read (KIP-392): replication/rack-reads.ts
- *   v12 the point where the reader's log diverges from ours (KIP-595)
+ *   v11 the consumer's rack, and its preferred read replica (KIP-392): replication/rack-reads.ts
+ *   v12 the point where the reader's log diverges from the leader's (KIP-595)
  *   v13 topics by id (KIP-516)
  *   v15 a follower's broker epoch (KIP-903)
  *   v16 the new leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
  *
- * Needs READ on each topic. Followers need the session token, which only brokers of this cluster have, in place of Kafka's CLUSTER_ACTION, and at least v15.
- * Left out: tiered storage offsets (v14, KIP-405), and the KRaft fields of v12, v17 and v18, because Kontiki's metadata
- * quorum uses a separate protocol.
+ * Needs READ on each topic. Followers need the session token, which only brokers of this cluster have, in place of
+ * Kafka's CLUSTER_ACTION, and at least v15.
+ * Not supported: tiered storage offsets (v14, KIP-405), and the KRaft fields of v12, v17 and v18, because Kontiki's
+ * metadata quorum uses a separate protocol.
  */
 import { nodeId } from "../../../platform/base/ids.js";
 import { andThen, type Eventually } from "../../../platform/base/later.js";
@@ -46,7 +47,8 @@ export function handleFetch(
     connection.isFollower = true;
     connection.onNode?.();
   }
-  if (request.isolationLevel !== 0 && request.isolationLevel !== 1) return refuseFetch("UNKNOWN_SERVER_ERROR"); // the same error as in Kafka 4.3
+  // The same error as in Kafka 4.3.
+  if (request.isolationLevel !== 0 && request.isolationLevel !== 1) return refuseFetch("UNKNOWN_SERVER_ERROR");
   const round = services.fetchSessions.resolve(request, {
     version,
     nowMs: services.world.clock.nowMs(),
@@ -93,11 +95,11 @@ export function handleFetch(
   });
 }
 
-/** @param partitions one for each of `asked` */
+/** @param partitions one result for each entry of `asked` */
 function changesIn(asked: readonly SessionPartition[], partitions: readonly FetchedPartition[], incremental: boolean) {
   const changed: Found[] = [];
   for (let i = 0; i < asked.length; i++) {
-    const each = { one: asked[i], found: partitions[i] } as Found; // both are that long
+    const each = { one: asked[i], found: partitions[i] } as Found; // the arrays have equal lengths
     if (hasChanges(each, incremental)) changed.push(each);
   }
   return changed;

@@ -1,22 +1,23 @@
 /**
- * ListOffsets, versions 1-11: finds the offset of a timestamp, or of one of Kafka's special timestamps, which are negative.
+ * ListOffsets, versions 1-11: finds the offset of a timestamp, or of one of Kafka's special timestamps, which are
+ * negative.
  *
- *   v2  isolation
+ *   v2  isolation level
  *   v4  leader epochs (KIP-320)
- *   v5  OFFSET_NOT_AVAILABLE, while a new leader does not know the end yet (KIP-207)
+ *   v5  OFFSET_NOT_AVAILABLE, while a new leader has a stale high watermark (KIP-207)
  *   v7  the largest timestamp (KIP-734)
  *   v8  earliest local, v9 latest tiered, v11 earliest pending upload (KIP-405, KIP-1005, KIP-1023)
  *
  * Needs DESCRIBE on each topic.
- * Left out: version 0, which Kafka 4 also removed (KIP-896), and tiered storage lookups, which return no offset.
+ * Not supported: version 0, which Kafka 4 also removed (KIP-896), and tiered storage lookups, which return no offset.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
 
 /** The first version with each special timestamp. */
 const SPECIAL_SINCE: ReadonlyMap<bigint, number> = new Map([
-  [-1n, 1], // the end
-  [-2n, 1], // the start
+  [-1n, 1], // latest
+  [-2n, 1], // earliest
   [-3n, 7], // the largest timestamp
   [-4n, 8], // earliest local
   [-5n, 9], // latest tiered

@@ -4,14 +4,15 @@
  *   v1  null means all topics; in v0 an empty list does
  *   v4  the client can turn off auto-creation of topics
  *   v7  leader epochs (KIP-320)
- *   v8  the client's authorized operations (KIP-430); from v11 on those on the cluster are in DescribeCluster (KIP-700)
+ *   v8  the client's authorized operations (KIP-430); v11 moves cluster operations to DescribeCluster (KIP-700)
  *   v10 topic ids in the response; from v12 on also in the request, with a null name (KIP-516)
  *   v13 an error for the whole response (KIP-1102), which is not used here
  *
- * A topic that is being auto-created has LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper: a kafkajs consumer retries after no other error.
+ * A topic that is being auto-created returns LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper, because that is the only
+ * error that a kafkajs consumer retries.
  *
- * Needs DESCRIBE on each topic, and to auto-create one CREATE on it or on the cluster. Without DESCRIBE a topic is left out of a list of all topics, and denied if the
- * request names it, whether it exists or not.
+ * Needs DESCRIBE on each topic. Auto-creation needs CREATE on the topic or the cluster. Without DESCRIBE a topic is
+ * omitted from a list of all topics, and denied if the request names it, whether it exists or not.
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import type { MetadataImage, TopicImage } from "../../../controller/metadata/image.js";
@@ -61,7 +62,7 @@ function everyTopic(image: MetadataImage, request: MetadataRequest, context: Req
 
 function namedTopics(services: BrokerServices, request: MetadataRequest, context: RequestContext): readonly Topic[] {
   const requested = withoutRepeats(request.topics ?? []);
-  const hasIds = context.version === 10 || context.version === 11; // in the response, but not in the request
+  const hasIds = context.version === 10 || context.version === 11; // these versions allow ids only in the response
   if (hasIds && requested.some((one) => one.name === null || one.topicId !== NO_UUID))
     return requested.map(({ name, topicId }) => ({
       name: name ?? "",
@@ -74,7 +75,7 @@ function namedTopics(services: BrokerServices, request: MetadataRequest, context
   return topics;
 }
 
-/** A topic that is named more than once is returned once, as by Kafka. This bounds the size of the response. */
+/** Removes duplicate topics, as Kafka does. This bounds the size of the response. */
 function withoutRepeats(requested: readonly TopicRequest[]): readonly TopicRequest[] {
   return [...new Map(requested.map((one) => [`${one.topicId} ${one.name ?? ""}`, one])).values()];
 }
@@ -133,7 +134,10 @@ function operationsOn(name: string, request: MetadataRequest, context: RequestCo
   return request.includeTopicAuthorizedOperations ? authorizedOperations(context, "topic", name) : undefined;
 }
 
-/** Internal topics are not auto-created: they would lack the coordinators' settings, and retention would delete committed offsets. */
+/**
+ * Internal topics are not auto-created: they would lack the coordinators' settings, and retention would delete
+ * committed offsets.
+ */
 function isAutoCreated(name: string): boolean {
   return isTopicName(name) && !isInternalTopic(name) && name !== CLUSTER_METADATA_TOPIC;
 }

@@ -4,11 +4,11 @@
  *   v2-4  the client may set the offsets' retention; later the broker does (KIP-211)
  *   v6    leader epoch of the last record that was read (KIP-320)
  *   v7    static members (KIP-345)
- *   v9    members of the consumer protocol; GROUP_ID_NOT_FOUND, before that ILLEGAL_GENERATION (KIP-848)
+ *   v9    members of the consumer protocol; GROUP_ID_NOT_FOUND replaces ILLEGAL_GENERATION (KIP-848)
  *   v10   topics by id (KIP-848)
  *
  * Needs READ on the group and on each topic.
- * Left out: versions 0 and 1, which Kafka 4 also removed (KIP-896).
+ * Not supported: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

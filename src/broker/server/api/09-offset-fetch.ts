@@ -1,15 +1,15 @@
 /**
  * OffsetFetch, versions 1-10: returns a group's committed offsets.
  *
- *   v2   null topics mean all that the group has; an error for the whole group, before that for each partition
+ *   v2   null means all topics; a group-level error replaces per-partition errors
  *   v5   leader epochs (KIP-320)
  *   v7   UNSTABLE_OFFSET_COMMIT, if the client asks for it: an open transaction may still change the offset (KIP-447)
  *   v8   several groups (KIP-709)
- *   v9   member id and epoch of a member of the consumer protocol; offsets are returned for its current epoch only (KIP-848)
+ *   v9   member id and epoch for the consumer protocol; the epoch must be current (KIP-848)
  *   v10  topics by id (KIP-848)
  *
- * Needs DESCRIBE on each group and topic. A list of all topics leaves out those that the client may not describe.
- * Left out: version 0, which Kafka 4 also removed (KIP-896).
+ * Needs DESCRIBE on each group and topic. A list of all topics omits those that the client may not describe.
+ * Not supported: version 0, which Kafka 4 also removed (KIP-896).
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { noOffset, type FetchedOffset } from "../../groups/read-offsets.js";
@@ -90,7 +90,7 @@ async function fetchGroup(
     options,
   );
   if (!fetched.ok) return refuse(toClientError(fetched.error));
-  const found = fetched.value.values(); // one for each of `allowed`, in their order
+  const found = fetched.value.values(); // one per entry of `allowed`, in order
   return response(
     "NONE",
     topics.map(({ topic, error }) => {
@@ -101,7 +101,10 @@ async function fetchGroup(
   );
 }
 
-/** Java consumers before 3.9 do not retry COORDINATOR_NOT_AVAILABLE here. After NOT_COORDINATOR all of them look for the coordinator again, and retry. */
+/**
+ * Java consumers before 3.9 do not retry COORDINATOR_NOT_AVAILABLE here. After NOT_COORDINATOR, all versions rediscover
+ * the coordinator and retry.
+ */
 function toClientError(error: ErrorName): ErrorName {
   return error === "COORDINATOR_NOT_AVAILABLE" ? "NOT_COORDINATOR" : error;
 }

@@ -1,11 +1,12 @@
 /**
- * JoinGroup, versions 0-9: a member joins its group's next generation. The response is sent when that is complete.
+ * JoinGroup, versions 0-9: a member joins its group's next generation. The response is sent when the join phase
+ * completes.
  *
  *   v1  a separate rebalance timeout; before that the session timeout applies
  *   v4  a new member first receives its member id, and then joins with it (KIP-394)
  *   v5  static members (KIP-345)
  *   v7  the response has the protocol type, and may have no protocol
- *   v8  the member's reason (KIP-800), which the history of rebalances shows
+ *   v8  the member's reason (KIP-800), shown in the rebalance history
  *   v9  a static leader that restarts may skip the assignment (KIP-814)
  *
  * Needs READ on the group.
@@ -26,7 +27,7 @@ export const joinGroup = handler("JoinGroup", async (services, request, context)
       errorCode: errorCode(joined.error),
       generationId: joined.generation,
       protocolType: joined.protocolType,
-      protocolName: context.version >= 7 ? joined.protocolName : (joined.protocolName ?? ""), // not nullable before
+      protocolName: context.version >= 7 ? joined.protocolName : (joined.protocolName ?? ""), // not nullable before v7
       leader: joined.leader,
       skipAssignment: joined.skipAssignment,
       memberId: joined.memberId,
@@ -56,7 +57,8 @@ async function join(
   };
   const client = { clientId: context.clientId ?? "", clientHost: `/${context.connection.remoteHost}` };
   const joined = services.groups.join(groupId, member, client);
-  // The group has copied and counted the member. The members that it waits for need this request's memory to join.
+  // The group has copied the metadata and accounted for it. Release the request's memory, which the remaining members
+  // need in order to join.
   for (const protocol of protocols) Object.assign(protocol, { metadata: NO_BYTES });
   context.held?.recycle();
   context.held?.release();

@@ -1,5 +1,6 @@
 /**
- * Heartbeat, versions 0-4: keeps a member's session alive, and informs it of a rebalance. v3 added static members (KIP-345).
+ * Heartbeat, versions 0-4: keeps a member's session alive, and informs it of a rebalance. v3 added static members
+ * (KIP-345).
  *
  * Needs READ on the group.
  */

@@ -1,8 +1,8 @@
 /**
  * LeaveGroup, versions 0-5: removes members from a group, which then rebalances.
  *
- *   v3  several members, each with its own error; an admin client may remove a static member by its instance id alone (KIP-345)
- *   v5  the members' reasons (KIP-800), which the history of rebalances shows
+ *   v3  several members, with per-member errors; removal of a static member by instance id (KIP-345)
+ *   v5  the members' reasons (KIP-800), shown in the rebalance history
  *
  * Needs READ on the group.
  */

@@ -2,7 +2,7 @@
  * SyncGroup, versions 0-5: the group's leader sends all assignments, and each member receives its own.
  *
  *   v3  static members (KIP-345)
- *   v5  the member names the protocol that it expects; another one is an error (KIP-559)
+ *   v5  the member sends the expected protocol; a mismatch is an error (KIP-559)
  *
  * Needs READ on the group.
  */

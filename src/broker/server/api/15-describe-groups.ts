@@ -3,7 +3,7 @@
  *
  *   v3  the client's authorized operations (KIP-430)
  *   v4  instance ids of static members (KIP-345)
- *   v6  GROUP_ID_NOT_FOUND, with a message, for a group that does not exist; before that its state is Dead, without an error (KIP-1043)
+ *   v6  GROUP_ID_NOT_FOUND and a message for an unknown group, instead of the state Dead (KIP-1043)
  *
  * Needs DESCRIBE on each group.
  */

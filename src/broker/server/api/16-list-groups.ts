@@ -4,7 +4,8 @@
  *   v4  the groups' states, and a filter by state (KIP-518)
  *   v5  the same for types (KIP-848)
  *
- * With DESCRIBE on the cluster a client sees all groups, otherwise those that it may describe. Other brokers see all: the schema registry looks for another one.
+ * With DESCRIBE on the cluster a client sees all groups, otherwise those that it may describe. Other brokers see all
+ * groups, so that the schema registry can detect other registries.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { LongList } from "../../../protocol/wire/long-list.js";

@@ -3,7 +3,7 @@
  *
  *   v1  tokens are sent in SaslAuthenticate; after version 0 they are sent without any header (KIP-152)
  *
- * Needs no right. It is served before authentication, and again when a client re-authenticates (KIP-368).
+ * Needs no permission. It is served before authentication, and again when a client re-authenticates (KIP-368).
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

@@ -4,7 +4,8 @@
  *   v3  the client's software (KIP-511), features (KIP-584); nodes of this cluster send their session token in it
  *   v4  features whose minimum is 0 (KAFKA-17011)
  *
- * Needs no right. An unsupported version gets a response in version 0 that lists this API's versions; dispatch.ts sends it, since the body cannot be decoded.
+ * Needs no permission. An unsupported version gets a response in version 0 that lists this API's versions; dispatch.ts
+ * sends it, since the body cannot be decoded.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { ApiVersionsRequest, ApiVersionsResponse } from "../../../protocol/wire/messages/18-api-versions.js";

@@ -50,7 +50,7 @@ export const createTopics = handler("CreateTopics", async (services, request, co
   return { body: { topics: [...decided, ...refused] } };
 });
 
-/** Without the counts: their default is -1. */
+/** Omits the partition count and replication factor, which default to -1. */
 const HIDDEN = { topicConfigErrorCode: errorCode("TOPIC_AUTHORIZATION_FAILED") };
 
 function shapeOf(result: Outcome, shared: AdminResult["configs"] = []) {

@@ -5,7 +5,8 @@
  *   v5  error messages, and THROTTLING_QUOTA_EXCEEDED (KIP-599)
  *   v6  topics by id (KIP-516)
  *
- * Needs DELETE on the cluster, or DELETE and DESCRIBE on each topic. Without DESCRIBE the response does not show whether the topic exists.
+ * Needs DELETE on the cluster, or DELETE and DESCRIBE on each topic. Without DESCRIBE the response does not show
+ * whether the topic exists.
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -66,7 +67,9 @@ interface Named {
   readonly topicId: Uuid;
 }
 
-/** Why the client may not delete this topic, with the name that it may see; null if it may. */
+/**
+ * Returns null if the client may delete the topic. Otherwise returns the error, and the name if it may be disclosed.
+ */
 function denial(
   context: RequestContext,
   image: MetadataImage,

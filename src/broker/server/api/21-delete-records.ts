@@ -1,5 +1,6 @@
 /**
- * DeleteRecords, versions 0-2: raises the log start on every live replica before it responds. The versions differ in their encoding only.
+ * DeleteRecords, versions 0-2: advances the log start offset on every live replica before it responds. The versions
+ * differ in their encoding only.
  *
  * Needs DELETE on each topic.
  */

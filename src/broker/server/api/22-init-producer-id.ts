@@ -1,11 +1,15 @@
 /**
- * InitProducerId, versions 0-5: assigns a producer its id and epoch. An idempotent producer gets a new id from this broker's block, and epoch 0. A transactional one
- * gets the id of its transactional id and the next epoch, which fences earlier producers with the same transactional id.
+ * InitProducerId, versions 0-5: assigns a producer its id and epoch. An idempotent producer gets a new id from this
+ * broker's block, and epoch 0. A transactional one gets the id of its transactional id and the next epoch, which fences
+ * earlier producers with the same transactional id.
  *
- *   v3  the producer's current id and epoch (KIP-360): it goes on with the next epoch, unless it was fenced. An idempotent producer gets a new id
+ *   v3  the producer's current id and epoch (KIP-360): the epoch is bumped unless the producer was fenced, and
+ *       an idempotent producer gets a new id
  *   v4  PRODUCER_FENCED; before that INVALID_PRODUCER_EPOCH
  *
- * Needs WRITE on the transactional id; without one IDEMPOTENT_WRITE on the cluster, or WRITE on any topic (KIP-679). Left out: two-phase commit (v6, KIP-939).
+ * Needs WRITE on the transactional id. An idempotent producer needs IDEMPOTENT_WRITE on the cluster, or WRITE on any
+ * topic (KIP-679).
+ * Not supported: two-phase commit (v6, KIP-939).
  */
 import type { InitProducerIdRequest } from "../../../protocol/wire/messages/22-init-producer-id.js";
 import type { ProducerOutcome } from "../../transactions/requests.js";
@@ -30,7 +34,8 @@ async function begin(
     return { ok: false, error: "TRANSACTIONAL_ID_AUTHORIZATION_FAILED" };
   if (transactionalId === null && !context.mayWithAny("write", "topic") && !context.may("idempotent-write", "cluster"))
     return { ok: false, error: "CLUSTER_AUTHORIZATION_FAILED" };
-  if ((producerId === -1n) !== (producerEpoch === -1)) return { ok: false, error: "INVALID_REQUEST" }; // the request needs both or neither
+  // The id and epoch must both be set or both be -1.
+  if ((producerId === -1n) !== (producerEpoch === -1)) return { ok: false, error: "INVALID_REQUEST" };
   if (transactionalId !== null)
     return await services.transactions.begin({
       transactionalId,

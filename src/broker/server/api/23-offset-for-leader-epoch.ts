@@ -5,7 +5,7 @@
  *   v3  the follower's id, which is ignored
  *
  * Needs CLUSTER_ACTION, or DESCRIBE on each topic.
- * Left out: versions 0 and 1, which Kafka 4 also removed (KIP-896).
+ * Not supported: versions 0 and 1, which Kafka 4 also removed (KIP-896).
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

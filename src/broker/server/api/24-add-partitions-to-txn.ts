@@ -5,8 +5,8 @@
  *   v4  between brokers: several transactions, and verification without adding (KIP-890)
  *   v5  TRANSACTION_ABORTABLE; before that INVALID_TXN_STATE
  *
- * Up to v3 needs WRITE on the transactional id and on each topic; from v4 on CLUSTER_ACTION, or the session token of another broker. Some clients send v4 and v5 too:
- * with CLUSTER_ACTION they are served.
+ * Versions 0-3 need WRITE on the transactional id and on each topic. Later versions need CLUSTER_ACTION or the session
+ * token of another broker. Some clients send v4 and v5 too, and are served if they have CLUSTER_ACTION.
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import type { AddPartitionsToTxnRequest } from "../../../protocol/wire/messages/24-add-partitions-to-txn.js";
@@ -52,7 +52,7 @@ async function fromClient(services: BrokerServices, transaction: Transaction, co
   return await added(services, transaction, context, (topic) => context.may("write", "topic", topic));
 }
 
-/** For clients of all versions. */
+/** Handles a client's request, in any version. */
 async function added(
   services: BrokerServices,
   transaction: Transaction,
@@ -72,7 +72,7 @@ async function added(
   return results(transaction.topics, () => error, context);
 }
 
-/** For other brokers. They lead these partitions, so they exist. */
+/** Handles another broker's request. That broker leads the partitions, so they are known to exist. */
 async function verified({ transactions }: BrokerServices, transaction: Transaction, context: RequestContext) {
   const errors = await transactions.verifyPartitions(transaction, partitionsOf(transaction.topics), {
     add: !transaction.verifyOnly,
@@ -85,7 +85,7 @@ function partitionsOf(topics: Transaction["topics"]): readonly TopicPartition[] 
   return topics.flatMap(({ name, partitions }) => partitions.map((partition) => ({ topic: name, partition })));
 }
 
-/** In the order of the request. */
+/** Builds the per-partition results, in request order. */
 function results(
   topics: Transaction["topics"],
   errorOf: (one: TopicPartition) => PartitionError,

@@ -3,7 +3,8 @@
  *
  *   v2  PRODUCER_FENCED; before that INVALID_PRODUCER_EPOCH
  *
- * Needs WRITE on the transactional id and READ on the group. Clients with EndTxn 5 or later do not send it: the group coordinator adds the partition (KIP-890).
+ * Needs WRITE on the transactional id and READ on the group. Clients with EndTxn 5 or later do not send it: the group
+ * coordinator adds the partition (KIP-890).
  */
 import { coordinatorPartition } from "../../../protocol/wire/hashes.js";
 import type { AddOffsetsToTxnRequest } from "../../../protocol/wire/messages/25-add-offsets-to-txn.js";

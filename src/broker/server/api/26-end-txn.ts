@@ -1,8 +1,9 @@
 /**
- * EndTxn, versions 0-5: commits or aborts a transaction. The response is sent once the decision is committed; the markers are written afterwards.
+ * EndTxn, versions 0-5: commits or aborts a transaction. The response is sent once the decision is committed; the
+ * markers are written afterwards.
  *
  *   v2  PRODUCER_FENCED; before that INVALID_PRODUCER_EPOCH
- *   v5  the epoch rises with each transaction, and the response has the producer's next id and epoch (KIP-890)
+ *   v5  the epoch is bumped after each transaction, and the response has the producer's next id and epoch (KIP-890)
  *
  * Needs WRITE on the transactional id.
  */

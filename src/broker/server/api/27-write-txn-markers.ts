@@ -1,12 +1,15 @@
 /**
- * WriteTxnMarkers, versions 1-2: ends transactions in partitions led here. It is sent by transaction coordinators, and by admin clients that abort a hanging transaction.
+ * WriteTxnMarkers, versions 1-2: ends transactions in partitions that this broker leads. It is sent by transaction
+ * coordinators, and by admin clients that abort a hanging transaction.
  *
  *   v2 the transaction version: from 2 on the marker has the producer's next epoch (KIP-890, KIP-1228)
  *
- * Our coordinators add the time of their decision in a tagged field, which becomes the timestamp of each marker: a restore to a time then keeps a transaction whole.
+ * Kontiki's coordinators add the time of their decision in a tagged field, which becomes the timestamp of each marker,
+ * so that a point-in-time restore never splits a transaction.
  *
- * Needs CLUSTER_ACTION or ALTER on the cluster, or the session token of another broker. Each partition has its own error, which is NONE once the marker is committed. After a
- * timeout the marker may still be committed later: the sender retries, and a second marker changes nothing.
+ * Needs CLUSTER_ACTION or ALTER on the cluster, or the session token of another broker. Each partition has its own
+ * error, which is NONE once the marker is committed. After a timeout the marker may still be committed later: the
+ * sender retries, and a second marker changes nothing.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { ReplicaManager } from "../../replication/replica-manager.js";

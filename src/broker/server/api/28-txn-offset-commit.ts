@@ -1,5 +1,6 @@
 /**
- * TxnOffsetCommit, versions 0-5: stores a group's offsets, which take effect when the producer's transaction commits (KIP-98).
+ * TxnOffsetCommit, versions 0-5: stores a group's offsets, which take effect when the producer's transaction commits
+ * (KIP-98).
  *
  *   v2  leader epoch of the last record that was read (KIP-320)
  *   v3  member id and generation: a member of an earlier generation is fenced (KIP-447)
@@ -30,7 +31,7 @@ export const txnOffsetCommit = handler("TxnOffsetCommit", async (services, reque
   });
 });
 
-/** Clients before version 2 fail on a coordinator that is loading (KAFKA-7296). */
+/** Clients before version 2 treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296). */
 function inVersion(error: ErrorName, version: number): ErrorName {
   switch (error) {
     case "COORDINATOR_LOAD_IN_PROGRESS":

@@ -2,7 +2,7 @@
  * DescribeAcls, versions 1-3 (KIP-140): lists the ACLs that match a filter.
  *
  *   v1  prefixes (KIP-290)
- *   v3  rules for users (KIP-373)
+ *   v3  ACLs on user resources (KIP-373)
  *
  * Needs DESCRIBE on the cluster. A filter with unknown codes gets INVALID_REQUEST; Kafka closes the connection.
  */

@@ -1,8 +1,8 @@
 /**
- * CreateAcls, versions 1-3 (KIP-140): adds ACLs. Each has its own result; one that exists already is no error.
+ * CreateAcls, versions 1-3 (KIP-140): adds ACLs. Each has its own result; an existing ACL is not an error.
  *
  *   v1  prefixes (KIP-290)
- *   v3  rules for users (KIP-373)
+ *   v3  ACLs on user resources (KIP-373)
  *
  * Needs ALTER on the cluster.
  */

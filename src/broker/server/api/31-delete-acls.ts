@@ -2,7 +2,7 @@
  * DeleteAcls, versions 1-3 (KIP-140): removes the ACLs that match, and returns them. Each filter has its own result.
  *
  *   v1  prefixes (KIP-290)
- *   v3  rules for users (KIP-373)
+ *   v3  ACLs on user resources (KIP-373)
  *
  * Needs ALTER on the cluster.
  */
@@ -14,7 +14,7 @@ import { alterRules } from "../alter-security.js";
 import { handler } from "../handler.js";
 import { entryFields, readFilter, resourceFields } from "./access-rules.js";
 
-/** How long to wait until this broker has the newest ACLs: the filter may be meant for one that was created a moment ago. */
+/** How long to wait for up-to-date metadata, because a filter may target an ACL that was just created. */
 const UP_TO_DATE_MS = 10_000;
 
 export const deleteAcls = handler("DeleteAcls", async (services, request, context) => {

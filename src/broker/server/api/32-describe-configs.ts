@@ -4,7 +4,7 @@
  *   v3  types (KIP-569)
  *
  * Needs DESCRIBE_CONFIGS on each topic or group, and on the cluster for a broker's settings.
- * Left out: the documentation text of settings (v3), and broker logger levels.
+ * Not supported: the documentation text of settings (v3), and broker logger levels.
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { CLIENT_METRICS_SETTINGS, clientMetricsValues } from "../../../controller/metadata/client-metrics-settings.js";

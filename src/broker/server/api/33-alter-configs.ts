@@ -1,6 +1,6 @@
 /**
- * AlterConfigs, versions 0-2: replaces all settings of a resource. For old clients; newer ones use IncrementalAlterConfigs. The versions differ in their encoding
- * only.
+ * AlterConfigs, versions 0-2: replaces all settings of a resource. For old clients; newer ones use
+ * IncrementalAlterConfigs. The versions differ in their encoding only.
  *
  * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings.
  */

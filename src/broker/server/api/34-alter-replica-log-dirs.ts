@@ -1,5 +1,6 @@
 /**
- * AlterReplicaLogDirs, versions 1-2: moves replicas of this broker to another of its log directories, or says where one that it does not have yet is created.
+ * AlterReplicaLogDirs, versions 1-2: moves replicas of this broker to another of its log directories, or selects the
+ * directory for a replica that does not exist yet.
  *
  * Needs ALTER on the cluster. The response does not wait for the copies: DescribeLogDirs shows them as future replicas.
  */
@@ -15,7 +16,7 @@ export const alterReplicaLogDirs = handler("AlterReplicaLogDirs", async ({ repli
   const named = request.dirs.flatMap(({ path, topics }) =>
     topics.flatMap(({ name: topic, partitions }) => partitions.map((partition) => ({ topic, partition, path, rate }))),
   );
-  const moves = new Map(named.map((move) => [`${move.topic}/${move.partition}`, move])); // the last one counts
+  const moves = new Map(named.map((move) => [`${move.topic}/${move.partition}`, move])); // the last entry wins
   const answers = [];
   for (const move of moves.values())
     answers.push({ ...move, ...(isAllowed ? await replicas.moves.move(move) : DENIED) });

@@ -5,7 +5,8 @@
  *   v4  the volume's size (KIP-827)
  *   v5  whether the directory is cordoned (KIP-1066)
  *
- * Needs DESCRIBE on the cluster. Stray logs are listed under their folder's name, since nothing else shows that they take up space.
+ * Needs DESCRIBE on the cluster. Stray logs are listed under their directory's name, since nothing else shows that they
+ * take up space.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -81,7 +82,7 @@ export const describeLogDirs = handler("DescribeLogDirs", async (services, reque
   return { body: { results } };
 });
 
-/** Looked up, so that a question about a few costs little among 100,000. */
+/** Uses direct lookups, so that a request for a few replicas is cheap on a broker with 100,000. */
 function namedReplicas(
   replicas: BrokerServices["replicas"],
   image: MetadataImage,

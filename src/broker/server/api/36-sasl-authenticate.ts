@@ -1,9 +1,10 @@
 /**
- * SaslAuthenticate, versions 0-2: one token of the mechanism that SaslHandshake has chosen, and the server's response to it.
+ * SaslAuthenticate, versions 0-2: one token of the mechanism that SaslHandshake has chosen, and the server's response
+ * to it.
  *
  *   v1  the session's lifetime, after which the client has to re-authenticate (KIP-368)
  *
- * Needs no right. A failure is sent after `connection.failed.authentication.delay.ms`, and ends the connection.
+ * Needs no permission. A failure is sent after `connection.failed.authentication.delay.ms`, and closes the connection.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";

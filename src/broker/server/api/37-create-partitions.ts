@@ -1,5 +1,6 @@
 /**
- * CreatePartitions, versions 0-3: adds partitions to topics. The versions differ in their encoding only, but for THROTTLING_QUOTA_EXCEEDED in v3 (KIP-599).
+ * CreatePartitions, versions 0-3: adds partitions to topics. The versions differ in their encoding only, except for
+ * THROTTLING_QUOTA_EXCEEDED in v3 (KIP-599).
  *
  * Needs ALTER on each topic.
  */
@@ -22,7 +23,8 @@ export const createPartitions = handler("CreatePartitions", async (services, req
       topics: topics.map(({ name, count, assignments }) => ({
         name,
         count,
-        assignments: assignments?.map((one) => one.brokerIds as readonly NodeId[]) ?? null, // the controller checks whether these brokers exist
+        // The controller checks whether these brokers exist.
+        assignments: assignments?.map((one) => one.brokerIds as readonly NodeId[]) ?? null,
       })),
     }),
   });

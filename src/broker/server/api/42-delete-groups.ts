@@ -1,5 +1,6 @@
 /**
- * DeleteGroups, versions 0-2: deletes groups without members, with their offsets. The versions differ in their encoding only.
+ * DeleteGroups, versions 0-2: deletes groups without members, with their offsets. The versions differ in their encoding
+ * only.
  *
  * Needs DELETE on each group. A group that is named twice has one result.
  */

@@ -1,9 +1,9 @@
 /**
- * IncrementalAlterConfigs, versions 0-1 (KIP-339): sets, deletes, appends to or subtracts from single settings. Each resource has its own result. The versions differ in
- * their encoding only.
+ * IncrementalAlterConfigs, versions 0-1 (KIP-339): sets, deletes, appends to or subtracts from individual settings.
+ * Each resource has its own result. The versions differ in their encoding only.
  *
  * Needs ALTER_CONFIGS on each topic or group, and on the cluster for a broker's settings.
- * Left out: changing broker logger levels.
+ * Not supported: changing broker logger levels.
  */
 import type { Outcome } from "../admin.js";
 import { handler } from "../handler.js";

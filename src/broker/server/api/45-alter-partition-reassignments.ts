@@ -1,5 +1,6 @@
 /**
- * AlterPartitionReassignments, versions 0-1 (KIP-455): changes the replicas of partitions; null cancels a reassignment in progress.
+ * AlterPartitionReassignments, versions 0-1 (KIP-455): changes the replicas of partitions; null cancels a reassignment
+ * in progress.
  *
  *   v1  can forbid a change of the replication factor (KIP-860)
  *
@@ -11,7 +12,10 @@ import { DENIED } from "../access.js";
 import { adminDeadline, DONE, resultAt, splitDuplicates, type Outcome } from "../admin.js";
 import { handler } from "../handler.js";
 
-/** Partitions in one command to the controller. Kafka's tool sends all partitions in one request, and other commands must not wait for them. */
+/**
+ * Maximum partitions per controller command. Kafka's tool sends all partitions in one request, which must not delay
+ * other commands.
+ */
 const COMMAND_PARTITIONS = 1_000;
 
 export const alterPartitionReassignments = handler(
@@ -50,7 +54,7 @@ export const alterPartitionReassignments = handler(
         adminDeadline(request.timeoutMs),
       );
       partitions.forEach((one, i) => results.set(keyOf(one), resultAt(reply, i)));
-      if (reply.error !== null) break; // there is no controller now: the remaining partitions are not sent
+      if (reply.error !== null) break; // the controller is unavailable, so skip the remaining partitions
     }
     return response(DONE, (key) => results.get(key) ?? NOT_SENT);
   },

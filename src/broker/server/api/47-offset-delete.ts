@@ -18,7 +18,7 @@ export const offsetDelete = handler("OffsetDelete", async (services, request, co
   const { error, each } = await services.groups.deleteOffsets(groupId, partitions);
   if (error !== "NONE") return refuse(error);
 
-  const errors = each.values(); // one for each of `partitions`, in their order
+  const errors = each.values(); // one per entry of `partitions`, in order
   const errorOf = (allowed: boolean) => (allowed ? (errors.next().value ?? "NONE") : "TOPIC_AUTHORIZATION_FAILED");
   return {
     body: {

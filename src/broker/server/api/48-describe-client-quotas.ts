@@ -1,5 +1,6 @@
 /**
- * DescribeClientQuotas, versions 0-1 (KIP-546): lists the quotas of the entities that match a filter. The versions differ in their encoding only.
+ * DescribeClientQuotas, versions 0-1 (KIP-546): lists the quotas of the entities that match a filter. The versions
+ * differ in their encoding only.
  *
  * Needs DESCRIBE_CONFIGS on the cluster.
  */

@@ -1,5 +1,6 @@
 /**
- * AlterClientQuotas, versions 0-1 (KIP-546): sets and removes quotas. Each entity has its own result. The versions differ in their encoding only.
+ * AlterClientQuotas, versions 0-1 (KIP-546): sets and removes quotas. Each entity has its own result. The versions
+ * differ in their encoding only.
  *
  * Needs ALTER_CONFIGS on the cluster. Unlike in Kafka, an entity of type ip has to be an address, not a host name.
  */
@@ -26,7 +27,7 @@ export const alterClientQuotas = handler("AlterClientQuotas", async (services, {
   return { body: { entries: altered.map(([{ entity }, outcome]) => ({ entity, ...errorFields(outcome) })) } };
 });
 
-/** An entity that is named twice is not changed: it is not clear which of the two is meant. */
+/** Rejects an entity that appears twice, because the intended change is ambiguous. */
 function validated(entries: readonly Entry[]): Verdicts {
   const verdicts = entries.map((entry) => [entry, validate(entry)] as const);
   const keyOf = ({ type, name }: SecurityAlteration) => `${type}/${name}`;

@@ -1,5 +1,6 @@
 /**
- * DescribeUserScramCredentials, version 0: lists users with passwords, their mechanisms and iterations (KIP-554). Hashes and salts are never returned.
+ * DescribeUserScramCredentials, version 0: lists users with passwords, their mechanisms and iterations (KIP-554).
+ * Hashes and salts are never returned.
  *
  * Needs DESCRIBE on the cluster.
  */

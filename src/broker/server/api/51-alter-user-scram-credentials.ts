@@ -1,6 +1,7 @@
 /**
- * AlterUserScramCredentials, version 0: sets and removes users' passwords, which the client has salted and hashed (KIP-554). A user's changes are applied together or not
- * at all. Unlike in Kafka, both mechanisms of a user may change in one request, as `kafka-configs.sh` sends them.
+ * AlterUserScramCredentials, version 0: sets and removes users' passwords, which the client has salted and hashed
+ * (KIP-554). A user's changes are atomic. Unlike in Kafka, both mechanisms of a user may change in one request, as
+ * `kafka-configs.sh` sends them.
  *
  * Needs ALTER on the cluster. Authenticated connections stay open, for up to connections.max.reauth.ms.
  */

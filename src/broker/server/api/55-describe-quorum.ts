@@ -1,7 +1,8 @@
 /**
- * DescribeQuorum, versions 0-2 (KIP-595): the active controller's view of voters and observers. The only partition is __cluster_metadata-0.
+ * DescribeQuorum, versions 0-2 (KIP-595): the active controller's view of voters and observers. The only partition is
+ * __cluster_metadata-0.
  *
- *   v1  times of the last fetch and of being caught up (KIP-836)
+ *   v1  last fetch and last caught-up timestamps (KIP-836)
  *   v2  directory ids, messages, the voters' addresses (KIP-853)
  *
  * Needs DESCRIBE on the cluster.
@@ -13,7 +14,7 @@ import { CLUSTER_DENIED } from "../access.js";
 import { handler } from "../handler.js";
 import { NO_QUORUM } from "../quorum-apis.js";
 
-/** Short, since the response matters most while the quorum has no leader: then it says why (version 2). */
+/** Short, because the response matters most when the quorum has no leader. Version 2 then reports why. */
 const DEADLINE_MS = 900;
 const UNKNOWN_PARTITION = {
   errorCode: errorCode("UNKNOWN_TOPIC_OR_PARTITION"),

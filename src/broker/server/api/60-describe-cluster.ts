@@ -1,10 +1,10 @@
 /**
  * DescribeCluster, versions 0-2 (KIP-700).
  *
- *   v1  the endpoint type (KIP-919), here always that of a broker
+ *   v1  the endpoint type (KIP-919), which must be "broker"
  *   v2  can include fenced brokers (KIP-1073)
  *
- * Needs no right. Without DESCRIBE on the cluster the list of authorized operations is empty.
+ * Needs no permission. Without DESCRIBE on the cluster the list of authorized operations is empty.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { authorizedOnCluster } from "../access.js";

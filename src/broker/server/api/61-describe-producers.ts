@@ -1,13 +1,13 @@
 /**
- * DescribeProducers, version 0: a partition's producers, and their open transactions (KIP-664). Every replica serves it, so that the replicas of a partition can be
- * compared.
+ * DescribeProducers, version 0: a partition's producers, and their open transactions (KIP-664). Every replica serves
+ * it, so that the replicas of a partition can be compared.
  *
  * Needs READ on each topic.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
 
-/** A response lists this many producers. Beyond that, a partition lists only those with an open transaction. */
+/** Maximum producers per response. Beyond this limit, only producers with an open transaction are listed. */
 const LISTED_MAX = 10_000;
 const INCOMPLETE = `the response has reached the limit of ${LISTED_MAX} producers: producers without an open transaction may be omitted`;
 

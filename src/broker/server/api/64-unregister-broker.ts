@@ -1,5 +1,6 @@
 /**
- * UnregisterBroker, version 0: removes the registration of a broker that will not come back. Any broker forwards it to the active controller.
+ * UnregisterBroker, version 0: removes the registration of a decommissioned broker. Any broker forwards it to the
+ * active controller.
  *
  * Needs ALTER on the cluster.
  */

@@ -1,6 +1,6 @@
 /**
- * DescribeTransactions, version 0 (KIP-664): the state of transactional ids. Needs DESCRIBE on each, and on the topics in the response; another broker of the
- * cluster sees everything.
+ * DescribeTransactions, version 0 (KIP-664): the state of transactional ids. Needs DESCRIBE on each, and on the topics
+ * in the response; another broker of the cluster sees everything.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { handler } from "../handler.js";

@@ -4,7 +4,8 @@
  *   v1  a filter by the transaction's duration (KIP-994)
  *   v2  a filter by a regular expression, which has to match the whole id (KIP-1152)
  *
- * Lists the ids that the client may DESCRIBE; another broker of the cluster sees all. Unknown states in the filter are returned, and match nothing.
+ * Lists the ids that the client may DESCRIBE; another broker of the cluster sees all. Unknown states in the filter are
+ * returned, and match nothing.
  */
 import { EncodedList } from "../../../protocol/wire/encoded-list.js";
 import { Matcher } from "../../groups/consumer/patterns/matcher.js";
@@ -26,7 +27,9 @@ export const listTransactions = handler("ListTransactions", async (services, req
   const matcher = pattern === "" ? null : matcherOf(pattern);
   if (matcher === "invalid") return refuse("INVALID_REGULAR_EXPRESSION");
   const sender = peers.linkState(context.connection);
-  if (sender === "late") return refuse("COORDINATOR_NOT_AVAILABLE"); // the request may be meant for a broker that had our address before: it would take missing ids for lost ones
+  // The request may be meant for a previous broker at this address, so the sender would wrongly conclude that missing
+  // ids were lost.
+  if (sender === "late") return refuse("COORDINATOR_NOT_AVAILABLE");
   const filter = { states: stateFilters, producerIds: producerIdFilters, longerThanMs: Number(durationFilter) };
   const found = await transactions.collect(
     filter,

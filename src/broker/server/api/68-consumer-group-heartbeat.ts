@@ -1,10 +1,12 @@
 /**
- * ConsumerGroupHeartbeat, versions 0-1: a member of the consumer protocol joins (epoch 0), keeps its session alive, reports its partitions, and leaves (epoch -1; -2 for a
- * static member that will come back). The response has its assignment (KIP-848).
+ * ConsumerGroupHeartbeat, versions 0-1: a member of the consumer protocol joins (epoch 0), keeps its session alive,
+ * reports its partitions, and leaves (epoch -1; -2 for a static member that will come back). The response has its
+ * assignment (KIP-848).
  *
  *   v1  subscription by regular expression; the client generates its member id (KIP-1082)
  *
- * Needs READ on the group, and DESCRIBE on the topics that it names. With a regular expression the member gets the topics that it may describe.
+ * Needs READ on the group, and DESCRIBE on the topics that it names. With a regular expression the member gets the
+ * topics that it may describe.
  */
 import { listed, partitionsOf } from "../../groups/consumer/partitions.js";
 import { refuse, type Refusal } from "../../groups/member.js";
@@ -69,7 +71,7 @@ function refusal(
   return wrong === null ? null : refuse("INVALID_REQUEST", wrong);
 }
 
-/** Why Kafka refuses such a request too, in a sentence. */
+/** Performs Kafka's request validation. Returns the error message, or null if the request is valid. */
 function whatIsWrong(request: ConsumerGroupHeartbeatRequest, version: number): string | null {
   const { memberEpoch: epoch, instanceId, topicPartitions, subscribedTopicNames, subscribedTopicRegex } = request;
   if (request.groupId === "") return "A group id cannot be empty.";

@@ -1,9 +1,11 @@
 /**
- * ConsumerGroupDescribe, versions 0-1: describes groups of the consumer protocol, and their members' current and target assignments (KIP-848).
+ * ConsumerGroupDescribe, versions 0-1: describes groups of the consumer protocol, and their members' current and target
+ * assignments (KIP-848).
  *
  *   v1  each member's protocol (KIP-1099)
  *
- * Needs DESCRIBE on each group, and on all topics that its members read. Classic groups are not found: use DescribeGroups for them.
+ * Needs DESCRIBE on each group, and on all topics that its members read. Classic groups are not found: use
+ * DescribeGroups for them.
  */
 import type { ConsumerGroupDescription, NamedPartitions } from "../../groups/consumer/describe.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";

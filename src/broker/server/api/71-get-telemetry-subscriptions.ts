@@ -1,7 +1,9 @@
 /**
- * GetTelemetrySubscriptions, version 0 (KIP-714): tells a client which of its metrics to push, and gives it an instance id if it has none.
+ * GetTelemetrySubscriptions, version 0 (KIP-714): tells a client which of its metrics to push, and gives it an instance
+ * id if it has none.
  *
- * Needs no right. Sums are asked for as running totals, where Kafka asks for deltas: Prometheus wants totals, and they stay right when a client turns to another broker.
+ * Needs no permission. Unlike Kafka, it requests cumulative sums instead of deltas, because Prometheus expects them and
+ * they stay correct when a client switches to another broker.
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { errorCode } from "../../../protocol/wire/errors.js";

@@ -1,14 +1,14 @@
 /**
- * PushTelemetry, version 0 (KIP-714): takes a client's metrics.
+ * PushTelemetry, version 0 (KIP-714): receives a client's metrics.
  *
- * Needs no right. Only what a subscription asks of this client is kept.
+ * Needs no permission. Only metrics that match one of the client's subscriptions are stored.
  */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { handler } from "../handler.js";
 import { identityOf } from "../telemetry/subscriptions.js";
 
-/** Kafka gives these ids to nobody. */
+/** Reserved UUIDs, which Kafka never assigns. */
 const RESERVED: readonly string[] = [NO_UUID, "AAAAAAAAAAAAAAAAAAAAAQ"];
 
 export const pushTelemetry = handler("PushTelemetry", ({ telemetry }, request, context) => {

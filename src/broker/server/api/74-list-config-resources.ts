@@ -15,7 +15,10 @@ type Names = (image: MetadataImage, listener: string) => readonly string[];
 
 const BROKER_LOGGER = 8;
 
-/** Groups and client metrics are listed if they have settings of their own; topics and brokers always, also brokers that are down. */
+/**
+ * Groups and client metrics are listed only if they have overrides. All topics and brokers are listed, including fenced
+ * brokers.
+ */
 const LISTS: ReadonlyMap<number, Names> = new Map<number, Names>([
   [RESOURCE_TYPE.group, (image) => image.configured("group")],
   [RESOURCE_TYPE["client-metrics"], (image) => image.configured("client-metrics")],

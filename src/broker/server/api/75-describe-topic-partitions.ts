@@ -1,7 +1,8 @@
 /**
- * DescribeTopicPartitions, version 0 (KIP-966): describes topics in pages, sorted by name, with eligible leader replicas.
+ * DescribeTopicPartitions, version 0 (KIP-966): describes topics in pages, sorted by name, with eligible leader
+ * replicas.
  *
- * Needs DESCRIBE on each topic. A list of all topics leaves out those that the client may not describe.
+ * Needs DESCRIBE on each topic. A list of all topics omits those that the client may not describe.
  */
 import { isInternalTopic } from "../../../controller/metadata/topic-name.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
@@ -19,8 +20,9 @@ export const describeTopicPartitions = handler("DescribeTopicPartitions", (servi
   const asked = new Set(request.topics.map(({ name }) => name));
   const all = asked.size === 0;
   const refused = (name: string, error: ErrorName) => ({ name, errorCode: errorCode(error) });
+  // The cursor does not belong to this request.
   if (cursor !== null && (cursor.partitionIndex < 0 || (!all && !asked.has(cursor.topicName))))
-    return { body: { topics: request.topics.map(({ name }) => refused(name, "INVALID_REQUEST")) } }; // the cursor does not belong to this request
+    return { body: { topics: request.topics.map(({ name }) => refused(name, "INVALID_REQUEST")) } };
   const names = all ? Array.from(image.topics(), (topic) => topic.name) : [...asked].sort();
   const wanted = cursor === null ? names : names.filter((name) => name >= cursor.topicName);
 

@@ -1,6 +1,6 @@
 /**
- * ShareGroupHeartbeat, version 1: a member of a share group joins (epoch 0), keeps its session alive, and leaves (epoch -1). The response has its assignment (KIP-932).
- * Version 0 was for early access, and Kafka has dropped it.
+ * ShareGroupHeartbeat, version 1: a member of a share group joins (epoch 0), keeps its session alive, and leaves (epoch
+ * -1). The response has its assignment (KIP-932). Version 0 was for early access, and Kafka has dropped it.
  *
  * Needs READ on the group, and DESCRIBE on the topics that it names.
  */
@@ -49,7 +49,7 @@ function refusal(request: ShareGroupHeartbeatRequest, context: RequestContext): 
   return wrong === null ? null : refuse("INVALID_REQUEST", wrong);
 }
 
-/** Why Kafka refuses such a request too, in a sentence. */
+/** Performs Kafka's request validation. Returns the error message, or null if the request is valid. */
 function whatIsWrong(request: ShareGroupHeartbeatRequest): string | null {
   const { groupId, memberId, memberEpoch: epoch, rackId, subscribedTopicNames } = request;
   if (groupId.trim() === "") return "A group id cannot be empty.";

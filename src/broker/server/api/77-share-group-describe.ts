@@ -1,7 +1,8 @@
 /**
  * ShareGroupDescribe, version 1: describes share groups, and their members' assignments (KIP-932).
  *
- * Needs DESCRIBE on each group, and on all topics that its members read. Groups of other kinds are not found. A group that is named twice is described once.
+ * Needs DESCRIBE on each group, and on all topics that its members read. Groups of other kinds are not found. A group
+ * that is named twice is described once.
  */
 import { NO_GROUP_ID } from "../../groups/member.js";
 import type { ShareGroupDescription } from "../../groups/share/describe.js";

@@ -1,10 +1,12 @@
 /**
- * ShareFetch, versions 1-2: a member of a share group acknowledges records, and acquires more from the partitions of its share session (KIP-932). Epoch 0 opens the session,
- * -1 closes it. A response lists the partitions that have records, an error or acknowledgements, and those that are new in the session.
+ * ShareFetch, versions 1-2: a member of a share group acknowledges records, and acquires more from the partitions of
+ * its share session (KIP-932). Epoch 0 opens the session,
+ * -1 closes it. A response lists the partitions that have records, an error or acknowledgements, and those that are new
+ * in the session.
  *
- *   v2  a strict limit of records (KIP-1206); renewed locks, in a request that fetches nothing (KIP-1222)
+ *   v2  a strict record limit (KIP-1206); lock renewal, in a request that fetches nothing (KIP-1222)
  *
- * Needs READ on the group and on each topic. As in Kafka, the leader does not ask whether the member is in the group.
+ * Needs READ on the group and on each topic. As in Kafka, the leader does not check whether the member is in the group.
  */
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
@@ -29,7 +31,8 @@ export const shareFetch = handler("ShareFetch", async (services, request, contex
   const { share, coordination } = services;
   const session = sessionOf(services, request, context);
   if ("error" in session) {
-    if (session.error === "SHARE_SESSION_LIMIT_REACHED") await waitOrClose(services, request, context); // clients retry at once
+    // Delay the error, because clients retry without backoff.
+    if (session.error === "SHARE_SESSION_LIMIT_REACHED") await waitOrClose(services, request, context);
     return { body: errorFields(session) };
   }
   const check = partitionCheck(coordination.image, context);
@@ -56,7 +59,7 @@ function sessionOf(
   const wrong = whatIsWrong(request);
   if (wrong !== null) return refusal("INVALID_REQUEST", wrong);
   if (epoch === INITIAL_EPOCH && context.connection.isFinished === true)
-    return refusal("SHARE_SESSION_NOT_FOUND", "The connection is closing."); // nothing might end the session
+    return refusal("SHARE_SESSION_NOT_FOUND", "The connection is closing."); // the session could leak
   const session = epoch === INITIAL_EPOCH ? sessions.open(member, context.connection) : sessions.resume(member, epoch);
   if ("error" in session || epoch === FINAL_EPOCH) return session;
   const added = request.topics.flatMap(({ topicId, partitions }) =>
@@ -86,7 +89,7 @@ function whatIsWrong(request: ShareFetchRequest): string | null {
   return shareAcquireMode === 0 || shareAcquireMode === 1 ? null : `Unknown acquire mode ${shareAcquireMode}.`;
 }
 
-/** Notes what the member is sent. */
+/** Builds the response rows, and records in the session which error was reported for each partition. */
 function rowsOf(partitions: readonly Fetched[], acknowledged: readonly AcknowledgedPartition[]): readonly Row[] {
   const rows = new Map<string, Row>();
   for (const fetched of partitions) {

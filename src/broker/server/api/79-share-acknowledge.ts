@@ -1,8 +1,9 @@
 /**
- * ShareAcknowledge, versions 1-2: a member of a share group accepts, releases or rejects records that it holds (KIP-932). With epoch -1 it also closes its session, which
- * releases the rest. The response comes once the acknowledgements are committed.
+ * ShareAcknowledge, versions 1-2: a member of a share group accepts, releases or rejects records that it holds
+ * (KIP-932). With epoch -1 it also closes its session, which releases the rest. The response is sent after the
+ * acknowledgements are committed.
  *
- *   v2  renewed locks (KIP-1222)
+ *   v2  lock renewal (KIP-1222)
  *
  * Needs READ on the group and on each topic.
  */
@@ -19,7 +20,7 @@ export const shareAcknowledge = handler("ShareAcknowledge", async (services, req
   if ("error" in session) return { body: errorFields(session) };
   const acknowledging = acknowledgeAll(services, session, request, partitionCheck(coordination.image, context));
   if (request.shareSessionEpoch === FINAL_EPOCH) share.sessions.close(session);
-  context.admit(); // they have taken effect: pipelined requests share a write
+  context.admit(); // the acknowledgements are applied, so pipelined requests can start and share the write
   const listed = listPartitions(services, context, await acknowledging, ({ refusal }) => ({
     fields: errorFields(refusal ?? NO_ERROR),
     refusals: [refusal],

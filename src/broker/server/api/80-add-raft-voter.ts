@@ -28,7 +28,8 @@ export const addRaftVoter = handler("AddRaftVoter", async (services, request, co
       },
     };
   const withinMs = adminDeadline(request.timeoutMs);
-  const voter = { id: voterId as NodeId, directoryId: voterDirectoryId, host: listener.host, port: listener.port }; // the controller validates it
+  // The controller validates it.
+  const voter = { id: voterId as NodeId, directoryId: voterDirectoryId, host: listener.host, port: listener.port };
   const whenCommitted = context.version === 0 || request.ackWhenCommitted;
   const { error, message } = await quorum.changeVoters(
     { kind: "add-voter", clusterId, voter, whenCommitted, withinMs },

@@ -1,7 +1,8 @@
 /**
- * InitializeShareGroupState, version 0: a group coordinator replaces the state of share partitions by an empty one (KIP-932).
+ * InitializeShareGroupState, version 0: a group coordinator resets the state of share partitions (KIP-932).
  *
- * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Unlike in Kafka, the stored state epoch changes nothing: the request is a retry.
+ * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Unlike in Kafka, a request with the
+ * stored state epoch is treated as a retry and changes nothing.
  */
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";

@@ -1,5 +1,6 @@
 /**
- * ReadShareGroupState, version 0: a partition's leader reads the state of its share partitions, and fences the leaders before it (KIP-932).
+ * ReadShareGroupState, version 0: a partition's leader reads the state of its share partitions, and fences earlier
+ * leaders (KIP-932).
  *
  * Needs CLUSTER_ACTION on the cluster, or the session token of another broker.
  */

@@ -1,5 +1,5 @@
 /**
- * WriteShareGroupState, versions 0-1: a partition's leader stores what has changed in its share partitions (KIP-932).
+ * WriteShareGroupState, versions 0-1: a partition's leader stores changes to its share partitions (KIP-932).
  *
  *   v1  the number of completed records, for the lag (KIP-1226)
  *

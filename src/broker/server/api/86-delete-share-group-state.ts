@@ -1,7 +1,8 @@
 /**
  * DeleteShareGroupState, version 0: a group coordinator deletes the state of share partitions (KIP-932).
  *
- * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Our brokers name a state epoch, so that a request that is late deletes nothing newer.
+ * Needs CLUSTER_ACTION on the cluster, or the session token of another broker. Kontiki's brokers send a state epoch, so
+ * that a delayed request cannot delete newer state.
  */
 import { handler } from "../handler.js";
 import { serveShareState } from "./share-state.js";

@@ -1,5 +1,5 @@
 /**
- * ReadShareGroupStateSummary, versions 0-1: the start offsets of share partitions. It fences nobody (KIP-932).
+ * ReadShareGroupStateSummary, versions 0-1: the start offsets of share partitions. It does not fence leaders (KIP-932).
  *
  *   v1  the number of completed records, for the lag (KIP-1226)
  *

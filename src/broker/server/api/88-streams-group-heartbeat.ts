@@ -1,9 +1,12 @@
 /**
- * StreamsGroupHeartbeat, version 0: a thread of Kafka Streams joins its group with the topology (epoch 0), keeps its session alive, reports its tasks, and leaves (epoch -1).
- * The response has its tasks, the group's statuses, and the endpoints for interactive queries (KIP-1071).
+ * StreamsGroupHeartbeat, version 0: a Kafka Streams thread joins its group with the topology (epoch 0), keeps its
+ * session alive, reports its tasks, and leaves (epoch -1). The response has its tasks, the group's statuses, and the
+ * endpoints for interactive queries (KIP-1071).
  *
- * Needs READ on the group, and DESCRIBE on all topics of the topology. Internal topics are created if the client has CREATE on the cluster or on each of them.
- * Refused as by Kafka 4.3: static members, regular expressions for source topics, warm-up tasks, offsets of tasks, and a changed topology.
+ * Needs READ on the group, and DESCRIBE on all topics of the topology. Internal topics are created if the client has
+ * CREATE on the cluster or on each of them.
+ * Rejected, as in Kafka 4.3: static members, regular expressions for source topics, warm-up tasks, task offsets, and a
+ * changed topology.
  */
 import { refuse, type Refusal } from "../../groups/member.js";
 import { WAITING_INTERVAL_MS, type Heartbeat } from "../../groups/streams/heartbeat.js";
@@ -29,7 +32,10 @@ import type { BrokerServices } from "../services.js";
 
 const LEAVES = -1;
 const CLIENT_TAGS_MAX = 100;
-/** Texts quote what clients have sent. One that is too long for the protocol would cost each member of the group its connection. */
+/**
+ * Messages quote client input, so they are truncated. A string that is too long to encode would disconnect every member
+ * of the group.
+ */
 const TEXT_MAX_LENGTH = 2_000;
 const cut = (text: string) => text.slice(0, TEXT_MAX_LENGTH);
 
@@ -62,7 +68,7 @@ export const streamsGroupHeartbeat = handler("StreamsGroupHeartbeat", async (ser
   };
 });
 
-/** Begins to create the topics, with the client's permissions and quota. @returns what stands in the way, or null */
+/** Starts creating the topics, subject to the client's permissions and quota. @returns an error message, or null */
 function createMissing(services: BrokerServices, context: RequestContext, topics: readonly InternalTopic[]) {
   const names = topics.map(({ name }) => name);
   const denied = context.could("create", "cluster")
@@ -100,7 +106,7 @@ function asHeartbeat(request: StreamsGroupHeartbeatRequest, context: RequestCont
   };
 }
 
-/** In the order of Kafka's checks. */
+/** Validates the request, in the same order as Kafka. */
 function refusal(request: StreamsGroupHeartbeatRequest, context: RequestContext): Refusal | null {
   const { topology } = request;
   if (!context.may("read", "group", request.groupId)) return refuse(DENIED.group.error, DENIED.group.message);

@@ -1,5 +1,6 @@
 /**
- * StreamsGroupDescribe, version 0: describes streams groups, their topologies, and their members' current and target tasks (KIP-1071).
+ * StreamsGroupDescribe, version 0: describes streams groups, their topologies, and their members' current and target
+ * tasks (KIP-1071).
  *
  * Needs DESCRIBE on each group, and on all topics of its topology. Groups of other kinds are not found.
  */

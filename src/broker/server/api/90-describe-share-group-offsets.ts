@@ -1,9 +1,10 @@
 /**
- * DescribeShareGroupOffsets, versions 0-1: the start offsets of share groups, below which every record is done (KIP-932).
+ * DescribeShareGroupOffsets, versions 0-1: the start offsets of share groups, below which every record is done
+ * (KIP-932).
  *
  *   v1  the lag (KIP-1226)
  *
- * A tagged field of ours asks for the numbers of records that were given up.
+ * A Kontiki-specific tagged field requests the counts of records whose delivery was given up.
  *
  * Needs DESCRIBE on each group and topic. A client that asks for all topics of a group gets those that it may describe.
  */
@@ -20,7 +21,7 @@ import { eachGroup } from "./each-group.js";
 
 type AskedGroup = DescribeShareGroupOffsetsRequest["groups"][number];
 
-/** Otherwise a few bytes of a request would ask for all partitions of a group, a million times. */
+/** Duplicates are rejected. Otherwise a small request could ask for all of a group's partitions a million times. */
 const REPEATED = { error: "INVALID_REQUEST", message: "The request contains this group more than once." } as const;
 
 export const describeShareGroupOffsets = handler("DescribeShareGroupOffsets", async (services, request, context) => {

@@ -1,6 +1,7 @@
 /**
- * AlterShareGroupOffsets, version 0: sets the start offsets of a share group without members, and forgets what was delivered from these partitions. It creates a group that
- * does not exist (KIP-932). Of a partition that is named twice the last offset counts.
+ * AlterShareGroupOffsets, version 0: sets the start offsets of a share group without members, and discards the delivery
+ * state of these partitions. It creates the group if it does not exist (KIP-932). If a partition appears twice, the
+ * last offset wins.
  *
  * Needs READ on the group and on each topic.
  */

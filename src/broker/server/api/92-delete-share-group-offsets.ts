@@ -1,5 +1,6 @@
 /**
- * DeleteShareGroupOffsets, version 0: a share group without members forgets its progress in topics. It begins there by `share.auto.offset.reset` again (KIP-932).
+ * DeleteShareGroupOffsets, version 0: deletes an empty share group's offsets for the given topics, so that
+ * `share.auto.offset.reset` applies again (KIP-932).
  *
  * Needs DELETE on the group, and READ on each topic.
  */

@@ -1,4 +1,4 @@
-/** Converts ACLs and their filters between requests and our types. */
+/** Converts ACLs and ACL filters between the wire format and internal types. */
 import type { DescribeAclsRequest } from "../../../protocol/wire/messages/29-describe-acls.js";
 import type { CreateAclsRequest } from "../../../protocol/wire/messages/30-create-acls.js";
 import type { Acl, AclEntry, AclFilter, Resource } from "../../../protocol/security/acl/acl.js";
@@ -34,7 +34,7 @@ export function readFilter(requested: DescribeAclsRequest): AclFilter | Outcome 
   return { type, pattern, name, principal, host, operation, permission };
 }
 
-/** A new rule has to name each of its parts: "any" is for filters only. */
+/** A new ACL must specify every field. ANY is valid only in filters. */
 export function readRule(requested: Creation): Acl | Outcome {
   const { resourceName: name, principal, host } = requested;
   const type = named<AclResourceType>(RESOURCE_CODES, requested.resourceType) ?? null;
@@ -51,7 +51,7 @@ export function readRule(requested: Creation): Acl | Outcome {
   return { type, pattern, name, permission, operation, host, principal };
 }
 
-/** A rule's fields in responses. */
+/** An ACL's resource fields in responses. */
 export function resourceFields({ type, pattern, name }: Resource) {
   return { resourceType: RESOURCE_CODES[type], resourceName: name, patternType: PATTERN_CODES[pattern] };
 }
@@ -65,7 +65,7 @@ export function entryFields({ principal, host, operation, permission }: AclEntry
   };
 }
 
-/** Null: any. Undefined: unknown code. */
+/** Returns the code's name, null for ANY, or undefined for an unknown code. */
 function named<Name extends string>(codes: { readonly [name in Name]: number }, code: number): Name | null | undefined {
   if (code === ANY) return null;
   return (Object.keys(codes) as Name[]).find((name) => codes[name] === code); // all keys are names

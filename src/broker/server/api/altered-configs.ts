@@ -1,4 +1,7 @@
-/** Shared by AlterConfigs and IncrementalAlterConfigs: validates the resources, and sends the changes of the valid ones to the controller. */
+/**
+ * Shared by AlterConfigs and IncrementalAlterConfigs: validates the resources, and sends the changes of the valid ones
+ * to the controller.
+ */
 import type { AdminCommand } from "../../../controller/coordination/admin.js";
 import type { ConfigType } from "../../../controller/metadata/image.js";
 import { topicNameFault } from "../../../controller/metadata/topic-name.js";
@@ -19,7 +22,7 @@ interface Resource {
 const DEADLINE_MS = 30_000;
 const DUPLICATE: Outcome = { error: "INVALID_REQUEST", message: "Each resource must appear at most once." };
 
-/** A resource that is named twice is not changed: it is not clear which change is meant. */
+/** Rejects a resource that appears twice, because the intended change is ambiguous. */
 export async function alterResources<R extends Resource, Change>(
   { coordination }: BrokerServices,
   context: RequestContext,
@@ -45,7 +48,7 @@ export async function alterResources<R extends Resource, Change>(
   return { body: { responses } };
 }
 
-/** The type of a valid resource, or why it is refused. */
+/** Returns the type of a valid resource, or the error. */
 function typeOf(context: RequestContext, { resourceType, resourceName, configs }: Resource): ConfigType | Outcome {
   const type = configTypeOf(resourceType);
   if (type === null)

@@ -1,4 +1,7 @@
-/** Shared by CreateTopics and CreatePartitions: sends what the client may do to the controller, and lists what is refused before that. */
+/**
+ * Shared by CreateTopics and CreatePartitions: sends the permitted changes to the controller, and lists the topics that
+ * were rejected locally.
+ */
 import type { AdminCommand } from "../../../controller/coordination/admin.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { DENIED } from "../access.js";
@@ -15,7 +18,7 @@ export async function alterTopics<Topic extends { readonly name: string }>(
     readonly isAllowed: (name: string) => boolean;
     /** The first version with THROTTLING_QUOTA_EXCEEDED. */
     readonly strictSince: number;
-    /** How many it creates. */
+    /** The number of partitions that the request creates for the topic. */
     readonly partitions: (topic: Topic) => number;
     readonly command: (topics: readonly Topic[]) => AdminCommand;
   },

@@ -1,4 +1,7 @@
-/** Shared by OffsetCommit and TxnOffsetCommit: commits the offsets of the topics that the client may use, and returns an error for each partition. */
+/**
+ * Shared by OffsetCommit and TxnOffsetCommit: commits the offsets of the topics that the client may use, and returns an
+ * error for each partition.
+ */
 import type { GroupCoordinator } from "../../groups/coordinator.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 import type { TxnOffsetCommitRequest } from "../../../protocol/wire/messages/28-txn-offset-commit.js";
@@ -22,7 +25,7 @@ export async function commitOffsets(
       metadata: one.committedMetadata ?? "",
     }));
   });
-  const errors = (await commit(offsets)).values(); // one for each of `offsets`, in their order
+  const errors = (await commit(offsets)).values(); // one per entry of `offsets`, in order
   return commitResponse(topics, (topic) => named[topic]?.error ?? errors.next().value ?? "NONE");
 }
 
@@ -30,7 +33,7 @@ export function commitResponse(topics: Topics, errorOf: (topic: number) => Error
   return {
     body: {
       topics: topics.map((topic, i) => ({
-        ...topic, // its name or id
+        ...topic, // the topic's name or id
         partitions: topic.partitions.map(({ partitionIndex }) => ({
           partitionIndex,
           errorCode: errorCode(errorOf(i)),

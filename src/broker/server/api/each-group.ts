@@ -1,15 +1,15 @@
-/** Serves the groups of one request in slices, and limits how much state the response repeats. */
+/** Processes the groups of one request in time slices, and limits how much group state the response contains. */
 import { usableHeapBytes } from "../../../platform/world/memory-shares.js";
 import type { BrokerServices } from "../services.js";
 
-/** Groups that wait for a commit at the same time. Their responses are built in one turn. */
+/** Limits the groups that wait for a commit concurrently. Their responses are built in one event loop iteration. */
 const WINDOW = { groups: 500, bytes: 512 * 1024 };
 /** The state that one response may list, as a fraction of the heap. */
 const HEAP_FRACTION = 1 / 16;
 const STATE_MIN_BYTES = 4 * 1024 * 1024;
 const STEPS_PER_GROUP = 20;
 
-/** For a group that does not fit into the response. Admin clients ask again for the groups with this error. */
+/** The error for a group that does not fit in the response. Admin clients retry these groups. */
 export const ASK_AGAIN = "COORDINATOR_LOAD_IN_PROGRESS";
 
 export interface GroupReads<Item, Result> {
@@ -18,7 +18,7 @@ export interface GroupReads<Item, Result> {
   readonly serve: (item: Item, fits: boolean) => Promise<Result>;
   /** Whether the response lists all offsets of the group. Otherwise only a repeated group counts towards the limit. */
   readonly listsOffsets?: (item: Item) => boolean;
-  /** Receives the results in order, which are then not returned. */
+  /** If set, receives the results in order, and the returned array is empty. */
   readonly take?: (result: Result) => void;
 }
 

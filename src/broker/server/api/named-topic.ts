@@ -1,4 +1,7 @@
-/** Resolves a topic in OffsetCommit and OffsetFetch, which name it by id from version 10 on (KIP-848), and checks the client's right to it. */
+/**
+ * Resolves a topic in OffsetCommit and OffsetFetch, which name it by id from version 10 on (KIP-848), and authorizes
+ * access to it.
+ */
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { Operation } from "../authorizer.js";

@@ -1,4 +1,4 @@
-/** What the five APIs of the share coordinator have in common: who may ask, and one result for each partition, in the order of the request. */
+/** Shared by the five share coordinator APIs: authorization, and per-partition results in request order. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { refusal, type Sender } from "../../share/state/coordinator.js";
@@ -17,7 +17,10 @@ interface Request<Partition> {
   readonly topics: readonly { readonly topicId: Uuid; readonly partitions: readonly Partition[] }[];
 }
 
-/** The next request of the connection begins once all partitions are decided. As in Kafka, a request without a group id, or with a topic without partitions, has no results. */
+/**
+ * The connection's next request starts once all partitions are processed, without waiting for the commit. As in Kafka,
+ * a request without a group id, or with a topic without partitions, has no results.
+ */
 export async function serveShareState<Partition extends { readonly partition: number }, Fields extends object>(
   services: BrokerServices,
   { groupId, topics }: Request<Partition>,
@@ -45,7 +48,7 @@ export async function serveShareState<Partition extends { readonly partition: nu
   return { body: { results: await Promise.all(results) } };
 }
 
-/** Null if it is denied, also for a link that its broker has replaced by a newer one. */
+/** Returns null if the sender is not authorized, or is a broker that has since replaced this connection. */
 function senderOf({ peers }: BrokerServices, context: RequestContext): Sender | null {
   const link = peers.linkState(context.connection);
   if (link === "peer") return { linkedMs: context.connection.sinceMs };

@@ -1,9 +1,10 @@
 /**
- * The errors that each transactional API may return, as in Apache Kafka 4.3. Its clients can handle these; any other error is fatal to the producer.
+ * The errors that each transactional API may return, as in Apache Kafka 4.3. Its clients can handle these; any other
+ * error is fatal to the producer.
  */
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
 
-/** Clients look for the coordinator again, or wait for it, and retry. */
+/** Clients retry after these errors, rediscovering the coordinator if necessary. */
 const UNAVAILABLE = ["NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS"] as const;
 const CHANGE = [
   ...UNAVAILABLE,

@@ -1,8 +1,10 @@
 /**
- * ExportCredentials and ImportCredentials, version 0, APIs of ours: the SCRAM credentials as they are stored, so that passwords work after a restore.
+ * ExportCredentials and ImportCredentials, version 0 (Kontiki-specific): transfer stored SCRAM credentials, so that
+ * passwords work after a restore.
  *
- * They do not let anybody log in, but passwords can be guessed against them. So the export needs ALTER and DESCRIBE_CONFIGS on the cluster, and, whatever the
- * authorizer grants, a client that has logged in. The import needs ALTER on the cluster, like AlterUserScramCredentials.
+ * Stored credentials are not enough to authenticate, but they allow offline password guessing. The export therefore
+ * needs ALTER and DESCRIBE_CONFIGS on the cluster, and an authenticated client regardless of ACLs. The import needs
+ * ALTER on the cluster, like AlterUserScramCredentials.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { errorFields } from "../../../protocol/wire/errors.js";

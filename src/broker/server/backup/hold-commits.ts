@@ -1,6 +1,7 @@
 /**
- * HoldCommits, version 0, an API of ours: transactions that are coordinated here wait with their commit, until the hold is ended, expires, or its connection closes. The
- * response comes once those that were decided before have all their markers. With a negative time it only waits for that, and holds nothing.
+ * HoldCommits, version 0 (Kontiki-specific): pauses this coordinator's transaction commits until the hold is released,
+ * expires, or loses its connection. The response is sent once all markers of already decided transactions are written.
+ * A negative duration only waits for those markers, without pausing commits.
  *
  * Needs CLUSTER_ACTION or ALTER on the cluster, like WriteTxnMarkers.
  */

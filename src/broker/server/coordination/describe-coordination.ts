@@ -1,6 +1,6 @@
 /**
- * DescribeCoordination, version 0, an API of ours: each controller's own role, term, vote and log, or what this broker sees of ZooKeeper. It needs no leader, and responds
- * within a second.
+ * DescribeCoordination, version 0 (Kontiki-specific): each controller's role, term, vote and log, or this broker's view
+ * of ZooKeeper. It works without a quorum leader, and responds within a second.
  *
  * Needs DESCRIBE on the cluster.
  */

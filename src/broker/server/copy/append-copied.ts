@@ -1,8 +1,10 @@
 /**
- * AppendCopied, version 0, an API of ours: appends batches of another cluster at their own offsets, for `kontiki copy`.
+ * AppendCopied, version 0 (Kontiki-specific): appends batches from another cluster at their original offsets, for
+ * `kontiki copy`.
  *
- * Needs WRITE and ALTER on each topic: the batches keep their timestamps and compression whatever the topic's settings say, and may skip offsets. They count against the
- * client's producer_byte_rate. The next request of the connection begins after the response.
+ * Needs WRITE and ALTER on each topic: the batches keep their timestamps and compression regardless of the topic's
+ * settings, and may skip offsets. They count against the client's producer_byte_rate. The next request of the
+ * connection begins after the response.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import { adminDeadline } from "../admin.js";

@@ -1,5 +1,6 @@
 /**
- * ReplaceLogDir, version 0, an API of ours: this broker uses the empty disk in the folder of a failed one, for `kontiki disks replace`.
+ * ReplaceLogDir, version 0 (Kontiki-specific): starts using an empty disk at the path of a failed log directory, for
+ * `kontiki disks replace`.
  *
  * Needs ALTER on the cluster. The response does not wait until the replicas are fetched again.
  */

@@ -1,9 +1,9 @@
 /**
- * The events of all nodes, as one broker gathers them. It asks each of them itself, so it needs neither a quorum nor its session. How a node fails to answer is an
- * answer too: it tells a killed node from a frozen one, and from one that is cut off.
+ * Collects the events of all nodes. The broker queries each node directly, so it needs neither a quorum nor a
+ * controller session. The way a request fails distinguishes killed, frozen and partitioned nodes.
  *
- *   client ──DescribeEvents──▶ broker ─┬─ DescribeEvents, own only ──▶ each other broker, on the inter-broker listener
- *                                      └─ Events ─────────────────────▶ each controller of the quorum, on its port
+ *   client ──DescribeEvents──▶ broker ─┬─ DescribeEvents (`ownOnly`) ─▶ each other broker's inter-broker listener
+ *                                      └─ Events ─────────────────────▶ each controller's port
  */
 import { asBuffer } from "../../../platform/base/bytes.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -22,7 +22,7 @@ import type { Report } from "./merge.js";
 import { select, type EventQuery, type Selection } from "./select.js";
 import { ANSWER_MS, Turns } from "./turns.js";
 
-/** The port of a node that has not answered by then is dialled, for the rest of its time. */
+/** If a node has not responded after this time, its port is probed for the rest of the timeout. */
 const DOUBT_MS = 400;
 const GATHERINGS_MAX = 64;
 
@@ -60,7 +60,7 @@ export class ClusterEvents {
     });
   }
 
-  /** What this broker has noted itself. Null while too many clients ask at once. */
+  /** This broker's own events, or null if there are too many concurrent requests. */
   async own(query: EventQuery): Promise<readonly Report[] | null> {
     const { nodeId: node, coordination } = this.parts;
     const selection = await this.#turns.take(() => select(this.world.events, node, query));
@@ -70,7 +70,7 @@ export class ClusterEvents {
     return [{ source: { node, role: "broker", reach: "answered", state }, ...selection }];
   }
 
-  /** Brokers first, each in the order of ids. Null while too many clients ask at once. */
+  /** All nodes' events, brokers first and sorted by id, or null if there are too many concurrent requests. */
   async gather(query: EventQuery): Promise<readonly Report[] | null> {
     const own = await this.own(query);
     if (own === null || this.#gatherings >= GATHERINGS_MAX) return null;
@@ -95,7 +95,7 @@ export class ClusterEvents {
     const view = response?.errorCode === 0 ? viewIn(response.json) : null;
     if (view === null) return null;
     const { by, events, hasMore, sources } = view;
-    const state = sources[0]?.state; // missing if it has not taken this broker for one
+    const state = sources[0]?.state; // missing if the peer did not recognize this node as a broker
     if (by !== id || state === undefined) return null;
     return { noted: events.map((event) => ({ event, batch: null })), hasMore, state };
   }
@@ -110,7 +110,7 @@ export class ClusterEvents {
   async #report(node: NodeId, role: EventSource["role"], at: RpcAddress, ask: () => Promise<Answer | null>) {
     const { clock, network } = this.world;
     const beganMs = clock.nowMs();
-    // A connection may just have ended for the timeout of an earlier request.
+    // Retry once, because an earlier request's timeout may just have closed the connection.
     const asked = ask().then((answer) => answer ?? (clock.nowMs() - beganMs < ANSWER_MS ? ask() : null));
     const answered = ({ state, ...selection }: Answer): Report => ({
       source: { node, role, reach: "answered", state },
@@ -127,17 +127,20 @@ export class ClusterEvents {
   }
 }
 
-/** @param hasWaited the request has timed out. One to a process that is gone fails at once, so a refused dial proves nothing then. */
+/**
+ * @param hasWaited whether the request timed out. A request to a dead process fails immediately, so after a timeout a
+ *   refused connection proves nothing.
+ */
 function reachOf(dial: DialEnd, hasWaited: boolean): Reach {
   if (dial === null) return hasWaited ? "silent" : "declined";
   if (dial === "refused") return hasWaited ? "silent" : "refused";
   return dial === "nameless" ? "refused" : "unreachable";
 }
 
-/** Null if it cannot be read: that must not end the broker that asks. */
+/** Returns null for a malformed response, which must not crash this broker. */
 function viewIn(json: Uint8Array): EventsView | null {
   try {
-    const view = JSON.parse(asBuffer(json).toString()) as EventsView; // as describe-events.ts makes it
+    const view = JSON.parse(asBuffer(json).toString()) as EventsView; // the format that describe-events.ts writes
     return Array.isArray(view.events) && Array.isArray(view.sources) ? view : null;
   } catch {
     return null;

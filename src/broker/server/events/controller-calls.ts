@@ -1,4 +1,4 @@
-/** How a broker asks any controller of the quorum for its events, and how that answers. */
+/** The client and server of the RPC with which a broker reads a controller's events. */
 import { callOnce, serveCalls } from "../../../controller/coordination/calls/single-call.js";
 import type { SourceState } from "../../../platform/base/events.js";
 import type { RpcAddress } from "../../../platform/world/rpc.js";

@@ -1,7 +1,9 @@
 /**
- * DescribeEvents, version 0, an API of ours: what has happened to nodes and partitions, and why. This broker answers for all nodes, and says which did not answer.
+ * DescribeEvents, version 0 (Kontiki-specific): recent node and partition events, with their causes. This broker
+ * queries all nodes, and reports which did not respond.
  *
- * Events of a topic need DESCRIBE on it, those of nodes DESCRIBE on the cluster. What the client may not see is left out; it is refused if that is all that it asks for.
+ * Topic events need DESCRIBE on the topic, and node events DESCRIBE on the cluster. Unauthorized events are omitted,
+ * and the request is denied if it asks only for those.
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { NODE } from "../../../protocol/security/principal.js";

@@ -1,14 +1,14 @@
-/** Makes one time line of what several nodes have noted. Pure. */
+/** Pure functions that merge the events of several nodes into one timeline. */
 import type { ClusterEvent, EventSource, NodeEvent } from "../../../platform/base/events.js";
 import { SLOW_SYNC_MS } from "../../../platform/world/slow-syncs.js";
 import type { Selection } from "./select.js";
 
-/** What one role of one node has answered. */
+/** The response of one broker or controller. */
 export interface Report extends Selection {
   readonly source: EventSource;
 }
 
-/** @param limit of nodes, and of partitions */
+/** @param limit applies separately to node events and partition events */
 export function merge(
   reports: readonly Report[],
   limit: number,
@@ -23,11 +23,14 @@ export function merge(
   };
 }
 
-/** All controllers of a quorum note each batch of metadata. The one that has decided it knows why; of the others, the first has the best time. */
+/**
+ * Deduplicates events, since every controller records each metadata batch. Prefers the controller that wrote the batch,
+ * which knows the cause, and otherwise the earliest timestamp.
+ */
 function eachBatchOnce(reports: readonly Report[]): ClusterEvent[] {
   const best = new Map<number, { readonly report: Report; readonly rank: number }>();
   const sharedBatch = (report: Report, { batch }: Report["noted"][number]) =>
-    report.source.role === "controller" ? batch : null; // with ZooKeeper each controller counts positions anew
+    report.source.role === "controller" ? batch : null; // in ZooKeeper mode, positions restart with each controller
   for (const report of reports)
     for (const one of report.noted) {
       const batch = sharedBatch(report, one);
@@ -47,7 +50,7 @@ function eachBatchOnce(reports: readonly Report[]): ClusterEvent[] {
   );
 }
 
-/** A sync seems slow, too, if the node was frozen meanwhile. */
+/** Removes slow fsync events that a process pause explains. */
 function withoutFalseSlowDisks(events: readonly ClusterEvent[]): ClusterEvent[] {
   const pauses = events.filter((event) => event.kind === "node-paused");
   return events.filter(
@@ -62,7 +65,7 @@ function withoutFalseSlowDisks(events: readonly ClusterEvent[]): ClusterEvent[] 
   );
 }
 
-/** A leader only sees that a follower is behind. The follower knows whether its disk was slow, or still hangs. */
+/** Adds the follower's disk delay to each lag event. The leader that recorded the event cannot see that cause. */
 export function withDiskTimes(
   events: readonly ClusterEvent[],
   sources: readonly EventSource[],
@@ -88,7 +91,7 @@ function diskWait(event: NodeEvent) {
   return forMs === null ? [] : [{ node: event.node, atMs: event.atMs, forMs }];
 }
 
-/** Of two stretches of time that end at `atMs`. */
+/** Whether two intervals overlap. Each is given by its end (`atMs`) and its duration. */
 function overlaps(a: { readonly atMs: number }, aMs: number, b: { readonly atMs: number }, bMs: number): boolean {
   return a.atMs - aMs <= b.atMs && b.atMs - bMs <= a.atMs;
 }

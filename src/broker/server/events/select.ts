@@ -1,4 +1,4 @@
-/** Picks the events that a query asks for from one ring. */
+/** Selects the events that match a query from one node's ring buffer. */
 import type { ClusterEvent, PartitionEvent, PartitionFacts } from "../../../platform/base/events.js";
 import {
   WHOLE_TOPIC,
@@ -16,7 +16,7 @@ export interface EventQuery {
   readonly ofNodes: boolean;
   readonly ofPartitions: boolean;
   readonly sinceMs: number;
-  /** Of nodes, and of partitions. */
+  /** Applies separately to node events and partition events. */
   readonly limit: number;
 }
 
@@ -24,15 +24,18 @@ export interface Selection {
   /** Oldest first. */
   readonly noted: readonly { readonly event: ClusterEvent; readonly batch: Batch | null }[];
   readonly hasMore: boolean;
-  /** Batches up to these positions are too old for the query, or for its limit. A controller that was frozen has noted them later. */
+  /**
+   * Metadata batches up to these positions fall outside the query's time range or limit. A controller that was frozen
+   * may have recorded them with later timestamps.
+   */
   readonly tooOld?: { readonly ofNodes: number; readonly ofPartitions: number };
 }
 
 export const LIMIT_MAX = 2_000;
-/** Of one event. With the limit above, a node's answer stays within some MB. */
+/** Limits per event. Together with `LIMIT_MAX`, they keep a node's response within a few MB. */
 const LISTED_MAX = { topics: 10, partitions: 200 };
 
-/** @param by the node that has this ring */
+/** @param by the id of the node that owns the ring buffer */
 export function select(ring: EventRing, by: number, query: EventQuery): Selection {
   const { node, sinceMs } = query;
   const limit = Math.min(query.limit, LIMIT_MAX);
@@ -105,7 +108,7 @@ function listedOf(
   };
 }
 
-/** The nodes that it is about. */
+/** The nodes that the event concerns. */
 function nodesOf(facts: PartitionFacts, by: number): readonly (number | null)[] {
   switch (facts.kind) {
     case "topic-created":

@@ -1,12 +1,13 @@
 /**
- * Reading full rings takes tens of milliseconds, any client may ask for it, and the node has heartbeats to answer. So readers take turns, with a rest after each.
+ * Serializes reads of the event ring buffers, with a pause after each. A full read takes tens of milliseconds and any
+ * client can request it, so unthrottled reads would delay heartbeats.
  */
 import { Semaphore } from "../../../platform/base/semaphore.js";
 import type { Clock } from "../../../platform/world/clock.js";
 
-/** A node has so long to answer. Whoever has waited longer is no longer waited for. */
+/** The response timeout. Reads that were queued for longer are skipped, because the requester has timed out. */
 export const ANSWER_MS = 1_000;
-/** In relation to what a read took: a third of the thread at most. The limit is for a node that was frozen meanwhile. */
+/** Pausing for twice the read time limits reads to a third of the thread. The cap covers a process freeze mid-read. */
 const REST = { times: 2, maxMs: 200 };
 
 export class Turns {
@@ -15,7 +16,7 @@ export class Turns {
 
   constructor(readonly clock: Pick<Clock, "nowMs" | "sleep" | "yield">) {}
 
-  /** @returns null if its turn has come too late */
+  /** @returns null if the read timed out in the queue */
   take<T>(read: () => T): Promise<T | null> {
     const { clock } = this;
     const askedMs = clock.nowMs();

@@ -1,7 +1,8 @@
 /**
- * A follower's fetch in a session. Only partitions that have moved, and those that the request lists, are checked, so the cost of a fetch does not grow with the number
- * of partitions. Sent records are not sent again before the follower lists the partition with its next offset: until they are synced it leaves the partition out, and
- * fetches the others. (To send them twice would do no harm: the follower ignores what it did not request.)
+ * Handles a follower's Fetch in a session. Only changed or explicitly listed partitions are checked, so the cost does
+ * not grow with the partition count. After records are sent, a partition is skipped until the follower lists its next
+ * offset, which lets the follower fetch other partitions during the fsync. Resending would be harmless, because the
+ * follower ignores records that it did not request.
  */
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import { HIGH_WATERMARK_WAIT_MS } from "../../replication/leader/leader-view.js";
@@ -20,7 +21,8 @@ export async function followerFetch(
 ): Promise<FetchResult> {
   const { clock } = services.world;
   const deadline = clock.nowMs() + request.maxWaitMs;
-  session.wake?.(); // a follower has one fetch at a time: an earlier one that still waits has lost its connection
+  // A follower has one Fetch at a time, so an earlier Fetch that is still waiting has lost its connection.
+  session.wake?.();
   for (const one of listed) {
     one.awaited = false;
     session.dirty.add(one);
@@ -48,7 +50,8 @@ export async function followerFetch(
       memory: connection.memory,
       onCancel: () => undefined,
     });
-    const each = checked.map((one, i): Found => ({ one, found: read.partitions[i] as FetchedPartition })); // one for each item
+    // One for each item.
+    const each = checked.map((one, i): Found => ({ one, found: read.partitions[i] as FetchedPartition }));
     const bytes = each.reduce((sum, { found }) => sum + found.bytes, 0);
     const urgent = bytes >= Math.max(1, request.minBytes) || !incremental || each.some(isUrgent);
     const nowMs = clock.nowMs();
@@ -58,7 +61,7 @@ export async function followerFetch(
 
     if (!urgent && leftMs > 0 && !isCutShort) {
       read.release();
-      const moved = session.dirty.size > 0; // during the read
+      const moved = session.dirty.size > 0; // a partition changed during the read
       for (const { one } of unsent) session.dirty.add(one);
       const held = each.filter(({ found }) => found.heldMs > 0);
       const heldMs = held.reduce((ms, { found }) => Math.min(ms, found.heldMs), Infinity);
@@ -69,10 +72,11 @@ export async function followerFetch(
 
     for (const forget of forgets) forget?.();
     for (const { one, found } of each) {
+      // Its records were not sent.
       if (found.bytes > 0) {
         one.awaited = true;
-        session.dirty.delete(one); // it may have moved during the read
-      } else if ((bytes > 0 || found.heldMs > 0) && found.writtenEnd > one.fetchOffset) session.dirty.add(one); // there was no room for it
+        session.dirty.delete(one); // it may have been marked dirty during the read
+      } else if ((bytes > 0 || found.heldMs > 0) && found.writtenEnd > one.fetchOffset) session.dirty.add(one);
     }
     const changed = each.filter((one) => hasChanges(one, incremental));
     rememberSent(changed);
@@ -81,7 +85,10 @@ export async function followerFetch(
   }
 }
 
-/** Is there something that must not wait until the deadline for more bytes? A new log start must not: DeleteRecords waits until all followers have it. */
+/**
+ * Whether the result must be sent without waiting for more bytes. A new log start offset is urgent, because
+ * DeleteRecords waits until all followers have it.
+ */
 function isUrgent({ one, found }: Found): boolean {
   return found.error !== "NONE" || found.diverging !== null || found.logStart !== one.sentLogStart;
 }
@@ -92,7 +99,7 @@ function mark(session: Session, one: SessionPartition): void {
   session.wake?.();
 }
 
-/** Resolves at the end of the tick in which a partition has moved, or after `leftMs`. */
+/** Resolves at the end of the tick in which a partition changes, or after `leftMs`. */
 function moveOrDeadline({ world }: FetchServices, session: Session, leftMs: number): Promise<void> {
   return new Promise((resolve) => {
     const timer = world.clock.after(leftMs, () => {

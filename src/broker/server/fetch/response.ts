@@ -1,4 +1,4 @@
-/** Converts the partitions of a fetch into reads of their replicas, and the results into a response. */
+/** Builds a Fetch response from the results of replica reads. */
 import { NO_UUID } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { errorCode, type ErrorName } from "../../../protocol/wire/errors.js";
@@ -27,14 +27,20 @@ export function refuseFetch(error: ErrorName): FetchResult {
   return { body: { errorCode: errorCode(error), sessionId: 0 }, release: () => undefined };
 }
 
-/** A full response lists every partition; an incremental one those with records, an error, a preferred replica, or another high watermark or log start than was sent before. */
+/**
+ * A full response lists every partition. An incremental response lists only partitions with records, an error, a
+ * preferred replica, or a changed high watermark or log start offset.
+ */
 export function hasChanges({ one, found }: Found, incremental: boolean): boolean {
   if (!incremental || found.error !== "NONE" || found.diverging !== null || found.bytes > 0) return true;
   if (found.preferred !== null) return true;
   return found.highWatermark !== one.sentHighWatermark || found.logStart !== one.sentLogStart;
 }
 
-/** Remembers what the response has. A reader whose log diverges only truncates it, so the rest is sent again with its next fetch. */
+/**
+ * Records the offsets in the response. A reader with a diverging log only truncates and ignores them, so they are
+ * resent in the next response.
+ */
 export function rememberSent(changed: readonly Found[]): void {
   for (const { one, found } of changed) {
     const taken = found.diverging === null;
@@ -67,7 +73,8 @@ export function fetchBody(
 
 function partitionData(partitionIndex: number, found: FetchedPartition, version: number) {
   const { aborted, diverging, currentLeader } = found;
-  const isUnknown = found.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE; // and would not be retried
+  // Older clients do not recognize this error, and would not retry it.
+  const isUnknown = found.error === "KAFKA_STORAGE_ERROR" && version < STORAGE_ERROR_SINCE;
   return {
     partitionIndex,
     errorCode: errorCode(isUnknown ? "NOT_LEADER_OR_FOLLOWER" : found.error),

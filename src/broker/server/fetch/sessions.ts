@@ -1,10 +1,10 @@
 /**
- * Incremental fetch sessions (KIP-227): the request and the response list only what has changed. Sessions are a cache: a reader whose session was evicted
- * begins another one. A request has the session's id and its next epoch:
+ * Incremental fetch sessions (KIP-227): the request and the response list only what has changed. Sessions are a cache:
+ * a reader whose session was evicted starts a new session. A request has the session's id and its next epoch:
  *
  *   0, -1   a full fetch without a session          id, -1   ends that session; a full fetch
  *   0, 0    a full fetch that begins a session      id, 0    ends that session; a full fetch that begins another
- *   id, n   only what has changed since request n - 1, from 1 on
+ *   id, n   only the changes since request n - 1, where n >= 1
  */
 import { NO_UUID, type Uuid } from "../../../platform/base/ids.js";
 import { MemoryShare } from "../../../platform/world/memory.js";
@@ -12,12 +12,12 @@ import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { FetchRequest } from "../../../protocol/wire/messages/01-fetch.js";
 import type { FetchItem } from "../../replication/replicas.js";
 
-/** Neither an offset, nor the -1 of an error. */
+/** A sentinel that differs from every offset, and from the -1 in error responses. */
 export const NEVER_SENT = -2;
 
 export interface SessionPartition extends FetchItem {
   readonly key: string;
-  readonly topic: string; // "" when asked for by id
+  readonly topic: string; // "" if requested by id
   readonly topicId: Uuid;
   readonly partition: number;
   maxBytes: number;
@@ -25,33 +25,35 @@ export interface SessionPartition extends FetchItem {
   logStart: bigint;
   currentEpoch: number;
   lastFetchedEpoch: number;
-  /** As in the last response, or NEVER_SENT. */
+  /** The value in the last response, or `NEVER_SENT`. */
   sentHighWatermark: number;
   sentLogStart: number;
-  /** Of a follower: records from `fetchOffset` on were sent. Nothing more is sent before it lists its next offset. */
+  /**
+   * Followers only: records from `fetchOffset` were sent. No more are sent until the follower lists its next offset.
+   */
   awaited: boolean;
 }
 
 export interface Session {
   readonly id: number;
-  epoch: number; // expected next
+  epoch: number; // the next expected epoch
   readonly usesIds: boolean;
   /** The follower; null for a consumer's session. */
   readonly replica: number | null;
   readonly createdMs: number;
   usedMs: number;
-  /** Its part of the memory share. Followers' sessions are not counted: they are part of what a replica costs. */
+  /** Bytes charged to the memory share. Follower sessions are exempt, since they count as part of a replica's cost. */
   bytes: number;
   partitions: Map<string, SessionPartition>;
-  /** Of a follower: partitions that may have changes, longest waiting first. */
+  /** Followers only: partitions that may have changes, longest waiting first. */
   readonly dirty: Set<SessionPartition>;
-  /** Of a follower: unsubscribes from each partition. */
+  /** Followers only: the unsubscribe function for each partition. */
   readonly watches: Map<SessionPartition, () => void>;
   /** Set while a fetch waits. */
   wake: (() => void) | null;
 }
 
-/** The partitions of one request, with those of its session. */
+/** One Fetch request, combined with the partitions of its session. */
 export interface Round {
   readonly error: ErrorName;
   readonly sessionId: number;
@@ -67,7 +69,7 @@ export interface Round {
 
 const EVICT_AFTER_MS = 120_000;
 const FINAL_EPOCH = -1;
-/** Heap for a partition with its last lookup, without the topic's name. */
+/** The heap usage of a partition and its cached lookup, excluding the topic name. */
 const PARTITION_BYTES = 700;
 
 const bytesOf = ({ topic }: SessionPartition) => PARTITION_BYTES + 2 * topic.length;
@@ -78,7 +80,7 @@ export class FetchSessions {
 
   /**
    * @param slots the current max.incremental.fetch.session.cache.slots
-   * @param draw a fraction from 0 to 1, for an id that is hard to guess
+   * @param draw returns a random number from 0 to 1, for unguessable session ids
    */
   constructor(
     readonly slots: () => number,
@@ -142,10 +144,13 @@ export class FetchSessions {
       if (known === undefined) session.partitions.set(key, one);
       if (known === undefined) addedBytes += bytesOf(one);
       named.push(known ?? one);
-      if (known !== undefined && known.currentEpoch !== one.currentEpoch) known.sentHighWatermark = NEVER_SENT; // a follower resets it with each leader epoch
-      if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT; // it may have dropped the last response, and its consumers would wait for the next record
+      // A follower forgets the leader's high watermark when the leader epoch changes.
+      if (known !== undefined && known.currentEpoch !== one.currentEpoch) known.sentHighWatermark = NEVER_SENT;
+      // The follower may have dropped the last response. Resend the high watermark, or its consumers would wait until
+      // the next record.
+      if (known?.fetchOffset === one.fetchOffset && session.replica !== null) known.sentHighWatermark = NEVER_SENT;
       if (known !== undefined && session.replica !== null && Number(one.logStart) < known.sentLogStart)
-        known.sentLogStart = NEVER_SENT; // it came while the follower was truncating its log, and was not applied
+        known.sentLogStart = NEVER_SENT; // the follower was truncating, and did not apply the log start offset
       if (known === undefined) continue;
       known.maxBytes = one.maxBytes;
       known.fetchOffset = one.fetchOffset;
@@ -155,7 +160,8 @@ export class FetchSessions {
       known.lastLookup = null;
     }
     if (!this.#grow(session, addedBytes)) return refuse("FETCH_SESSION_ID_NOT_FOUND");
-    const partitions = session.replica !== null ? [] : [...session.partitions.values()]; // a follower's are checked when they change
+    // A follower's partitions are checked only when they change.
+    const partitions = session.replica !== null ? [] : [...session.partitions.values()];
     return {
       error: "NONE",
       sessionId: session.id,
@@ -168,8 +174,9 @@ export class FetchSessions {
   }
 
   /**
-   * The response will be empty because of a quota, and the reader will fetch the same offsets again. A session that began with this request ends, since its reader has not
-   * received its partitions. @returns the session id for the response
+   * Called when a quota forces an empty response, so the client will fetch the same offsets again. A session created by
+   * this request is closed, because the client never received its full response.
+   * @returns the session id for the response
    */
   withhold({ sessionId, incremental }: Round): number {
     if (incremental) return sessionId;
@@ -177,7 +184,7 @@ export class FetchSessions {
     return 0;
   }
 
-  /** Evicts unused sessions as needed. @returns false if this one was ended instead: its consumer sends full fetches */
+  /** Evicts idle sessions as needed. @returns false if this session was closed instead, which forces full fetches */
   #grow(session: Session, bytes: number): boolean {
     if (session.replica !== null || bytes === 0) return true;
     for (const one of this.#sessions.values()) {
@@ -203,7 +210,9 @@ export class FetchSessions {
     session.dirty.clear();
   }
 
-  /** Evicts the session that was unused longest; for a follower also a consumer's session in use. */
+  /**
+   * Creates a session, evicting the longest idle one if needed. A follower may also evict an active consumer session.
+   */
   #begin(usesIds: boolean, options: { readonly nowMs: number; readonly replica: number | null }): Session | null {
     // A follower has one session: an earlier one belonged to a connection that has ended.
     if (options.replica !== null)

@@ -1,6 +1,7 @@
 /**
- * GiveUpPartition, version 0, an API of ours: describes a partition's replicas and this broker's copy, or gives up what is lost. Any broker forwards that to the active
- * controller; only the leader can give up damaged records of its own log.
+ * GiveUpPartition, version 0 (Kontiki-specific): describes a partition's replicas and this broker's copy, or accepts
+ * the loss of unrecoverable records. Any broker forwards that decision to the active controller, but only the leader
+ * can discard corrupt records in its own log.
  *
  * Needs ALTER on the cluster.
  */
@@ -95,7 +96,7 @@ async function giveUp(services: BrokerServices, p: PartitionImage, request: Give
   const firstBefore = firstNewOffset(coordination.image, request.topic, partition);
   const outcome = resultAt(await coordination.admin(command, WITHIN_MS), 0, TOO_OLD);
   if (p.leader === null && outcome.error === "REQUEST_TIMED_OUT") {
-    // A broker that begins the log on another disk registers again for it, which may cut the answer off.
+    // A broker that recreates the log on another disk registers again, which may cause the response to be lost.
     const now = coordination.image.topicById(topicId)?.partition(partition) ?? p;
     const isRaised = firstNewOffset(coordination.image, request.topic, partition) > firstBefore;
     if (isRaised || (waitsForEnds(now) && !waitsForEnds(p))) return DONE;

@@ -1,8 +1,9 @@
 /**
- * DescribeRebalances, version 0, an API of ours: the last rebalances of a group with their causes, who is awaited now, and what each member has done last. Unlike other
- * reads it does not wait until the coordinator is confirmed, so it answers without a quorum too.
+ * DescribeRebalances, version 0 (Kontiki-specific): a group's recent rebalances and their causes, the members that it
+ * is waiting for, and each member's last activity. Unlike other reads, it does not confirm the coordinator's
+ * leadership, so it works without a quorum.
  *
- * Needs DESCRIBE on the group. Topics without DESCRIBE are not named.
+ * Needs DESCRIBE on the group. Topic names are hidden without DESCRIBE on the topic.
  */
 import { errorCode, errorFields } from "../../../protocol/wire/errors.js";
 import { DENIED } from "../access.js";

@@ -18,7 +18,7 @@ const REPEATABLE: ReadonlySet<number> = new Set(
   APIS.filter(({ name }) => /^(Metadata$|OffsetFetch$|List)|Describe/.test(name)).map(({ request }) => request.key),
 );
 
-/** @param frame at least its beginning, without the length */
+/** @param frame the frame or a prefix of it, without the length field */
 export const apiKeyOf = (frame: Uint8Array): number => ((frame[0] ?? 0xff) << 8) | (frame[1] ?? 0xff);
 
 export const classOf = (apiKey: number): ApiClass => CLASSES.get(apiKey) ?? "other";

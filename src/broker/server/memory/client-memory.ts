@@ -1,4 +1,4 @@
-/** The memory that all connections of a broker share, and the periodic check that reclaims it while some have to wait. */
+/** The memory that all of a broker's connections share, and the periodic task that reclaims it under pressure. */
 import { MemoryPool } from "../../../platform/world/memory-pool.js";
 import { usableHeapBytes } from "../../../platform/world/memory-shares.js";
 import type { World } from "../../../platform/world/world.js";
@@ -9,15 +9,15 @@ const MIB = 2 ** 20;
 const RECLAIM_MS = 100;
 /** While others wait for memory, a connection that holds some is closed after this long without progress. */
 export const STALLED_MS = 10_000;
-/** Heap for one decoded array element, with what its handler derives from it. */
+/** The heap usage of one decoded array element, including the data that its handler derives from it. */
 export const ELEMENT_BYTES = 680;
-/** Decoding and handling are synchronous, so a larger heap does not allow more. */
+/** The cap is independent of heap size, because decoding and handling block the event loop. */
 const ELEMENTS_MAX = 1 << 20;
 /** One TLS record. */
 export const CHUNK_MIN_BYTES = 16_000;
 /** All transfers together read and encrypt about this much in one turn of the event loop. */
 const TURN_BYTES = MIB;
-/** But each gets this much if memory allows: with 16 kB, 200 TLS consumers took up to 80 % more CPU time. */
+/** The minimum per transfer, if memory allows. With 16 kB, 200 TLS consumers needed up to 80 % more CPU time. */
 const TURN_MIN_BYTES = 64 * 1024;
 const RECEIVED_MAX_BYTES = 256 * MIB;
 const FETCH_BYTES = { min: MIB, max: 12 * MIB };
@@ -27,21 +27,23 @@ export class ClientMemory {
   readonly responses: MemoryPool;
   readonly connections: ConnectionSlots;
   readonly pacer: RequestPacer;
-  /** Starts only as many uploads per turn as the thread can receive. Otherwise all of them would be half received. */
+  /** Limits the large requests started per event loop iteration, so that memory does not fill with partial frames. */
   readonly uploads: RequestPacer;
   /** The largest request: records stay in their buffer, but anything else is decoded into the heap. */
   readonly requestMax: { readonly produceBytes: number; readonly otherBytes: number; readonly elements: number };
   /** One callback per connection, called while any connection waits for memory. */
   readonly reclaimers = new Set<(nowMs: number) => void>();
-  /** All large Fetch requests count as one client: they are parked for long, and would otherwise fill the pool. */
+  /**
+   * All large Fetch requests count as one client, because they wait for a long time and would otherwise fill the pool.
+   */
   readonly fetches = { bytes: 0 };
   /** The part of the request memory that holds incomplete frames. */
   arrivingBytes = 0;
   /** The fetches that wait for a disk. */
   readonly coldReads = { count: 0, bytes: 0 };
-  /** How many chunks began in this turn of the event loop, and in the last one that had any. */
+  /** The chunks started in this event loop iteration, and in the last iteration that started any. */
   readonly #chunks = { now: 0, before: 0 };
-  /** Answered requests whose records are still in a write queue. Each returns true once it has released them. */
+  /** Release callbacks of completed requests whose records are still in a write queue. Each returns true on success. */
   readonly #unwritten = new Set<() => boolean>();
   #isPlanned = false;
 
@@ -72,7 +74,7 @@ export class ClientMemory {
     return receivedBytes > Math.min(RECEIVED_MAX_BYTES, this.world.memoryBudget.limits.processBytes / 20);
   }
 
-  /** How much of a response a connection may have in memory. A reader that has stopped counts only with its memory. */
+  /** How much of a response a connection may buffer. Stalled readers affect this only through the memory they hold. */
   chunkBytes(isTls: boolean): number {
     const { share } = this.responses;
     const transfers = 1 + Math.max(this.#chunks.now, this.#chunks.before) + this.coldReads.count;

@@ -61,7 +61,7 @@ export class ConnectionMemory implements AccountOwner {
     return { principal: `${principal.type}:${principal.name}`, clientId: clientId ?? "", host: remoteHost };
   }
 
-  /** After false, the connection is either resumed later or closed. */
+  /** If this returns false, the connection is either resumed later or closed. */
   mayBegin({ apiKey }: HeldRequest): boolean {
     const { connections, pacer } = this.#memory;
     if (this.#isEvicted) return false;
@@ -71,7 +71,7 @@ export class ConnectionMemory implements AccountOwner {
     return api === "heartbeat" || pacer.admits(this.resume);
   }
 
-  /** The request is answered, so the client has named itself. */
+  /** Releases a completed request. The client id is now known, so the connection's memory is attributed to it. */
   finish(request: HeldRequest): void {
     this.requests.finish(request);
     if (this.#isAttributed || !this.isAuthenticated()) return;
@@ -87,7 +87,7 @@ export class ConnectionMemory implements AccountOwner {
     this.connection.destroy();
   }
 
-  /** @param queued the requests that have not begun; the others keep their memory until they are answered */
+  /** @param queued the requests that have not started; running requests keep their memory until they complete */
   close(queued: readonly HeldRequest[]): void {
     this.#memory.reclaimers.delete(this.#reclaim);
     this.#memory.connections.close(this);

@@ -1,7 +1,7 @@
 /**
- * Bounds the number of connections by their memory. Who has connected is unknown until the first request, so connections
- * beyond the share get a spare slot: it serves other brokers, heartbeats and `kontiki status`. For records, it takes
- * a slot from the host that has the most.
+ * Limits the number of connections by their memory. A peer is unidentified until its first request, so connections
+ * beyond the limit get a spare slot, which suffices for other brokers, heartbeats and `kontiki status`. To produce or
+ * fetch, a connection must take a regular slot from the host with the most connections.
  */
 import type { MemoryClient, MemoryShare } from "../../../platform/world/memory.js";
 
@@ -34,7 +34,9 @@ export class ConnectionSlots {
 
   constructor(private readonly share: MemoryShare) {}
 
-  /** A TLS socket permanently keeps a buffer as large as its largest write, so writes shrink as connections are added. */
+  /**
+   * A TLS socket permanently keeps a buffer as large as its largest write, so writes shrink as connections are added.
+   */
   get tlsWriteBytes(): number {
     return this.share.freeBytes / 8 / Math.max(1, this.#regularBytes / CONNECTION_BYTES.tls.open);
   }
@@ -69,7 +71,7 @@ export class ConnectionSlots {
     if (this.#paused.delete(owner)) this.share.add(-costOf(owner).paused);
   }
 
-  /** Called once the client has named itself. */
+  /** Called once the client id is known. */
   attribute(owner: SlotOwner): void {
     this.share.attribute(owner.client(), costOf(owner).open);
   }
@@ -92,7 +94,9 @@ export class ConnectionSlots {
     return true;
   }
 
-  /** Closes the oldest connection of the host with the most, if it has over twice as many as the owner's will. */
+  /**
+   * Closes the oldest connection of the busiest host, if that host has over twice as many as the owner's host would.
+   */
   #displace(owner: SlotOwner): boolean {
     const largest = [...this.#regular.values()].reduce((most, one) => (one.size > most.size ? one : most), new Set());
     if (largest.size <= 2 * ((this.#regular.get(owner.client().host)?.size ?? 0) + 1)) return false;

@@ -1,4 +1,4 @@
-/** The memory of one request, from its first bytes until it is answered and its records are written. */
+/** The memory of one request, from its first bytes until its response is built and its records are written. */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { Lease } from "../../../platform/world/memory-pool.js";
 import { apiKeyOf, classOf } from "./api-classes.js";
@@ -10,7 +10,7 @@ const NO_BYTES = new Uint8Array(0);
 
 export class HeldRequest {
   readonly apiKey: number;
-  /** Set by a handler that passes the frame's bytes to logs. Once it has returned true, nothing refers to them. */
+  /** Set by a handler that passes the frame's bytes to logs. Returns true once nothing references those bytes. */
   dropRecords: (() => boolean) | null = null;
   /** Set by a handler whose wait may end early. */
   endWait: (() => void) | null = null;
@@ -25,7 +25,7 @@ export class HeldRequest {
   }
 
   onDecoded(elements: number): void {
-    if (classOf(this.apiKey) === "listing") return; // its estimate is for the response
+    if (classOf(this.apiKey) === "listing") return; // a listing's estimate covers its response
     this.lease.resize(this.frame.length + REQUEST_BYTES + elements * ELEMENT_BYTES);
   }
 
@@ -44,7 +44,7 @@ export class HeldRequest {
     this.frame = NO_BYTES;
   }
 
-  /** Called once the request is answered. @returns false if it has to be called again later */
+  /** Called once the response is built. @returns false if it must be called again later */
   release(): boolean {
     if (!this.releaseRecords()) return false;
     this.lease.release();

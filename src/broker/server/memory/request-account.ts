@@ -1,6 +1,6 @@
 /**
  * The request memory of one connection. A frame is charged as it arrives, so a slow upload holds only about what it has
- * sent. While the pool does not admit the rest, the connection is not read, and TCP holds the client back.
+ * sent. Until the pool admits the rest, reading is paused and TCP applies backpressure.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { assert } from "../../../platform/base/assert.js";
@@ -14,12 +14,12 @@ import { HeldRequest, REQUEST_BYTES } from "./held-request.js";
 /** A few requests up to this size never wait, and a larger one is charged only once this much has arrived. */
 const SMALL_BYTES = 1024;
 const SMALL_REQUESTS_MAX = 4;
-/** A frame that lacks more than this takes several turns to arrive, and costs the thread about this much time. */
+/** A frame with more bytes than this outstanding is an upload. Uploads are paced by their estimated CPU cost. */
 const UPLOAD_MIN_BYTES = 128 * 1024;
 const UPLOAD_BYTES_PER_MS = 200_000;
 /** The expected ratio of heap to encoded bytes. It is corrected after decoding. */
 const DECODED_FACTOR = 16;
-/** A request before authentication counts this many times, so that strangers cannot fill the memory. */
+/** Requests before authentication are weighted by this factor, so that unauthenticated clients cannot fill the pool. */
 const UNAUTHENTICATED_FACTOR = 64;
 
 export interface AccountOwner extends SlotOwner {
@@ -34,17 +34,17 @@ interface ArrivingFrame {
   readonly size: number;
   readonly api: ApiClass;
   readonly lease: Lease;
-  /** What the handler needs in addition to the frame. */
+  /** The memory that the handler needs in addition to the frame. */
   readonly estimatedBytes: number;
 }
 
-/** Why the splitter keeps bytes back. "blocked": the frame waits for its connection's earlier requests, or its turn. */
+/** Why a frame is deferred. A "blocked" frame waits for its connection's earlier requests or for the upload pacer. */
 type Delay = { readonly is: "blocked" | "granted" } | { readonly is: "waiting"; readonly leave: () => void };
 
 export class RequestAccount {
   #arriving: ArrivingFrame | null = null;
   #delay: Delay | null = null;
-  /** Requests that are received and not answered. */
+  /** Received requests that have no response yet. */
   readonly #held = new Set<HeldRequest>();
   readonly #holder = { bytes: 0 };
 
@@ -94,13 +94,13 @@ export class RequestAccount {
     return request;
   }
 
-  /** The request is answered, or will never begin. */
+  /** Releases a request that has completed or will never start. */
   finish(request: HeldRequest): void {
     this.#held.delete(request);
     if (!request.release()) this.memory.releaseLater(() => request.release());
   }
 
-  /** Frees what parked requests hold: written records that wait for followers, and fetches that wait for records. */
+  /** Frees the memory of delayed requests: written records that await replication, and fetches that await records. */
   reclaim(): void {
     for (const request of this.#held) request.releaseRecords();
     if (this.delaysOthers) for (const request of [...this.#held]) request.endWait?.();
@@ -125,7 +125,7 @@ export class RequestAccount {
     );
   }
 
-  /** The next frame will not become a request. */
+  /** Releases the arriving frame, which will not become a request. */
   discardNext(): void {
     if (this.#delay?.is === "waiting") this.#delay.leave();
     this.memory.arrivingBytes -= this.#arriving?.lease.bytes ?? 0;
@@ -151,7 +151,7 @@ export class RequestAccount {
       );
     }
     if (api === "listing") {
-      // It collects its entries over many turns. An entry takes at most about a quarter of its state.
+      // A listing accumulates its response over many iterations. Each entry needs at most about a quarter of its state.
       const { groups, transactions } = world.memoryBudget.shares;
       estimatedBytes += Math.ceil((groups.usedBytes + transactions.usedBytes) / 4);
     } else if (api !== "produce" && isAuthenticated)
@@ -162,11 +162,11 @@ export class RequestAccount {
   #delayOf(frame: ArrivingFrame, missingBytes: number, isPlentiful: boolean): Delay | null {
     const { lease } = frame;
     const { requests: pool, uploads } = this.memory;
-    // Behind a parked or throttled request, it would hold scarce memory for as long as that one waits.
+    // A frame behind a delayed or throttled request would hold scarce memory for as long as that request waits.
     const isNew = lease.bytes === 0 && this.#delay?.is !== "granted";
     if (isNew && !isPlentiful && !this.owner.canBegin()) return { is: "blocked" };
     const isUpload = lease.bytes === 0 && missingBytes > UPLOAD_MIN_BYTES;
-    // Before the pool is asked, or this upload would enter the pool's queue ahead of those that wait for their turn.
+    // Check the pacer before the pool, or this upload would overtake the uploads that wait for the pacer.
     if (isUpload && !uploads.admits(this.owner.resume)) return { is: "blocked" };
     const wantedBytes = () => (isUpload && this.memory.isSaturated ? Infinity : this.#wantedBytes(frame));
     if (pool.admits(lease, wantedBytes())) {
@@ -180,11 +180,11 @@ export class RequestAccount {
     return { is: "waiting", leave: pool.wait({ lease, wantedBytes, resume }) };
   }
 
-  /** The rest of the frame and its holder's earlier requests, so that a client with a deep pipeline waits first. */
+  /** The rest of the frame plus the connection's earlier requests, so that clients with deep pipelines wait first. */
   #wantedBytes({ size, api, lease, estimatedBytes }: ArrivingFrame): number {
     const bytes = lease.holder.bytes + size + estimatedBytes - 2 * lease.bytes;
     if (!this.owner.isAuthenticated()) return bytes * UNAUTHENTICATED_FACTOR;
-    // Records for a hung disk stay in memory. They must not take the last of it from consumers and administrators.
+    // Records for a hung disk stay in memory, so Produce must leave a reserve for consumers and admin clients.
     return api === "produce" ? bytes + this.memory.requests.limitBytes / 32 : bytes;
   }
 }

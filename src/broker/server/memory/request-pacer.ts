@@ -1,13 +1,13 @@
 /**
- * Spreads a burst of requests over several turns of the event loop. It does not use `world.slices`: requests would queue
- * behind all background work, and each turn would pay for a timer.
+ * Spreads a burst of requests over several turns of the event loop. It does not use `world.slices`: requests would
+ * queue behind all background work, and each turn would pay for a timer.
  */
 import type { World } from "../../../platform/world/world.js";
 
 const TURN_MAX_MS = 10;
 
 export class RequestPacer {
-  /** The time spent on requests since a turn was last seen to end. */
+  /** The time spent on requests since the last observed end of an event loop iteration. */
   #spentMs = 0;
   #isWatching = false;
   readonly #waiting = new Set<() => void>();

@@ -1,6 +1,6 @@
 /**
- * The responses of one connection, from their encoding until the kernel has them. Records beyond one chunk stay in the
- * log. Other large responses exist only in memory, so those that can be built again wait while there is none.
+ * Accounts for a connection's responses from encoding until the kernel accepts them. Records beyond one chunk stay in
+ * the log. Other large responses must be buffered, so repeatable requests wait while memory is exhausted.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { bytesTotal } from "../../../platform/base/bytes.js";
@@ -25,7 +25,7 @@ const PROBE_MS = 1_000;
 const isStored = (part: Uint8Array) => part instanceof DeferredBytes;
 
 export class ResponseAccount implements ReadMemory {
-  /** When bytes were last seen to leave, or a response was queued on an idle connection. */
+  /** When send progress was last observed, or a response was queued on an idle connection. */
   progressMs = -Infinity;
   #probed = { atMs: -Infinity, mark: NaN };
   #unsentBytes = 0;
@@ -143,7 +143,7 @@ export class ResponseAccount implements ReadMemory {
     return true;
   }
 
-  /** For how long queued bytes have not moved. */
+  /** How long the queued bytes have made no progress. */
   stalledMs(nowMs: number): number {
     const queuedBytes = this.connection.queuedBytes();
     if (queuedBytes === 0) return 0;

@@ -1,6 +1,6 @@
 /**
  * Passes a connection's responses to its socket one chunk at a time. Records that were left in the log are read when
- * their chunk is due, or sent with sendfile. So a slow reader holds one chunk, and nobody waits for it.
+ * their chunk is due, or sent with sendfile. A slow reader therefore holds only one chunk, and delays no other client.
  */
 import type { BufferPool } from "../../../platform/base/buffer-pool.js";
 import { Lease } from "../../../platform/world/memory-pool.js";
@@ -8,12 +8,12 @@ import type { Connection } from "../../../platform/world/network.js";
 import { DeferredBytes } from "../../../platform/base/deferred-bytes.js";
 import { CHUNK_MIN_BYTES, type ClientMemory } from "./client-memory.js";
 
-/** Fewer bytes are as cheap to copy. */
+/** Below this size, copying is as cheap as sendfile. */
 export const SENDFILE_MIN_BYTES = 32 * 1024;
 
 export interface StreamOwner {
   chunkBytes(): number;
-  /** The socket has taken bytes. */
+  /** Called when the socket has accepted bytes. */
   onProgress(): void;
   /** The connection has to be closed: the response's length is already sent, and its records are gone. */
   onLost(): void;
@@ -22,7 +22,7 @@ export interface StreamOwner {
 export class ResponseStream {
   /** Oldest first. `parts` is in reverse order. */
   readonly #queue: { readonly parts: Uint8Array[]; readonly release: () => void }[] = [];
-  /** How much of the next part has been taken. */
+  /** The position within the next part. */
   #at = 0;
   /** A chunk is being read or written. It may refer to the first response. */
   #hasChunk = false;
@@ -35,7 +35,7 @@ export class ResponseStream {
     private readonly owner: StreamOwner,
   ) {}
 
-  /** While it is, all responses must go through here, to keep their order. */
+  /** While the stream is busy, all responses must use it to preserve their order. */
   get isBusy(): boolean {
     return this.#queue.length > 0;
   }

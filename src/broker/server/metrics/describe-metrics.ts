@@ -1,7 +1,8 @@
 /**
- * DescribeMetrics, version 0, an API of ours: the build of a node, and the largest series of each of its metrics.
+ * DescribeMetrics, version 0 (Kontiki-specific): a node's build information, and the largest series of each metric.
  *
- * Needs DESCRIBE_CONFIGS on the cluster. Left out: series of topics and groups without DESCRIBE on them, and what clients have pushed, whose labels may be anything.
+ * Needs DESCRIBE_CONFIGS on the cluster. Omits the series of topics and groups that the client may not describe, and
+ * client telemetry, whose labels are arbitrary.
  */
 import { groupBy } from "../../../platform/base/group-by.js";
 import { nodeId, type NodeId } from "../../../platform/base/ids.js";
@@ -19,7 +20,7 @@ import type { HandlerResult } from "../reply.js";
 import type { Metric, Reporting } from "./node-report.js";
 
 const SERIES_MAX = 1_000;
-/** Longer labels are cut: a string of this API has at most 32,767 bytes, and so may a group's name alone. */
+/** Longer labels are truncated, because a group name alone can reach the protocol's string limit of 32,767 bytes. */
 const LABELS_MAX_LENGTH = 1_000;
 const SERIES_STEPS = 2;
 /** Names whose visibility is cached during one request. */
@@ -64,7 +65,7 @@ const NAMES: ReadonlyMap<string, "topic" | "group"> = new Map([
   ["consumergroup", "group"],
 ]);
 
-/** Whether the client may know each name in a series' labels. */
+/** Returns a check that the client may describe every topic and group in a series' labels. */
 function visibility(context: Pick<RequestContext, "could">): (labels: string) => boolean {
   const known = new Map<string, boolean>();
   return (labels) => {
@@ -81,7 +82,7 @@ function visibility(context: Pick<RequestContext, "could">): (labels: string) =>
 
 const unescaped = (value: string): string => value.replace(/\\([^])/g, (_, one: string) => (one === "n" ? "\n" : one));
 
-/** In the order in which they came, unless some had to be left out. */
+/** Selects the series with the largest values. The original order is kept if all of them fit. */
 async function largest(parts: readonly Metric[], most: number, isVisible: (labels: string) => boolean, slice: Slice) {
   let series: { readonly labels: string; readonly value: number }[] = [];
   let count = 0;

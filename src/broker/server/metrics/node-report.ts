@@ -1,4 +1,4 @@
-/** What a node says about its build and its metrics. Only src/node knows the process around a broker, so it makes the reports. */
+/** A node's build information and metrics. src/node creates the reports, because only it knows the whole process. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Samples } from "../../../platform/world/meter.js";
 
@@ -12,13 +12,13 @@ export interface NodeReport {
   readonly system: string;
   readonly cores: number;
   readonly memoryMb: number;
-  /** A name comes once for each role that has it. */
+  /** A metric name appears once for each role that reports it. */
   readonly metrics: readonly Metric[];
 }
 
 export interface NodeReports {
   own(): Promise<NodeReport>;
-  /** Of a controller without a broker. @returns a sentence if there is none */
+  /** The report of a controller-only node. @returns an error message if it is unavailable */
   ofController(id: NodeId): Promise<NodeReport | string>;
 }
 
@@ -36,6 +36,6 @@ export interface Reporting {
   certificates?: () => readonly CertificateFinding[];
   /** Null in a simulation, and until the node has started. */
   reports: NodeReports | null;
-  /** Whether this folder of `log.dirs` was taken over, and Kafka's files are not freed yet. Only a process has it. */
+  /** Whether this log directory still contains Kafka's files from a takeover. Undefined in simulations. */
   keepsKafkaFiles?: (folder: string) => Promise<boolean>;
 }

@@ -1,4 +1,4 @@
-/** Batches requests to one receiver: those of one turn, and those that arrive while the request before is in flight. */
+/** Batches the items for one receiver that are added in the same tick or while the previous request is in flight. */
 import type { Clock } from "../../../platform/world/clock.js";
 
 export interface Pending<Item, Result> {

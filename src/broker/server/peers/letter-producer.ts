@@ -1,4 +1,7 @@
-/** Produces dead letters with acks=all: to a replica on this broker directly, to another broker with Produce over a link. */
+/**
+ * Produces dead letters with acks=all: to a replica on this broker directly, to another broker with Produce over a
+ * link.
+ */
 import type { NodeId, Uuid } from "../../../platform/base/ids.js";
 import { messagesOf } from "../../../protocol/wire/apis.js";
 import { errorName } from "../../../protocol/wire/errors.js";
@@ -11,7 +14,7 @@ import type { BrokerServices } from "../services.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 13;
-/** Long, since each retry after a timeout writes the letters once more. */
+/** Long, because each retry after a timeout duplicates the dead letters. */
 const TIMEOUT_MS = 30_000;
 const DEADLINE_MS = TIMEOUT_MS + 2_000;
 const OPTIONS = { acks: -1, timeoutMs: TIMEOUT_MS, zstd: true, transactionalId: null, internalTopics: false } as const;
@@ -65,12 +68,13 @@ export class PeerLetterProducer implements LetterProducer {
     const result = response?.responses[0]?.partitionResponses[0];
     if (result === undefined) return { error: "NETWORK_EXCEPTION", message: `broker ${leader} has not responded` };
     const error = errorName(result.errorCode);
-    if (error === "TOPIC_AUTHORIZATION_FAILED") links.renew(leader, "letters"); // it may not have known our registration
+    // The leader may not have known this broker's registration when the link was opened.
+    if (error === "TOPIC_AUTHORIZATION_FAILED") links.renew(leader, "letters");
     return { error, message: result.errorMessage };
   }
 }
 
-/** Brokers need no ACL to write to a topic that has opted in to dead letters. They may write to no other. */
+/** Brokers need no ACL to write to a topic that accepts dead letters, and cannot write to any other topic. */
 export function isDeadLetterWrite(
   { coordination: { image }, settings }: BrokerServices,
   { connection }: RequestContext,

@@ -1,4 +1,7 @@
-/** Sends the markers of ended transactions to the partitions' leaders: one request at a time to each broker, with all pending markers. */
+/**
+ * Sends the markers of ended transactions to the partitions' leaders: one request at a time to each broker, with all
+ * pending markers.
+ */
 import type { NodeId } from "../../../platform/base/ids.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
 import {
@@ -12,11 +15,13 @@ import { Batches, type Pending } from "./batches.js";
 import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 2;
-/** Markers of one request. */
+/** Maximum markers per request. */
 const MARKERS_MAX = 5_000;
-/** The timeout for other brokers. It is short, since the next request waits behind this one; they retry. */
+/**
+ * How long a leader waits for another broker's markers. Short, because later requests are blocked and senders retry.
+ */
 export const RESPONSE_WITHIN_MS = 3_000;
-/** After that the link is considered dead. */
+/** The link is considered dead after this time. */
 const DEADLINE_MS = RESPONSE_WITHIN_MS + 2_000;
 /** After these errors a new link may help. */
 const RETRY_ON_NEW_LINK: ReadonlySet<ErrorName> = new Set(["NOT_LEADER_OR_FOLLOWER", "CLUSTER_AUTHORIZATION_FAILED"]);
@@ -53,7 +58,7 @@ export class PeerMarkers implements MarkerLinks {
     const question = { request: WriteTxnMarkersRequest, response: WriteTxnMarkersResponse, version: VERSION, value };
     const response = await this.links.ask(to, "markers", question, DEADLINE_MS);
     const errors = response === null ? null : errorsOf(response);
-    // If the broker has become leader since, it refuses markers from earlier connections, which may be out of date.
+    // A new leader rejects markers on connections that predate its leadership, because they may be stale.
     if ([...(errors?.values() ?? [])].some((error) => RETRY_ON_NEW_LINK.has(error))) this.links.renew(to, "markers");
     for (const { item, resolve } of markers)
       resolve(errors?.get(keyOf(item.end.producerId, item.where)) ?? "NETWORK_EXCEPTION");

@@ -1,6 +1,6 @@
 /**
- * Identifies the node of this cluster that opened a connection: its first request, ApiVersions, has a session token. This replaces authentication, so it is checked before
- * any other request is served.
+ * Identifies the node of this cluster that opened a connection: its first request, ApiVersions, carries a session
+ * token. This replaces authentication, so it is checked before any other request is served.
  */
 import { nodeId, type NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
@@ -15,7 +15,10 @@ export interface Shown {
   readonly softwareVersion: string;
 }
 
-/** Null for other clients, and for a node whose registration is not known here yet: it reconnects. */
+/**
+ * Returns the node that the token identifies. Returns null for ordinary clients, and for a node whose registration is
+ * not yet known here, which will reconnect.
+ */
 export function nodeThatShows(
   coordination: Pick<Coordination, "image" | "checkSessionToken">,
   shown: Shown,
@@ -26,7 +29,10 @@ export function nodeThatShows(
   return epoch !== undefined && coordination.checkSessionToken(claim.from, epoch, claim.token) ? claim.from : null;
 }
 
-/** A replica's fetch raises the high watermark, so no client may pose as one (CVE-2018-1288): the connection has to have a session token, which only this cluster's controller issues. */
+/**
+ * A replica's fetch raises the high watermark, so no client may pose as one (CVE-2018-1288): the connection must
+ * present a session token, which only this cluster's controller issues.
+ */
 export function provesReplica(
   coordination: Pick<Coordination, "checkSessionToken">,
   { softwareName, softwareVersion }: Pick<ConnectionContext, "softwareName" | "softwareVersion">,
@@ -37,7 +43,7 @@ export function provesReplica(
   return coordination.checkSessionToken(nodeId(id), brokerEpoch, versionAsToken(softwareVersion));
 }
 
-/** Authenticates that node, for as long as the connection lives. */
+/** Marks the connection as an authenticated node for the rest of its lifetime. */
 export function admitNode(connection: ConnectionContext): void {
   const { gate } = connection;
   connection.principal = NODE;
@@ -49,7 +55,7 @@ export function admitNode(connection: ConnectionContext): void {
 function claimIn(shown: Shown): { readonly from: NodeId; readonly token: string } | null {
   if (shown.softwareName === PEER_SOFTWARE) return claimOf(shown);
   if (shown.softwareName !== REPLICA_SOFTWARE) return null;
-  // The token does not include the node's id. The client id has it, and counts only together with the token.
+  // The node id comes from the client id, since the token lacks it. It is trusted only if the token matches.
   const id = Number(/^[a-z]+-(\d{1,10})$/.exec(shown.clientId ?? "")?.[1] ?? "-1");
   return id < 0 || id > 0x7fffffff ? null : { from: nodeId(id), token: versionAsToken(shown.softwareVersion) };
 }

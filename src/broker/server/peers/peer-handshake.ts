@@ -1,6 +1,7 @@
 /**
- * How another broker identifies itself, which replaces Kafka's CLUSTER_ACTION: as a replica does (replica-handshake.ts), together with its id and the number of
- * the link. Requests may still arrive on a link that was replaced, and these must be ignored.
+ * The handshake that identifies another broker, in place of Kafka's CLUSTER_ACTION. It extends the replica handshake
+ * (replica-handshake.ts) with the broker id and a link number, so that delayed requests on a replaced link can be
+ * ignored.
  */
 import { nodeId, type NodeId } from "../../../platform/base/ids.js";
 import { versionAsToken } from "../../replication/follower/replica-handshake.js";
@@ -33,7 +34,7 @@ export function claimAsText({ from, brokerEpoch, purpose, link, token }: PeerCla
   return [from, brokerEpoch, purpose, link, token].join("/");
 }
 
-/** Null for other clients. */
+/** Returns null unless the peer claims to be a broker. */
 export function claimOf(connection: Pick<ConnectionContext, "softwareName" | "softwareVersion">): PeerClaim | null {
   if (connection.softwareName !== PEER_SOFTWARE) return null;
   const found =

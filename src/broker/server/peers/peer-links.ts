@@ -1,6 +1,6 @@
 /**
- * Connections between brokers for requests about transactions, share groups and events. There is one for each broker and purpose. It is opened when it is needed, and closed
- * after some idle time.
+ * Inter-broker connections (links) for requests about transactions, share groups and events. Each broker and purpose
+ * has its own link, which is opened on demand and closed when idle.
  */
 import { BufferPool } from "../../../platform/base/buffer-pool.js";
 import type { NodeId } from "../../../platform/base/ids.js";
@@ -32,7 +32,7 @@ export interface Question<Q, QIn, R, RIn> {
   readonly response: Message<R, RIn>;
   readonly version: number;
   readonly value: QIn;
-  /** The response has bytes, which are views into its frame: that must not be reused. */
+  /** Set if the response's byte fields are views into its frame, so the frame must not be reused. */
   readonly keepsFrame?: boolean;
 }
 
@@ -41,7 +41,7 @@ interface Link {
   /** Null while it connects. */
   client: ReplicaClient | null;
   inFlight: number;
-  /** The registrations of both brokers, for which the token is valid. */
+  /** The two broker epochs for which the token is valid. */
   readonly between: string;
   /** Runs while the link is idle. */
   idle: Timer | null;
@@ -61,7 +61,10 @@ export class PeerLinks {
     readonly parts: PeerParts,
   ) {}
 
-  /** Requests of one purpose are sent in the order of the calls. @returns null without a response: the request may have arrived or not */
+  /**
+   * Requests with the same purpose are sent in call order.
+   * @returns null if there was no response, in which case the request may or may not have arrived
+   */
   async ask<Q, QIn, R, RIn>(
     to: NodeId,
     purpose: Purpose,
@@ -94,12 +97,16 @@ export class PeerLinks {
     this.#drop(`${to} ${purpose}`);
   }
 
-  /** Is this the connection of another broker of this cluster? "late" if that broker has replaced it by a newer link, so that its requests are out of date. */
+  /**
+   * Whether the connection belongs to another broker of this cluster. "late" means that a newer link has replaced it,
+   * so its requests are stale.
+   */
   linkState(connection: ConnectionContext): "no-peer" | "peer" | "late" {
     const claim = claimOf(connection);
     if (claim === null) return "no-peer";
     const { from, brokerEpoch, purpose, link, token } = claim;
-    if (!this.parts.coordination.checkSessionToken(from, brokerEpoch, token)) return "late"; // it has registered again, or it is no broker
+    // The peer has registered again, or is not a broker.
+    if (!this.parts.coordination.checkSessionToken(from, brokerEpoch, token)) return "late";
     const key = `${from} ${purpose}`;
     const newest = this.#newest.get(key);
     if (newest?.brokerEpoch === brokerEpoch && newest.link > link) return "late";
@@ -115,7 +122,8 @@ export class PeerLinks {
   #link(to: NodeId, purpose: Purpose, key: string): Link | null {
     const { coordination, listener, nodeId, tls = null } = this.parts;
     const { image } = coordination;
-    const brokerEpoch = image.broker(nodeId)?.epoch ?? null; // the token is made with the same one, even if a newer registration is on its way here
+    // The token uses this same epoch, even if a newer registration has yet to reach the image.
+    const brokerEpoch = image.broker(nodeId)?.epoch ?? null;
     const peer = image.broker(to);
     const between = `${brokerEpoch} ${peer?.epoch}`;
     const known = this.#links.get(key);
@@ -137,7 +145,7 @@ export class PeerLinks {
       timeoutMs: timeouts.connectMs,
     }).then((client) => {
       timeouts.onSuccess();
-      if (this.#links.get(key) !== link) client.close(); // dropped meanwhile
+      if (this.#links.get(key) !== link) client.close(); // the link was dropped while connecting
       return (link.client = client);
     });
     const link: Link = { connected, client: null, inFlight: 0, between, idle: null };

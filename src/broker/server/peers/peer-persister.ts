@@ -1,9 +1,10 @@
 /**
- * The `Persister` of a broker. Calls of one turn share a request for each coordinator, group and kind, and requests are pipelined. A coordinator on this broker is
- * called directly.
+ * The broker's `Persister` for share group state. Calls in the same tick are batched by coordinator, group and kind,
+ * and requests are pipelined. A local coordinator is called directly.
  *
- * A call is tried again as soon as a new image arrives, even while its request is in flight to a broker that is no longer the coordinator. A short timer covers
- * what no image announces: a coordinator that is loading, or whose image is behind.
+ * A call is retried as soon as a new metadata image arrives, even if its request is still in flight to the former
+ * coordinator. A short timer covers failures that no new image resolves: a coordinator that is loading or has stale
+ * metadata.
  */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
@@ -27,11 +28,11 @@ import { askCoordinator, type StateItem, type StateLinks } from "./share-state-m
 export const PERSIST_DEADLINE_MS = 10_000;
 /** A link is considered dead this long after the coordinator should have reported a timeout. */
 const RESPONSE_MARGIN_MS = 2_000;
-/** A call is retried after a share of the time since it began, or since the last image if that came later. */
+/** The retry delay is a fraction of the time since the call began or the last image arrived, whichever is later. */
 const RETRY = { leastMs: 2, mostMs: 250, share: 0.1 };
-/** Share partitions in one request. */
+/** Maximum share partitions per request. */
 const REQUEST_ITEMS_MAX = 1_000;
-/** Calls in progress; more are refused. */
+/** Maximum concurrent calls. Further calls are rejected. */
 const CALLS_MAX = 200_000;
 const THIS_BROKER = { linkedMs: Infinity };
 
@@ -54,7 +55,7 @@ export interface PersisterParts {
 
 export class PeerPersister implements Persister {
   readonly #calls = new Set<Call>();
-  /** For other brokers, at the end of this turn. */
+  /** The calls to send to other brokers at the end of this tick. */
   readonly #outgoing = new Map<string, { readonly to: NodeId; readonly calls: Call[] }>();
   #waiting: Call[] = [];
   #retry: { readonly atMs: number; readonly timer: Timer } | null = null;
@@ -65,7 +66,7 @@ export class PeerPersister implements Persister {
     readonly world: World,
     readonly parts: PersisterParts,
   ) {
-    // Later in this tick, when the replicas have followed the image too.
+    // Deferred within this tick, until the replicas have also applied the image.
     parts.coordination.onImage(() => void (this.#calls.size > 0 && world.clock.soon(() => this.#onImage())));
   }
 
@@ -151,11 +152,11 @@ export class PeerPersister implements Persister {
     call.attempt = null;
     if (outcome.ok) return this.#end(call, outcome);
     const { error, message } = outcome;
-    // Retries would fill the list of calls, which the writes of existing groups need.
+    // Do not retry, because retries would use up `CALLS_MAX` and block the writes of existing groups.
     if (message === SHARE_COORDINATOR_FULL) return this.#end(call, unavailable(message));
     switch (error) {
       case "UNKNOWN_TOPIC_OR_PARTITION":
-        // One of the two images is behind.
+        // Either this broker's or the coordinator's metadata is stale.
         if (hasPartition(this.parts.coordination.image, call.key)) return this.#wait(call, message);
         return this.#end(call, { ok: false, error, message });
       case "FENCED_LEADER_EPOCH":

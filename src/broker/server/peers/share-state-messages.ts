@@ -17,7 +17,7 @@ export interface StateItem {
   readonly request: StateRequest;
 }
 
-/** What the five responses may have for a partition. */
+/** The combined per-partition fields of the five responses. */
 interface Result extends Partial<ReadShareGroupStateResponse["results"][number]["partitions"][number]> {
   readonly errorCode: number;
   readonly leaderEpoch?: number;
@@ -34,7 +34,7 @@ export async function askCoordinator(
   deadlineMs: number,
 ): Promise<readonly StateOutcome[]> {
   const [{ key, request }] = items;
-  // Group coordinators have a link of their own, since theirs has to be renewed when a share coordinator moves.
+  // Group coordinators use a separate link, because their link must be reopened when a share coordinator moves.
   const purpose: Purpose = request.kind === "read" || request.kind === "write" ? "shares" : "groups";
   const value = { groupId: key.groupId, topics: topicsOf(items) };
   const ask = () => {
@@ -59,7 +59,7 @@ export async function askCoordinator(
   return outcomes;
 }
 
-/** In the order of the items, by which results are matched: a topic may be listed more than once. */
+/** Preserves the item order, because results are matched by position. A topic may therefore appear more than once. */
 function topicsOf(items: readonly StateItem[]) {
   const topics: { readonly topicId: Uuid; readonly partitions: ReturnType<typeof fieldsOf>[] }[] = [];
   for (const item of items) {
@@ -70,7 +70,7 @@ function topicsOf(items: readonly StateItem[]) {
   return topics;
 }
 
-/** The fields of all five requests. Each encodes those that it has. */
+/** The fields of all five requests. Each request encodes only its own fields. */
 function fieldsOf({ key: { partition }, request }: StateItem) {
   const given = request.kind === "write" ? request.write : request.kind === "initialize" ? request.state : request;
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, stateBatches } = { ...NO_STATE, ...given };

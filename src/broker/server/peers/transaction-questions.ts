@@ -1,4 +1,4 @@
-/** What partition leaders on this broker ask the coordinators of transactions. */
+/** Requests from this broker's partition leaders to transaction coordinators. */
 import { boundedDelayMs } from "../../../platform/base/bounded-delay.js";
 import type { NodeId } from "../../../platform/base/ids.js";
 import { errorName, type ErrorName } from "../../../protocol/wire/errors.js";
@@ -17,9 +17,9 @@ import type { PeerLinks } from "./peer-links.js";
 
 const VERSION = 5;
 const DEADLINE_MS = 5_000;
-/** The most partitions in one request. */
+/** Maximum partitions per request. */
 const QUESTIONS_MAX = 5_000;
-/** The most pending verifications for one coordinator. */
+/** Maximum pending verifications per coordinator. */
 const WAITING_MAX = 200_000;
 const RETRY_LEAST_MS = 1;
 
@@ -39,10 +39,9 @@ export interface QuestionParts {
 }
 
 /**
- * Verifies for partition leaders on this broker that a producer's transaction may write to the partition. Its
- * coordinator is on this broker, or on another one, which
- * receives AddPartitionsToTxn (KIP-890). If the producer's previous transaction has not ended completely, it retries
- * for a moment.
+ * Verifies for a partition leader that a producer's transaction may write to the partition. A local coordinator is
+ * called directly, and a remote one with AddPartitionsToTxn (KIP-890). Retries briefly while the producer's previous
+ * transaction is still completing.
  */
 export class TransactionQuestions implements TransactionVerifier {
   readonly #batches = new Map<NodeId, Batches<Question, ErrorName>>();
@@ -82,7 +81,7 @@ export class TransactionQuestions implements TransactionVerifier {
     return batches.waiting >= WAITING_MAX ? "COORDINATOR_NOT_AVAILABLE" : await batches.add(question);
   }
 
-  /** Each producer's result is returned as soon as it is there. */
+  /** Resolves each producer's result as soon as it is available. */
   #askHere(questions: Questions): Promise<void> {
     for (const { producer, add, items } of byProducer(questions)) {
       const partitions = items.map(({ item }) => item.where);
@@ -118,7 +117,7 @@ export class TransactionQuestions implements TransactionVerifier {
     });
   }
 
-  /** The other broker may not know our registration yet. That is no error of the producer. */
+  /** The coordinator may not know this broker's registration yet. The producer gets a retriable error in that case. */
   #refusalOf({ errorCode }: AddPartitionsToTxnResponse, coordinator: NodeId): ErrorName {
     const error = errorName(errorCode);
     if (error !== "CLUSTER_AUTHORIZATION_FAILED") return error;
@@ -180,7 +179,7 @@ export async function findTransactions(
   const listed = await links.ask(at, "lookups", list, LOOKUP_DEADLINE_MS);
   if (listed === null) return null;
   if (listed.errorCode !== 0) {
-    links.renew(at, "lookups"); // it may not know our registration yet, or be another broker
+    links.renew(at, "lookups"); // the peer may not know this broker's registration yet, or be a different broker
     return null;
   }
   if (listed.transactionStates.length === 0) return [];

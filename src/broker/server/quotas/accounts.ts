@@ -1,13 +1,13 @@
-/** Counts what each client has used of its quotas lately. Clients that share a quota share an account. */
+/** Tracks each client's recent quota usage. Clients that share a quota share an account. */
 import type { ClientQuotaKey } from "../../../protocol/security/quotas/alteration.js";
 import { entityKey, matchQuota, type Limits, type QuotaMatch } from "../../../protocol/security/quotas/entities.js";
 import type { Principal } from "../../../protocol/security/principal.js";
 import { Rate, type SampleWindow, TokenBucket } from "../../../protocol/security/quotas/rate.js";
 
-/** Clients choose their ids, so the number and the length of remembered ones are limited. */
+/** Clients choose their ids, so the number of accounts and the length of names are bounded. */
 const ACCOUNTS_MAX = 10_000;
 const NAME_MAX = 255;
-/** The share of accounts that is dropped when there are too many: those that were idle longest. */
+/** The fraction of accounts that is evicted at the limit, least recently used first. */
 const ROOM = 0.1;
 const IDLE_MS = 3_600_000;
 const SWEEP_MS = 60_000;
@@ -16,17 +16,17 @@ export interface Account {
   readonly key: string;
   readonly kind: ClientQuotaKey;
   readonly sharers: QuotaMatch["sharers"];
-  /** The current limit, a second. */
+  /** The current limit per second. */
   limit: number;
   readonly rate: Rate;
   /** For controller_mutation_rate. */
   readonly bucket: TokenBucket;
-  /** Throttle times in responses, in milliseconds, without zeros. */
+  /** The non-zero throttle times sent in responses, in milliseconds. */
   readonly throttled: Rate;
   usedMs: number;
 }
 
-/** Of the brokers' quotas, and of those that Kafka's controllers enforce. */
+/** The sample windows for request quotas and for the controller mutation quota. */
 export interface QuotaWindows {
   readonly requests: SampleWindow;
   readonly mutations: SampleWindow;
@@ -41,7 +41,7 @@ export class Accounts {
 
   constructor(readonly windows: QuotaWindows) {}
 
-  /** Applies new limits. Existing accounts stay. */
+  /** Applies new limits, and keeps the existing accounts. */
   setLimits(limits: ReadonlyMap<ClientQuotaKey, Limits>): void {
     this.#limits = limits;
     this.#found.clear();

@@ -1,10 +1,11 @@
 /**
- * Enforces client quotas, on each broker separately, as in Kafka. A client that exceeds its quota gets its response at once, with a throttle time, and its connection is not
- * read for that time (KIP-219): RequestContext.throttleMs does both.
+ * Enforces client quotas, on each broker separately, as in Kafka. A client that exceeds its quota gets its response
+ * immediately, with a throttle time, and its connection is not read for that time (KIP-219): RequestContext.throttleMs
+ * does both.
  *
  *   producer_byte_rate        bytes of Produce requests
- *   consumer_byte_rate        bytes of records; instead of records beyond the quota the client gets an empty response, and fetches them again
- *   request_percentage        the share of the event loop's time that a client uses: the time until a request first waits for something
+ *   consumer_byte_rate        bytes of records; a fetch above the quota gets an empty response
+ *   request_percentage        share of event loop time, measured until a request first waits
  *   controller_mutation_rate  partitions created and deleted (mutations.ts)
  *
  * Nodes of this cluster have no quotas.
@@ -18,7 +19,7 @@ import type { RequestContext } from "../request-context.js";
 import { Accounts, type Account, type QuotaWindows } from "./accounts.js";
 import { quotasIn } from "./kept-quotas.js";
 
-/** What a request has used. */
+/** The resources that a request used. */
 export interface Cost {
   /** The size of a Produce request; 0 for other requests. */
   readonly producedBytes: number;
@@ -43,7 +44,7 @@ export class ClientQuotas {
   /**
    * Called when quotas have changed in the metadata.
    *
-   * @param changed  their names in the metadata; left out: all
+   * @param changed the metadata keys of the changed quotas, or undefined for all
    */
   update(image: Pick<MetadataImage, "configured" | "config">, changed?: ReadonlySet<string>): void {
     if (changed === undefined) this.#limits.clear();
@@ -63,7 +64,7 @@ export class ClientQuotas {
     this.inForce = this.#limits.size > 0;
   }
 
-  /** Called before the response is encoded, since that has the throttle time. */
+  /** Charges a request's cost. Must precede the encoding of the response, which contains the throttle time. */
   settle(context: RequestContext, { producedBytes, spentMs, hasResponse: answered }: Cost): void {
     if (producedBytes > 0) {
       const account = this.accountOf(context, "producer_byte_rate");
@@ -71,7 +72,8 @@ export class ClientQuotas {
     }
     if (!answered) return;
     const account = this.accountOf(context, "request_percentage");
-    if (account !== null) this.#record(context, account, spentMs / 10, this.windows.requests.sampleMs); // percent of a second
+    // Percent of a second.
+    if (account !== null) this.#record(context, account, spentMs / 10, this.windows.requests.sampleMs);
   }
 
   /** The largest fetch response for this consumer: a larger one would always exceed the quota. */
@@ -83,8 +85,8 @@ export class ClientQuotas {
   }
 
   /**
-   * Do these records exceed the quota? Then they are not sent, and not counted. A batch that is larger than the quota of a whole window is sent if nothing else was sent in
-   * it, or the consumer would never get it.
+   * Whether the records exceed the quota, in which case they are neither sent nor counted. An oversized batch is sent
+   * if nothing else was sent in the window, because the consumer would otherwise never receive it.
    */
   withholds(context: RequestContext, bytes: number): boolean {
     const account = bytes === 0 ? null : this.accountOf(context, "consumer_byte_rate");

@@ -1,14 +1,14 @@
 /**
- * Limits the number of connections and the rate of new ones: in total, for each listener, and for each address. A connection beyond a limit is closed at once, before its TLS
- * handshake. (Kafka lets it wait instead, which Node's listeners cannot do.)
+ * Limits the number and creation rate of connections: in total, per listener and per address. An excess connection is
+ * closed immediately, before its TLS handshake. Kafka delays it instead, which Node's listeners cannot do.
  *
- *   max.connections                 of all listeners; listener.name.<listener>.max.connections of one
- *   max.connections.per.ip          with max.connections.per.ip.overrides, address:number,...
- *   max.connection.creation.rate    a second, of all listeners; and of one, as above
- *   connection_creation_rate        a second, from an address: a quota
+ *   max.connections                 in total; listener.name.<listener>.max.connections applies per listener
+ *   max.connections.per.ip          with max.connections.per.ip.overrides as address:number,...
+ *   max.connection.creation.rate    per second, in total and per listener as above
+ *   connection_creation_rate        a quota per second and address
  *
- * Brokers can always connect to each other: if they have a listener of their own, the limits on all listeners do not apply to it, and the connection of the client that was
- * idle longest is closed to make room (KIP-402, KIP-612).
+ * A dedicated inter-broker listener is exempt from the total limits, so brokers can always connect. The longest idle
+ * client connection is closed instead (KIP-402, KIP-612).
  */
 import type { MetadataImage } from "../../../controller/metadata/image.js";
 import { listOf } from "../../../controller/metadata/setting-value.js";
@@ -19,7 +19,7 @@ import type { Clock } from "../../../platform/world/clock.js";
 import { quotaWindows } from "./client-quotas.js";
 import { quotasIn } from "./kept-quotas.js";
 
-/** A connection, as far as the limits need it. */
+/** The parts of a connection that the limits use. */
 export interface LimitedConnection {
   readonly busy: boolean;
   readonly lastActiveMs: number;
@@ -34,7 +34,7 @@ export interface LimitParts {
   readonly nodesListener: string | null;
 }
 
-/** Addresses whose rates are remembered. Beyond that all are dropped. */
+/** Maximum number of tracked address rates. At the limit, all rates are cleared. */
 const ADDRESSES_MAX = 10_000;
 /** The largest value of a setting means no limit. */
 const UNLIMITED = 2 ** 31 - 1;
@@ -53,7 +53,7 @@ export class ConnectionLimits {
   /**
    * Called when quotas have changed in the metadata.
    *
-   * @param changed  their names in the metadata; left out: all
+   * @param changed the metadata keys of the changed quotas, or undefined for all
    */
   update(image: Pick<MetadataImage, "configured" | "config">, changed?: ReadonlySet<string>): void {
     if (changed === undefined) this.#quotas.clear();
@@ -70,7 +70,7 @@ export class ConnectionLimits {
     return this.beyond(listener, host) ?? this.#tooFast(listener, host);
   }
 
-  /** Checks the number of connections only: it may have grown during the TLS handshake. */
+  /** Checks only the connection counts, which may have grown during the TLS handshake. */
   beyond(listener: string, host: string): string | null {
     const { settings } = this.parts;
     if ((this.#perListener.get(listener) ?? 0) >= this.#ofListener(listener, "max.connections"))
@@ -79,7 +79,7 @@ export class ConnectionLimits {
     return (this.#perHost.get(host) ?? 0) >= this.#perHostMax(host) ? "max.connections.per.ip" : null;
   }
 
-  /** Counts an open connection. @returns called when it ends */
+  /** Counts an open connection. @returns a function to call when it closes */
   enter(listener: string, host: string, connection: LimitedConnection): () => void {
     this.#open.set(connection, { listener, host });
     count(this.#perListener, listener, 1);
@@ -119,7 +119,7 @@ export class ConnectionLimits {
     return own === null ? this.parts.settings.number(setting) : Number(own);
   }
 
-  /** Counts accepted connections only, so that they are accepted at that rate however many clients try. */
+  /** Counts only accepted connections, so that rejected attempts do not use up the rate. */
   #tooFast(listener: string, host: string): string | null {
     const setting = "max.connection.creation.rate";
     const limits: (readonly [key: string, limit: number, setting: string])[] = [];

@@ -26,7 +26,10 @@ export function keptEntry({ user, client, ip }: QuotaOwner): { readonly type: Se
 
 type Kept = Pick<MetadataImage, "configured" | "config">;
 
-/** The quotas in the metadata. @param changed  only these, by their names there: `type/name`. Removed ones have no values */
+/**
+ * The quotas in the metadata.
+ * @param changed restricts the result to these `type/name` keys; removed quotas have no values
+ */
 export function quotasIn(image: Kept, changed?: ReadonlySet<string>): readonly KeptQuotas[] {
   const names = changed ?? TYPES.flatMap((type) => image.configured(type).map((name) => `${type}/${name}`));
   return Array.from(names).flatMap((key) => {
@@ -38,7 +41,7 @@ export function quotasIn(image: Kept, changed?: ReadonlySet<string>): readonly K
   });
 }
 
-/** Without the users' passwords, which are stored beside their quotas. */
+/** Excludes SCRAM credentials, which are stored with a user's quotas. */
 function valuesOf(image: Kept, type: (typeof TYPES)[number], name: string): ReadonlyMap<string, number> {
   const values = new Map<string, number>();
   for (const [key, value] of image.config(type, name)) if (QUOTAS.has(key)) values.set(key, Number(value));

@@ -1,6 +1,7 @@
 /**
- * Charges created and deleted partitions to the client's quota before they are sent to the controller (KIP-599). A client that knows the error gets it for what exceeds the
- * quota; an older one gets what it requests, and is throttled afterwards. What the controller refuses is refunded.
+ * Charges created and deleted partitions to the client's quota before they are sent to the controller (KIP-599). Items
+ * above the quota fail with THROTTLING_QUOTA_EXCEEDED. Older clients, which lack that error, succeed and are throttled
+ * afterwards. Items that the controller rejects are refunded.
  */
 import type { ErrorName } from "../../../protocol/wire/errors.js";
 import type { RequestContext } from "../request-context.js";
@@ -13,9 +14,9 @@ export const QUOTA_EXCEEDED = {
 
 export interface Charged<Item> {
   readonly within: readonly Item[];
-  /** To be refused with QUOTA_EXCEEDED. */
+  /** The items to reject with `QUOTA_EXCEEDED`. */
   readonly beyond: readonly Item[];
-  /** Takes the result of each of `within`, and refunds those that failed. */
+  /** Takes one result per item of `within`, and refunds the failed items. */
   settle(errors: readonly (ErrorName | undefined)[]): void;
 }
 
@@ -27,7 +28,7 @@ export function chargePartitions<Item>(
     strictSince,
     partitions,
   }: {
-    /** The first version that has the error. */
+    /** The first API version with THROTTLING_QUOTA_EXCEEDED. */
     readonly strictSince: number;
     partitions(item: Item): number;
   },
@@ -47,7 +48,7 @@ export function chargePartitions<Item>(
       rate.record(partitions(item), nowMs);
     }
   }
-  const costs = within.map(partitions); // now, since the topics may be deleted afterwards
+  const costs = within.map(partitions); // computed now, because the topics may be deleted before `settle`
   const throttle = () => quotas.throttle(context, account, bucket.throttleMs(account.limit, quotas.clock.nowMs()));
   if (beyond.length > 0) throttle();
   return {

@@ -1,6 +1,6 @@
 /**
- * SASL authentication of a broker: its users, password checks, token keys, counts and log lines. Each connection has a
- * Gate.
+ * The broker-wide SASL state: users, password checks, token keys, metrics and logging. Each connection has its own
+ * `Gate`.
  */
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -73,7 +73,10 @@ export class Authenticator {
     await keys.open();
   }
 
-  /** @param on.opened  the client has authenticated. @param on.drop  ends the connection */
+  /**
+   * @param on.opened called when the client has authenticated
+   * @param on.drop closes the connection
+   */
   gate(
     serving: SaslServerOptions,
     client: Client,
@@ -93,10 +96,10 @@ export class Authenticator {
   }
 
   /**
-   * A login that comes with each request, as over HTTP. It admits whom one of the listener's mechanisms would, and a
-   * refusal is delayed as there.
+   * Authenticates per-request credentials, as used with HTTP. It accepts the same users as the listener's SASL
+   * mechanisms, and delays failures in the same way.
    *
-   * @returns null if too many password checks wait
+   * @returns null if too many password checks are pending
    */
   async logIn(
     serving: SaslServerOptions,
@@ -124,7 +127,7 @@ export class Authenticator {
     for (const keys of this.#keys.values()) keys.close();
   }
 
-  /** The users are set up for the first client. */
+  /** Created lazily for the first client. */
   get #known(): Users {
     const { coordination, world } = this;
     this.#users ??= new Users((name) => coordination.image.config("user", name), world.random.bytes(SECRET_BYTES));
@@ -170,7 +173,7 @@ export class Authenticator {
     }
   }
 
-  /** As PLAIN would, or else SCRAM. */
+  /** Checks the password by the rules of PLAIN, and falls back to the SCRAM credentials. */
   async #checkPassword(serving: SaslServerOptions, asked: PasswordLogin): Promise<Verdict | null> {
     const { mechanisms, administrator } = serving;
     const { address, user, password, isWanted } = asked;
@@ -192,8 +195,8 @@ export class Authenticator {
   /**
    * Checks the listener's own users first. A wrong password takes the same time for every user.
    *
-   * @returns why the password is refused; null: it is correct; "crowded": it was not checked, and the connection is
-   * closed without a response
+   * @returns null if the password is correct, or else the reason. "crowded" means that it was not checked, and the
+   *   connection is closed without a response
    */
   async #refusal(serving: SaslServerOptions, asked: PasswordLogin): Promise<string | null> {
     const { plainUsers, administrator } = serving;
@@ -234,16 +237,16 @@ const BEARER = { mechanism: "Bearer", user: null } as const;
 const NO_TOKENS: Verdict = { ok: false, reason: "OAUTHBEARER is not enabled" };
 const CROWDED = "too many pending password checks, or no thread to run them";
 
-// Three kinds of users can log in on a listener: those of its JAAS configuration, those of the cluster, and the
+// A listener authenticates three kinds of users: users in its JAAS configuration, users stored in the cluster, and the
 // administrator in the settings.
 
 export const STORED = "kontiki.plain.stored.users";
 const STORED_ONLY = `the password is correct, but PLAIN accepts users of the JAAS configuration only: use SCRAM, or set ${STORED}=true`;
 
 /**
- * Does PLAIN accept users of the cluster? Not if there is a JAAS configuration, as in Kafka: users who are removed
- * from it must not log in. Clusters of earlier builds still accept them, since their clients may depend on it; a new
- * cluster's first records set this to false.
+ * Whether PLAIN accepts users stored in the cluster. As in Kafka, a JAAS configuration excludes them, so that removing
+ * a user from it revokes access. Clusters created by earlier versions still accept them for compatibility, whereas a
+ * new cluster's bootstrap records set this to false.
  *
  * @param given the node's own setting
  */

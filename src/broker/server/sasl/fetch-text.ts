@@ -56,7 +56,7 @@ export async function fetchText(
     const head = [
       `GET ${at.pathname}${at.search} HTTP/1.1`,
       `Host: ${at.port === "" ? at.hostname : addressText({ host, port })}`,
-      "User-Agent: kontiki", // firewalls of identity providers refuse requests without it
+      "User-Agent: kontiki", // identity providers' firewalls reject requests without this header
       "Accept: application/json",
       "Connection: close",
     ];

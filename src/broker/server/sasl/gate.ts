@@ -1,6 +1,7 @@
 /**
- * SASL authentication of one connection. Until the client has authenticated, only three APIs are served; afterwards all of them, until its session expires. Then it has to
- * re-authenticate on the same connection (KIP-368), with the same mechanism and as the same user.
+ * SASL authentication of one connection. Until the client has authenticated, only three APIs are served; afterwards all
+ * of them, until its session expires. Then it has to re-authenticate on the same connection (KIP-368), with the same
+ * mechanism and as the same user.
  *
  *   SaslHandshake ──▶ handshake ──▶ an exchange ◀──▶ authenticate ◀── SaslAuthenticate
  *                                       │    └──▶ the principal, and its session
@@ -19,21 +20,24 @@ import type { AuthenticationCounts } from "./authentication-counts.js";
 const SASL_HANDSHAKE = 17;
 const API_VERSIONS = 18;
 const SASL_AUTHENTICATE = 36;
-/** The time for authentication, from the start of the connection. */
+/** The authentication timeout, measured from the start of the connection. */
 export const PROOF_MS = 10_000;
-/** The least time between two re-authentications, as in Kafka. */
+/** The minimum time between two re-authentications, as in Kafka. */
 const RENEWAL_APART_MS = 1_000;
 
-/** What a gate needs of its connection and its broker. */
+/** The gate's dependencies on its connection and broker. */
 export interface GateParts {
   readonly clock: Clock;
-  /** The listener's. */
+  /** The listener's security protocol. */
   readonly protocol: SecurityProtocol;
   readonly serving: SaslServerOptions;
   readonly counts: AuthenticationCounts;
   /** Creates the server's side of a mechanism. */
   begin(mechanism: Mechanism): Exchange;
-  /** Carries out the checks that a step needs, until there is a step for the client. Null: the broker is overloaded, and the connection is closed. */
+  /**
+   * Runs password and token checks until the exchange has a response for the client. Returns null if the broker is
+   * overloaded, which closes the connection.
+   */
   settle(exchange: Exchange, step: Step): Promise<Exclude<Step, { readonly do: `check-${string}` }> | null>;
   /** Called when the client has authenticated or re-authenticated. */
   opened(principal: Principal): void;
@@ -53,7 +57,7 @@ export interface AuthenticationReply {
   readonly error: "NONE" | "SASL_AUTHENTICATION_FAILED" | "ILLEGAL_SASL_STATE";
   readonly message: string;
   readonly token: Uint8Array;
-  /** The time until the client has to re-authenticate; 0: never. */
+  /** The time until the client must re-authenticate, or 0 for never. */
   readonly lifetimeMs: number;
   readonly isLast: boolean;
 }
@@ -62,16 +66,18 @@ interface Attempt {
   readonly mechanism: Mechanism;
   readonly exchange: Exchange;
   readonly beganMs: number;
-  /** It began with version 0 of SaslHandshake: tokens have no header. */
+  /** The attempt began with SaslHandshake version 0, so tokens have no request header. */
   readonly isBare: boolean;
-  /** The authentication has failed, and the client was informed; the protocol requires one more token before the error. */
+  /**
+   * The authentication has failed, and the client was informed; the protocol requires one more token before the error.
+   */
   lost: Pick<Refused, "user" | "reason"> | null;
 }
 
 interface Session {
   readonly mechanism: Mechanism;
   readonly principal: Principal;
-  /** The session's end on the monotonic clock; Infinity: that of the connection. */
+  /** The session's expiry on the monotonic clock, or Infinity if it lasts as long as the connection. */
   readonly untilMs: number;
   /** When the last re-authentication began. */
   renewedMs: number;
@@ -103,12 +109,12 @@ export class Gate {
     return this.#attempt?.isBare === true;
   }
 
-  /** Is this request sent in place of a token? Then `interrupt` has to be called. */
+  /** Whether this request arrived in place of a SASL token. If so, the caller must call `interrupt`. */
   isInterruptedBy(apiKey: number): boolean {
     return this.#attempt !== null && apiKey !== SASL_AUTHENTICATE;
   }
 
-  /** Checks each request. @returns why it is refused, which closes the connection; null: it is served */
+  /** Checks whether a request is allowed now. @returns null if so, or else the reason for closing the connection */
   refusal(apiKey: number): string | null {
     if (this.#attempt !== null) return apiKey === SASL_AUTHENTICATE ? null : "SaslAuthenticate must be sent first";
     const session = this.#session;
@@ -161,7 +167,8 @@ export class Gate {
     const { mechanism, exchange } = attempt;
     const session = this.#session;
     if (session !== null && session.mechanism !== mechanism) {
-      // Without a response the client reconnects, and authenticates with its new mechanism. After an error response it would give up.
+      // Without a response the client reconnects, and authenticates with its new mechanism. After an error response it
+      // would fail permanently.
       const reason = `re-authentication must use the session's original mechanism, ${session.mechanism}`;
       await this.#fail(mechanism, { user: session.principal.name, reason }, requestedMs);
       return null;
@@ -190,7 +197,10 @@ export class Gate {
     }
   }
 
-  /** Another request was sent in place of a token, so the authentication has failed. Resolves when the error may be sent. */
+  /**
+   * Another request was sent in place of a token, so the authentication has failed. Resolves when the error may be
+   * sent.
+   */
   async interrupt(api: string): Promise<void> {
     const { mechanism = "none", lost = null } = this.#attempt ?? {};
     const reason = `expected SaslAuthenticate, but received ${api}`;
@@ -250,7 +260,10 @@ export class Gate {
     };
   }
 
-  /** The delay begins with the request, so that the time of the response does not reveal how long the password check took. */
+  /**
+   * The delay begins with the request, so that the time of the response does not reveal how long the password check
+   * took.
+   */
   async #fail(mechanism: string, why: Pick<Refused, "user" | "reason">, requestedMs: number): Promise<void> {
     const { clock, counts, serving } = this.parts;
     this.close();

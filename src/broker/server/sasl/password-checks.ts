@@ -1,6 +1,7 @@
 /**
- * Checks PLAIN passwords against SCRAM credentials. Each check takes milliseconds, so they run in a separate thread, one at a time, and client addresses take turns: a client
- * that floods the broker with wrong passwords only delays itself. Correct passwords are cached.
+ * Checks PLAIN passwords against SCRAM credentials. Each check takes milliseconds, so they run in a separate thread,
+ * one at a time, and client addresses take turns: a client that floods the broker with wrong passwords only delays
+ * itself. Correct passwords are cached.
  */
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { credentialOf, type ScramMechanism } from "../../../protocol/security/scram.js";
@@ -26,14 +27,17 @@ interface Order extends PasswordCheck {
 const WAITING_MAX = 10_000;
 const WAITING_PER_ADDRESS_MAX = 1_000;
 const KNOWN_MAX = 10_000;
-/** After a wrong password the thread pauses for so many times as long as the check took: guessing uses a third of a core at most. */
+/**
+ * After a wrong password, the thread pauses for this multiple of the check's duration, which limits password guessing
+ * to a third of a core.
+ */
 const REST = 2;
 /** After this idle time the thread ends, to free its memory. */
 const IDLE_MS = 60_000;
 
 export class PasswordChecks {
   readonly #secret: Uint8Array;
-  /** By client address; the first is next. */
+  /** The pending checks by client address, in round-robin order. */
   readonly #waiting = new Map<string, Order[]>();
   #waitingCount = 0;
   /** Cached passwords by user, as HMACs with a key of this process. */
@@ -47,7 +51,9 @@ export class PasswordChecks {
     this.#secret = world.random.bytes(32);
   }
 
-  /** Null if too many checks wait, in total or from this address. Resolves to null if the thread fails. */
+  /**
+   * Returns null if too many checks are pending, in total or from this address. Resolves to null if the thread fails.
+   */
   check(address: string, check: PasswordCheck): Promise<boolean | null> | null {
     if (this.#isKnown(check)) return Promise.resolve(true);
     const own = this.#waiting.get(address) ?? [];

@@ -1,6 +1,7 @@
 /**
- * The keys that sign a listener's tokens. They are read at the start, and then every `sasl.oauthbearer.jwks.endpoint.refresh.ms`. Since providers change their keys, a token
- * with an unknown key causes an early refresh, but not too often.
+ * The keys that sign a listener's tokens. They are read at the start, and then every
+ * `sasl.oauthbearer.jwks.endpoint.refresh.ms`. Since providers rotate their keys, a token with an unknown key causes a
+ * rate-limited early refresh.
  */
 import { errorMessage } from "../../../platform/base/realm.js";
 import { keysFor, validateToken, readToken } from "../../../protocol/security/sasl/token.js";
@@ -12,7 +13,7 @@ import type { World } from "../../../platform/world/world.js";
 import { fetchText } from "./fetch-text.js";
 
 const TIMEOUT_MS = 10_000;
-/** The least time between two early refreshes. */
+/** The minimum time between two early refreshes. */
 const EARLY_APART_MS = 10_000;
 
 export class TokenKeys {

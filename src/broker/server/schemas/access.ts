@@ -1,4 +1,4 @@
-/** A caller's rights in the schema registry are those on the subject's topic. */
+/** Schema registry authorization. A caller's permissions on a subject are its permissions on the subject's topic. */
 import type { RegistryResponse } from "../../../protocol/schemas/call.js";
 import { CallRegistryRequest } from "../../../protocol/wire/internal/call-registry.js";
 import { principalTexts } from "../../../protocol/security/principal.js";
@@ -14,7 +14,7 @@ const OPERATIONS: { readonly [action in RegistryAction]: Operation } = {
 };
 const REQUESTERS_MAX = 1_000;
 
-/** Null if none is needed: every user may read the whole registry's level and mode, which apply to its subjects. */
+/** The required permission, or null. Anyone may read the global level and mode, since they apply to all subjects. */
 export function neededRight(action: RegistryAction, subject: string | null): Omit<AccessCheck, "more"> | null {
   if (subject === null)
     return action === "read" ? null : { operation: "alter-configs", type: "cluster", name: CLUSTER };
@@ -22,7 +22,7 @@ export function neededRight(action: RegistryAction, subject: string | null): Omi
 }
 
 export class RegistryAccess {
-  /** The authorizer keeps its results in these, as it does in connections. */
+  /** These objects take the place of connections, on which the authorizer normally caches its results. */
   readonly #requesters = new Map<string, Requester>();
 
   constructor(readonly authorizer: Authorizer) {}
@@ -38,7 +38,7 @@ export class RegistryAccess {
       last[isAllowed ? "allowed" : "denied"] = { ...right, more: 0 };
       return isAllowed;
     });
-    // What a list leaves out is no refusal.
+    // Items filtered from a list are not logged as denials.
     const denied = response.status === 403 ? last.denied : null;
     if (denied !== null || authorizer.audit?.logsAllowed === true) {
       const connection = { principal: caller.principal, remoteHost: caller.host, listener: "schemas" };

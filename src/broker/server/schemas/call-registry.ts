@@ -1,7 +1,9 @@
 /**
- * CallRegistry, version 0, an API of ours: one request of the schema registry's REST API, with the rights of the connection's principal.
+ * CallRegistry, version 0 (Kontiki-specific): carries one schema registry REST request, which runs with the permissions
+ * of the connection's principal.
  *
- * Another broker of this cluster also says who asks. It is answered even if the registry is off here, and never forwarded again.
+ * A forwarding broker includes the original caller. Its request is handled even if the registry is disabled here, and
+ * is never forwarded again.
  */
 import { asBuffer } from "../../../protocol/records/batch.js";
 import { registryError, type RegistryResponse } from "../../../protocol/schemas/call.js";
@@ -28,14 +30,17 @@ export const callRegistry = handler("CallRegistry", async ({ peers, schemas, set
   context.admit(); // many callers share the link
   const { principalType: type, principalName: name, formerName, host } = forwarded;
   const named = formerName === null ? { type, name } : { type, name, formerName };
-  const principal = type === NODE.type ? NODE : named; // the authorizer knows it by its identity
+  const principal = type === NODE.type ? NODE : named; // the authorizer compares `NODE` by object identity
   const attempt = await schemas.answerHere(call, { principal, host });
   if ("status" in attempt) return responded(attempt);
   const error = attempt.mayHaveRun ? "REQUEST_TIMED_OUT" : "NOT_LEADER_OR_FOLLOWER";
   return { body: errorFields({ error, message: attempt.why }) };
 });
 
-/** Asked before a body is decoded or forwarded: one beyond `socket.request.max.bytes` would close a link that others share. */
+/**
+ * Checked before a body is decoded or forwarded, because exceeding `socket.request.max.bytes` would close a shared
+ * inter-broker link.
+ */
 export function oversized(bytes: number): RegistryResponse | null {
   const { bodyBytes } = REGISTRY_LIMITS;
   return bytes > bodyBytes ? registryError(413, `The request has more than ${bodyBytes} bytes.`) : null;

@@ -1,4 +1,4 @@
-/** What the schema registry asks other brokers. */
+/** The schema registry's requests to other brokers. */
 import type { NodeId } from "../../../platform/base/ids.js";
 import type { Coordination } from "../../../controller/coordination/coordination.js";
 import { asBuffer } from "../../../protocol/records/batch.js";
@@ -29,7 +29,7 @@ export interface PeerRegistryParts {
 
 type Listed = readonly { readonly groupId: string; readonly protocolType: string }[];
 
-/** Responses come in order, so lookups have a link on which nothing waits for a parser or a disk. */
+/** Responses arrive in order, so lookups use a separate link, on which no request waits for parsing or disk I/O. */
 export function purposeOf({ method, target }: Pick<RegistryCall, "method" | "target">): "schemas" | "registrations" {
   const query = new URLSearchParams(target.replace(/^[^?]*/, ""));
   return method === "GET" && query.get("format")?.toLowerCase() !== "serialized" ? "schemas" : "registrations";
@@ -56,7 +56,8 @@ export class PeerRegistry {
       };
     const error = errorName(response.errorCode);
     if (error === "NONE") return { status: response.status, body: asBuffer(response.body).toString() };
-    if (error === "CLUSTER_AUTHORIZATION_FAILED") links.renew(to, purpose); // it may not have known our registration
+    // The leader may not have known this broker's registration when the link was opened.
+    if (error === "CLUSTER_AUTHORIZATION_FAILED") links.renew(to, purpose);
     return { why: response.errorMessage ?? error, mayHaveRun: error === "REQUEST_TIMED_OUT" };
   }
 

@@ -1,4 +1,4 @@
-/** The acknowledgements of ShareFetch and ShareAcknowledge: checked, and handed to their share partitions. */
+/** Validates the acknowledgements in ShareFetch and ShareAcknowledge, and passes them to the share partitions. */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { DELAY_MAX_MS } from "../../../protocol/wire/messages/78-share-fetch.js";
 import type { ShareAcknowledgeRequest } from "../../../protocol/wire/messages/79-share-acknowledge.js";
@@ -11,9 +11,12 @@ import type { BrokerServices } from "../services.js";
 type Request = Pick<ShareAcknowledgeRequest, "topics" | "isRenewAck">;
 type Batch = Request["topics"][number]["partitions"][number]["acknowledgementBatches"][number];
 
-/** Longer reasons are cut: they stay in memory until their dead letters are written. */
+/** Longer reasons are truncated, because they stay in memory until their dead letters are written. */
 const REASON_MAX_CHARACTERS = 1_024;
-/** In one partition of a request. It is more than any partition has in flight, unless the broker's bounds are raised very far. */
+/**
+ * Maximum acknowledged ranges per partition and request. It exceeds the number of in-flight records unless the broker's
+ * limits are raised drastically.
+ */
 const RUNS_MAX = 100_000;
 
 export interface AcknowledgedPartition extends TopicPartition {
@@ -24,7 +27,10 @@ export function hasAcknowledgements({ topics }: Request): boolean {
   return topics.some(({ partitions }) => partitions.some((one) => one.acknowledgementBatches.length > 0));
 }
 
-/** They take effect before this returns. One result for each partition of the request; of two entries for a partition the last counts, as in Kafka. */
+/**
+ * Applies the acknowledgements synchronously, and resolves to one result per partition. If a partition appears twice,
+ * the last entry wins, as in Kafka.
+ */
 export function acknowledgeAll(
   { share }: BrokerServices,
   member: Member,
@@ -47,7 +53,7 @@ export function acknowledgeAll(
   );
 }
 
-/** Consecutive offsets with the same type; or what is wrong, in a sentence. */
+/** Groups consecutive offsets with the same acknowledge type, or returns an error message. */
 export function toRuns(batches: readonly Batch[], isRenewAck: boolean): readonly Acknowledgement[] | string {
   const runs: Acknowledgement[] = [];
   let previousLast = -1n;

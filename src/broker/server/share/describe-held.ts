@@ -1,7 +1,8 @@
 /**
- * DescribeHeld, version 0, an API of ours: which records of a share group are held in the partitions led here, by whom, for how long, and how often they have failed.
+ * DescribeHeld, version 0 (Kontiki-specific): a share group's in-flight records in the partitions that this broker
+ * leads, with their holders, lock ages and delivery counts.
  *
- * Needs DESCRIBE on the group. Topics without DESCRIBE are left out.
+ * Needs DESCRIBE on the group. Topics are omitted without DESCRIBE on them.
  */
 import { errorFields } from "../../../protocol/wire/errors.js";
 import { isDone, type InFlight, type Range } from "../../share/in-flight/ranges.js";

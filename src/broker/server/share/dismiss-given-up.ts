@@ -1,5 +1,6 @@
 /**
- * DismissGivenUp, version 0, an API of ours: records that a share group has given up on no longer count against its health. Any broker serves it, and the group may have members.
+ * DismissGivenUp, version 0 (Kontiki-specific): stops counting a share group's dropped and dead-lettered records
+ * against its health. Any broker serves it, and the group may have members.
  *
  * Needs READ on the group and on each topic.
  */
@@ -14,7 +15,7 @@ const NO_TOPIC = { error: "UNKNOWN_TOPIC_OR_PARTITION", message: "The topic or p
 export const dismissGivenUp = handler("DismissGivenUp", async (services, { groupId, partitions }, context) => {
   if (!context.may("read", "group", groupId)) return { body: errorFields(DENIED.group) };
   if (partitions.some(({ topic }) => !context.may("read", "topic", topic))) return { body: errorFields(DENIED.topic) };
-  // One at a time: the persister has room for only so many calls, and leaders need it.
+  // Sequential, because partition leaders need the persister's limited capacity for concurrent calls.
   for (const one of partitions) {
     const failure = await dismiss(services, groupId, one);
     if (failure !== null) return { body: errorFields(failure) };
@@ -42,6 +43,6 @@ async function dismiss(
   const unchanged = { stateEpoch, leaderEpoch, startOffset: -1, deliveryCompleteCount: -1, stateBatches: [] };
   const written = await persister.write(key, { ...unchanged, givenUp });
   if (written.ok) return null;
-  // A new leader has read the state in between: the client tries again.
+  // A new leader has fenced the write since the summary was read, so return a retriable error.
   return written.error === "FENCED_LEADER_EPOCH" ? { ...written, error: "COORDINATOR_NOT_AVAILABLE" } : written;
 }

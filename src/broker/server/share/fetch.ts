@@ -1,4 +1,4 @@
-/** The fetching half of ShareFetch: the limits of the request, the broker and the client's quota, and what ends its wait. */
+/** The fetch part of ShareFetch. Applies the request, broker and quota limits, and cancels the wait when necessary. */
 import type { ShareFetchRequest } from "../../../protocol/wire/messages/78-share-fetch.js";
 import type { Refusal } from "../../share/refusal.js";
 import type { SessionPartition, ShareSession, TopicPartition } from "../../share/sessions.js";
@@ -47,7 +47,8 @@ export async function fetchSession(
       };
       session.closers.add(cancel);
       forgets.push(connection.onClose(onClose), () => session.closers.delete(cancel));
-      if (connection.onNext !== undefined) forgets.push(connection.onNext(cancel)); // it may have acknowledgements
+      // The next request ends the wait, because it may carry acknowledgements.
+      if (connection.onNext !== undefined) forgets.push(connection.onNext(cancel));
     },
   });
   for (const forget of forgets) forget();

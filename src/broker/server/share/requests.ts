@@ -1,4 +1,4 @@
-/** What ShareFetch and ShareAcknowledge have in common: who may ask, for which partitions, and how partitions are listed in a response. */
+/** Shared by ShareFetch and ShareAcknowledge: authorization, partition validation and the response layout. */
 import { groupBy } from "../../../platform/base/group-by.js";
 import type { Uuid } from "../../../platform/base/ids.js";
 import type { MetadataImage } from "../../../controller/metadata/image.js";
@@ -10,7 +10,7 @@ import { leaderEndpoints } from "../describe.js";
 import type { RequestContext } from "../request-context.js";
 import type { BrokerServices } from "../services.js";
 
-/** That of a uuid, as in Kafka. */
+/** The length of a UUID, as in Kafka. */
 const MEMBER_ID_MAX_CHARACTERS = 36;
 
 export function memberOf(
@@ -42,7 +42,10 @@ export function partitionCheck(image: MetadataImage, context: RequestContext): (
   };
 }
 
-/** The partitions by topic. Those that are led elsewhere name their leader, so that the client need not ask for metadata (KIP-951). */
+/**
+ * Groups partitions by topic. NOT_LEADER_OR_FOLLOWER results include the current leader, which saves the client a
+ * Metadata request (KIP-951).
+ */
 export function listPartitions<Row extends TopicPartition, Fields>(
   { coordination: { image } }: BrokerServices,
   { connection }: RequestContext,

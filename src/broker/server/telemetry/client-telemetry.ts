@@ -1,9 +1,12 @@
 /**
- * Metrics of clients (KIP-714). A client asks one broker what to push, and pushes it there at intervals; the broker shows the newest values on /metrics.
+ * Client metrics (KIP-714). A client gets its subscription from one broker and pushes metrics to it periodically. The
+ * broker exposes the latest values on /metrics.
  *
- *   subscriptions.ts ──▶ GetTelemetrySubscriptions      PushTelemetry ──▶ otlp.ts ──▶ pushed-series.ts ──▶ pushed-series.ts ──▶ /metrics
+ *   subscriptions.ts ──▶ GetTelemetrySubscriptions
+ *   PushTelemetry ──▶ otlp.ts ──▶ pushed-series.ts ──▶ /metrics
  *
- * Nothing is stored or shared between brokers: a subscription's id is a checksum, which any broker can verify. No timer runs: silent clients expire at the next request or scrape.
+ * Nothing is persisted or shared between brokers, because a subscription id is a checksum that any broker can verify.
+ * There is no timer: inactive clients expire on the next request or scrape.
  */
 import { crc32c } from "../../../platform/base/crc32c.js";
 import type { Uuid } from "../../../platform/base/ids.js";
@@ -23,12 +26,14 @@ import {
   type Subscription,
 } from "./subscriptions.js";
 
-/** zstd, lz4, gzip and snappy: clients take the first that they have. */
+/** zstd, lz4, gzip and snappy. Clients use the first codec that they support. */
 export const ACCEPTED_CODECS: readonly number[] = [4, 3, 1, 2];
 
-/** Beyond it, the client that has been silent longest is forgotten. */
+/** Above this number, the least recently active client is evicted. */
 export const INSTANCES_MAX = 16_384;
-/** A client is forgotten after three intervals of silence, but no earlier than this, so that its last values are scraped. */
+/**
+ * A client expires after three intervals of inactivity, but no sooner than this, so that its last values are scraped.
+ */
 const KEPT_LEAST_MS = 60_000;
 const SWEEP_INTERVAL_MS = 1_000;
 const WARNING_INTERVAL_MS = 600_000;
@@ -38,16 +43,16 @@ export interface Subscribed extends Requested {
 }
 
 interface Instance extends Subscribed {
-  /** What it was matched against. */
+  /** The subscriptions that the client was matched against. */
   subscriptions: readonly Subscription[];
-  /** Its last request that was in time; null where the next one may come at once. */
+  /** The last request that was not throttled, or null if the next request is allowed immediately. */
   last: { readonly kind: "get" | "push"; readonly atMs: number } | null;
   hasTerminated: boolean;
   expiresMs: number;
 }
 
 export class ClientTelemetry {
-  /** In the order of their last requests. */
+  /** Least recently active first. */
   readonly #instances = new Map<Uuid, Instance>();
   readonly #series: PushedSeries;
   #subscriptions: readonly Subscription[] | null = null;
@@ -93,7 +98,7 @@ export class ClientTelemetry {
     return this.settings.number("telemetry.max.bytes");
   }
 
-  /** Null if the client asks too often. */
+  /** Returns null if the client is throttled. */
   subscribe(id: Uuid, client: ClientIdentity): Subscribed | null {
     const instance = this.#instance(id, client);
     if (this.#isEarly(instance)) return null;
@@ -105,7 +110,7 @@ export class ClientTelemetry {
     const instance = this.#instance(request.clientInstanceId, client);
     const error = this.#admit(instance, request) ?? this.#take(instance, request, client);
     if (error !== "NONE") this.#refused++;
-    // These send the client back to ask for its subscription.
+    // After these errors the client requests its subscription again, which must not be throttled.
     if (error === "UNKNOWN_SUBSCRIPTION_ID" || error === "UNSUPPORTED_COMPRESSION_TYPE") instance.last = null;
     if (request.terminating) {
       instance.hasTerminated = true;
@@ -200,7 +205,7 @@ function errorOf(fault: CodecError["code"]): ErrorName {
   return fault === "too-large" ? "TELEMETRY_TOO_LARGE" : "INVALID_RECORD";
 }
 
-/** One series says what is true of the whole client, so that the others need not repeat it. */
+/** An info series carries the client-wide labels, so that the other series need not repeat them. */
 function infoOf({ client_software_name, client_software_version }: ClientIdentity, pushed: Pushed): PushedMetric {
   const attributes = [...pushed.attributes, ...Object.entries({ client_software_name, client_software_version })];
   return { name: "info", isCounter: false, isDelta: false, points: [{ attributes, value: 1 }] };

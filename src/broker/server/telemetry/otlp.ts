@@ -1,6 +1,6 @@
 /**
- * Reads the gauges and sums of OpenTelemetry's MetricsData, which is what clients push. Histograms and summaries are skipped: no client sends any. The reading follows the
- * schema, so its depth is fixed whatever the bytes say.
+ * Reads the gauges and sums of OpenTelemetry's MetricsData, which is what clients push. Histograms and summaries are
+ * skipped: no client sends any. Decoding follows the schema, so the recursion depth does not depend on the input.
  *
  * @see https://github.com/open-telemetry/opentelemetry-proto/blob/main/opentelemetry/proto/metrics/v1/metrics.proto
  */
@@ -15,7 +15,7 @@ export interface Point {
 
 export interface PushedMetric {
   readonly name: string;
-  /** A sum that only rises. */
+  /** A monotonic sum. */
   readonly isCounter: boolean;
   /** Its values are the change since the last push. */
   readonly isDelta: boolean;
@@ -23,7 +23,7 @@ export interface PushedMetric {
 }
 
 export interface Pushed {
-  /** Of the client as a whole: its group, its rack. */
+  /** Client-wide attributes, such as the group and rack. */
   readonly attributes: Attributes;
   readonly metrics: readonly PushedMetric[];
 }
@@ -35,7 +35,10 @@ const tag = (field: number, wireType: number) => field * 8 + wireType;
 
 const DELTA = 1;
 
-/** Metrics, points and attributes of one push. Each may be two bytes long, so the size alone does not bound the time that they take. */
+/**
+ * Maximum metrics, points and attributes per push. Each can be just two bytes, so the size limit does not bound the
+ * decoding time.
+ */
 const PARTS_MAX = 100_000;
 
 class TooManyParts extends Error {}
@@ -44,7 +47,7 @@ export function decodeMetrics(bytes: Uint8Array): Pushed | "too-large" | "corrup
   try {
     return new Decoder().pushed(bytes);
   } catch (error) {
-    return error instanceof TooManyParts ? "too-large" : "corrupt"; // protobufjs has no class of its own for its errors
+    return error instanceof TooManyParts ? "too-large" : "corrupt"; // protobufjs has no dedicated error class
   }
 }
 
@@ -86,7 +89,7 @@ class Decoder {
     return this.#list(bytes, field).map((pair) => [text(lastOf(pair, 1)), attributeValue(lastOf(pair, 2))]);
   }
 
-  /** A repeated message. */
+  /** Reads a repeated message field. */
   #list(bytes: Uint8Array, field: number): readonly Uint8Array[] {
     const items: Uint8Array[] = [];
     readFields(bytes, (found, reader) => {
@@ -98,7 +101,7 @@ class Decoder {
   }
 }
 
-/** Lists and bytes are read as an empty text. */
+/** Lists and byte arrays are read as an empty string. */
 function attributeValue(bytes: Uint8Array): string {
   let value = "";
   readFields(bytes, (found, reader) => {
@@ -112,7 +115,7 @@ function attributeValue(bytes: Uint8Array): string {
 
 const ABSENT: Uint8Array = new Uint8Array(0);
 
-/** A single message or text. */
+/** Reads a singular message or string field. */
 function lastOf(bytes: Uint8Array, field: number): Uint8Array {
   let last = ABSENT;
   readFields(bytes, (found, reader) => {

@@ -1,6 +1,6 @@
 /**
- * The newest values that each client has pushed, as metrics of this node. What does not fit the limits is dropped;
- * what is there already keeps its place.
+ * Exposes the latest values that each client has pushed as metrics of this node. At the limits, new series are dropped
+ * and existing series are kept.
  */
 import type { Uuid } from "../../../platform/base/ids.js";
 import { SampleList, type Meter, type Samples, type Scrape, labelText } from "../../../platform/world/meter.js";
@@ -9,9 +9,7 @@ import type { Attributes, PushedMetric } from "./otlp.js";
 export interface SeriesLimits {
   readonly names: number;
   readonly series: number;
-  /**
-   * Characters of the names and labels of all series: what they take of the page, and about what they take of memory.
-   */
+  /** The total length of all series names and labels, which approximates their size on /metrics and in memory. */
   readonly characters: number;
 }
 
@@ -53,9 +51,9 @@ export class PushedSeries {
   }
 
   /**
-   * Replaces all that the client has pushed before.
+   * Replaces all of the client's previous series.
    *
-   * @param own labels of each of its series, which tell it from all other clients
+   * @param own the labels that identify the client, added to each series
    * @returns how many series were dropped
    */
   replace(id: Uuid, own: Attributes, metrics: readonly PushedMetric[]): number {
@@ -63,11 +61,11 @@ export class PushedSeries {
     const client: OfClient = { byName: new Map(), series: 0, characters: 0 };
     this.#clients.set(id, client);
     let dropped = 0;
-    let tries = 2 * this.limits.client.series; // labels are costly, also those of a series that is then dropped
+    let tries = 2 * this.limits.client.series; // building labels is expensive, even for dropped series
     for (const metric of metrics) {
       const name = metricName(metric);
       for (const { attributes, value } of metric.points) {
-        if (!Number.isFinite(value)) continue; // an average of nothing
+        if (!Number.isFinite(value)) continue; // such as the average of no samples
         const labels = this.#isFull(client) || tries-- <= 0 ? null : seriesLabels(own, attributes);
         if (name === null || labels === null) dropped++;
         else {
@@ -143,8 +141,8 @@ export class PushedSeries {
   }
 }
 
-// The rest makes Prometheus's names and labels of what a client has pushed. Whatever it sends, they are valid, short,
-// and apart from the node's own.
+// The code below converts pushed names and attributes to Prometheus names and labels. For any input, the results are
+// valid, short, and distinct from the node's own metrics.
 
 const NAME_MAX_LENGTH = 200;
 const VALUE_MAX_LENGTH = 255;
@@ -161,18 +159,17 @@ function metricName({ name, isCounter }: PushedMetric): string | null {
 }
 
 /**
- * The same text for the same labels in any order, since Prometheus refuses a series that comes twice; to it an empty
- * value is no label.
+ * Formats labels canonically, because Prometheus rejects duplicate series, and ignores label order and empty values.
  *
- * @param own what the broker says of the client, which no attribute replaces
- * @returns null if there are too many, or a name is too long
+ * @param own the broker's labels for the client, which attributes cannot override
+ * @returns null if there are too many attributes or a name is too long
  */
 function seriesLabels(own: Attributes, attributes: Attributes): string | null {
   if (attributes.length > LABELS_MAX || attributes.some(([name]) => name.length > NAME_MAX_LENGTH)) return null;
   const labels = new Map([...attributes.map(([name, value]) => [labelName(name), value] as const), ...own]);
   const pairs = [...labels].filter(([, value]) => value !== "").sort(([a], [b]) => (a < b ? -1 : 1));
   const text = labelText(Object.fromEntries(pairs.map(([name, value]) => [name, value.slice(0, VALUE_MAX_LENGTH)])));
-  // The text is copied as it will be sent: a slice would keep the whole of a long value alive.
+  // Copy the string, because a slice would keep the whole untruncated value in memory.
   return Buffer.from(text).toString();
 }
 

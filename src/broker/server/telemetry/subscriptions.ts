@@ -20,7 +20,7 @@ const SELECTORS = [
 ] as const;
 type Selector = (typeof SELECTORS)[number];
 
-/** What patterns can say of a client. */
+/** The client properties that subscription patterns can match. */
 export type ClientIdentity = { readonly [selector in Selector]: string };
 
 interface Condition {
@@ -35,19 +35,16 @@ export interface Subscription {
 }
 
 export interface Requested {
-  /** Prefixes of names, sorted; `*` alone for all metrics. */
+  /** Sorted metric name prefixes, or just `*` for all metrics. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
 }
 
 const ALL_METRICS = "*";
-/**
- * Matching takes the text's length times the pattern's size, and clients choose the text. A longer one matches no
- * pattern.
- */
+/** Longer strings never match, because clients choose them and matching costs string length times pattern size. */
 const MATCHED_MAX_LENGTH = 1_000;
 
-/** A subscription with a pattern that cannot be read, which no broker of ours accepts, matches nobody. */
+/** A subscription with an invalid pattern matches no client. Kontiki's brokers never accept such a pattern. */
 export function readSubscriptions(image: Pick<MetadataImage, "config" | "configured">): readonly Subscription[] {
   return image.configured("client-metrics").flatMap((name) => {
     const settings = image.config("client-metrics", name);
@@ -58,7 +55,7 @@ export function readSubscriptions(image: Pick<MetadataImage, "config" | "configu
   });
 }
 
-/** What is wrong with a value of the setting `match`; null for a good one. */
+/** Validates the `match` setting. Returns an error message, or null if it is valid. */
 export function wrongMatch(value: string): string | null {
   const readings = listOf(value).map(readCondition);
   return readings.find((reading) => typeof reading === "string") ?? null;
@@ -91,7 +88,7 @@ export function requestedOf(subscriptions: readonly Subscription[], client: Clie
 }
 
 /**
- * The matcher knows ASCII alone. Other characters become a control character, so that `.` and negated classes match
+ * The matcher supports only ASCII. Other characters become a control character, so that `.` and negated classes match
  * them.
  */
 function matches(matcher: Matcher, text: string): boolean {

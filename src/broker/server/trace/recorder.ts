@@ -7,11 +7,11 @@ import { quantileMs, Times } from "../request-times.js";
 import { RequestTrace, type Client, type Moment } from "./request-trace.js";
 import { heldUp, totalMs, type Stages } from "./stages.js";
 
-/** Recorded requests on each node. */
+/** Maximum number of recorded requests per node. */
 export const KEPT_MAX = 200;
 /** The longest client id. */
 const CLIENT_MAX = 249;
-/** Garbage collections that are remembered for requests in progress. */
+/** Maximum number of garbage collection pauses kept for attribution to requests in progress. */
 const PAUSES_MAX = 1_000;
 
 type Kept = TraceSlowResponse["requests"][number] & { readonly fromMs: number; readonly toMs: number };
@@ -46,7 +46,7 @@ export class Recorder {
   readonly #kinds = new Map([ProduceRequest.key, FetchRequest.key].map((key) => [key, new Kind()]));
   readonly #thread: ThreadWatch | null;
 
-  /** @param overMs  requests that take at least so long are slow, and recorded */
+  /** @param overMs requests that take at least this long are recorded as slow */
   constructor(
     readonly world: Pick<World, "clock" | "watchThread">,
     readonly overMs: number,
@@ -83,7 +83,7 @@ export class Recorder {
     const kinds = Array.from(this.#kinds, ([apiKey, { times, maxMs, slow, held }]) => ({
       apiKey,
       count: BigInt(times.count),
-      p50Ms: Math.min(maxMs, quantileMs(times.buckets, 0.5) ?? 0), // to within a tenth
+      p50Ms: Math.min(maxMs, quantileMs(times.buckets, 0.5) ?? 0), // accurate to within 10 %
       p99Ms: Math.min(maxMs, quantileMs(times.buckets, 0.99) ?? 0),
       maxMs,
       slow: BigInt(slow),
@@ -136,7 +136,7 @@ export class Recorder {
     return this.#kept.reduce((found, one, i) => (one.totalMs < (this.#kept[found]?.totalMs ?? 0) ? i : found), 0);
   }
 
-  /** This is reported late: some of the delayed requests may have ended. */
+  /** Pauses are reported late, so requests that have already completed are updated too. */
   #onPause(pause: Pause): void {
     if (this.#pauses.push(pause) > PAUSES_MAX) this.#pauses.shift();
     this.#kept.forEach((one, i) => {

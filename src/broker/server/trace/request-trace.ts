@@ -34,7 +34,7 @@ export class RequestTrace {
   bytes: number;
   /** How long the handler ran before its first wait. */
   ownMs = 0;
-  /** When its time begins to count. */
+  /** The start of the measured interval: the request's arrival, or the end of a fetch's wait. */
   since: Moment;
   #read = { place: NOWHERE, partitions: 0 };
 

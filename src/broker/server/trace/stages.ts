@@ -3,7 +3,7 @@
  *
  *   came ─queue─▶ begun ─log─▶ written ─┬─sync──────┬─▶ committed ─answer─▶ answered ─queue─▶ sent ─send─▶ left
  *                                       └─followers─┘
- *   of a fetch:   begun ─(waits for records: not counted)─▶ found ─log─▶ answered
+ *   for a fetch:  begun ─(waits for records: not counted)─▶ found ─log─▶ answered
  */
 import type { TraceSlowResponse } from "../../../protocol/wire/internal/trace-slow.js";
 import type { AppendStages } from "../../replication/leader/append-trace.js";
@@ -12,7 +12,7 @@ import type { AppendStages } from "../../replication/leader/append-trace.js";
 export interface Marks {
   readonly cameMs: number;
   readonly begunMs: number;
-  /** When a fetch had records: at once, unless it had to wait. */
+  /** When a fetch found records. Equals `begunMs` unless it had to wait. */
   readonly foundMs: number;
   readonly answeredMs: number;
   readonly sentMs: number;
@@ -21,7 +21,10 @@ export interface Marks {
 
 export type Stages = TraceSlowResponse["requests"][number]["stages"];
 
-/** @param append the slowest partition; null if nothing was appended. @param nowMs the end of requests in progress */
+/**
+ * @param append the slowest partition, or null if nothing was appended
+ * @param nowMs the end time to assume for a request in progress
+ */
 export function stagesOf(marks: Marks, append: AppendStages | null, nowMs: number): Stages {
   const left = Math.min(marks.leftMs, nowMs);
   const sent = Math.min(marks.sentMs, left);
@@ -39,7 +42,7 @@ export function stagesOf(marks: Marks, append: AppendStages | null, nowMs: numbe
   return { queueMs, logMs: written - marks.begunMs, syncMs, followersMs, answerMs, sendMs };
 }
 
-/** How long each stage delayed the request: of two concurrent ones only the longer counts. */
+/** How long each stage delayed the request. The fsync and replication overlap, so only the longer one counts. */
 export function heldUp(stages: Stages): Stages {
   return stages.syncMs > stages.followersMs ? { ...stages, followersMs: 0 } : { ...stages, syncMs: 0 };
 }

@@ -1,7 +1,8 @@
 /**
- * TraceSlow, version 0, an API of ours: records where slow requests spend their time, for as long as the client requests and stays connected, and returns them.
+ * TraceSlow, version 0 (Kontiki-specific): records where slow requests spend their time, and returns the results. The
+ * trace runs for the requested duration, or until the client disconnects.
  *
- * Needs ALTER on the cluster: it costs the node some time, and returns names of clients and topics.
+ * Needs ALTER on the cluster, because it adds overhead and reveals client ids and topic names.
  */
 import { errorCode } from "../../../protocol/wire/errors.js";
 import type { Clock } from "../../../platform/world/clock.js";
@@ -33,7 +34,10 @@ function refused(errorMessage: string) {
   return { body: { errorCode: errorCode("INVALID_REQUEST"), errorMessage } };
 }
 
-/** Resolves when the time is over, or the client has disconnected or half-closed its connection: our command does neither before the response. */
+/**
+ * Resolves after `forMs`, or when the client has disconnected or half-closed its connection. Kontiki's command does
+ * neither before the response.
+ */
 function timeOrEnd(clock: Clock, forMs: number, { connection }: RequestContext): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {
